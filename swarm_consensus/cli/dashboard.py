@@ -12,7 +12,7 @@ import ssl
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli.asking import add_file_arguments, add_swarm_argument
+from swarm_consensus.core.cli.asking import add_file_arguments, add_swarm_argument
 from swarm_consensus.core.cli.silence import warn_of_silence
 
 if TYPE_CHECKING:
@@ -111,7 +111,7 @@ def run(arguments: argparse.Namespace) -> int:
         print('everybody on the network can read this page', file=sys.stderr)
         if tls is None and not access.read_only:
             print(
-                'and can overhear the token: give --certificate and --key, or serve at loopback '
+                'and can intercept the token: give --certificate and --key, or serve at loopback '
                 'behind `ssh -L` or a proxy',
                 file=sys.stderr,
             )

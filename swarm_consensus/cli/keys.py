@@ -9,8 +9,8 @@ from pathlib import Path
 import sys
 
 from swarm_consensus.cli._support.swarm_file import run_with_file
-from swarm_consensus.cli.asking import ask
 from swarm_consensus.core.cli.arguments import file_name, seconds
+from swarm_consensus.core.cli.asking import ask
 from swarm_consensus.core.decisions.tolerance import faults_most
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
@@ -58,7 +58,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help='overwrite existing keys; with --admit, --revoke or --replace, go on after a warning',
     )
     group = parser.add_argument_group(
-        'single keys', 'Without one of the first five options, the keys of all robots are dealt.'
+        'single keys',
+        'Without one of the first five options, the keys of all robots are generated.',
     )
     action = group.add_mutually_exclusive_group()
     action.add_argument('--own', metavar='NAME', help='make the key of this robot or person')
@@ -125,7 +126,7 @@ def run(arguments: argparse.Namespace) -> int:
 def _misplaced(arguments: argparse.Namespace, running: bool) -> str:
     """Return why an option would be ignored, or ''."""
     if arguments.guests and (running or arguments.own is not None):
-        return '--guests is only for dealing the keys of all robots'
+        return '--guests is only for generating the keys of all robots'
     if arguments.out is not None and running:
         return '--out is only for making keys'
     if arguments.role is not None and not (arguments.own or arguments.admit or arguments.replace):
@@ -176,7 +177,7 @@ def _deal(swarm: Swarm, folder: Path, arguments: argparse.Namespace) -> None:
     """Deal the keys of the robots that have none of their own."""
     names = [robot.name for robot in swarm.robots if robot.name not in swarm.members]
     if not names:
-        raise ValueError('`members` has a key for every robot, so there is nothing to deal')
+        raise ValueError('`members` has a key for every robot, so there is nothing to generate')
     names += arguments.guests
     own = own_key_names(folder)
     if taken := [name for name in names if name in own or name in swarm.members]:
@@ -192,7 +193,7 @@ def _deal(swarm: Swarm, folder: Path, arguments: argparse.Namespace) -> None:
         print(f'  {shown}/{key_file(robot).ljust(width)}  for {robot} alone')
     old = set(dealt_files(folder)) - {PUBLIC_FILE, *map(key_file, dealt)}
     for name in sorted(old):
-        print(f'  {shown}/{name.ljust(width)}  is of an earlier dealing, and of no more use')
+        print(f'  {shown}/{name.ljust(width)}  belongs to an earlier key set and is obsolete')
     print(f'Copy {PUBLIC_FILE} and its own file to each robot, and none of the others.')
 
 
@@ -205,9 +206,9 @@ def _faults_max(swarm: Swarm) -> int:
 
 def _coin(faults_max: int) -> str:
     if not faults_max:
-        return 'every robot can throw the coin alone, as none may lie'
+        return 'each robot can compute the common coin alone, as none may lie'
     those = 'the one robot that may lie' if faults_max == 1 else f'the {faults_max} that may lie'
-    return f'any {faults_max + 1} of them throw the coin together, and {those} cannot'
+    return f'any {faults_max + 1} of them can compute the common coin together, and {those} cannot'
 
 
 def _shown(folder: Path) -> str:

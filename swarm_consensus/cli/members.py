@@ -12,7 +12,7 @@ import time
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.views.text import plain, sight
 
@@ -55,7 +55,7 @@ def changed(
         for robot in getattr(arguments, option):
             if robot not in source:
                 kind = 'learner' if option == 'promote' else 'voter'
-                raise ValueError(f"--{option} {robot}: '{robot}' is no {kind}")
+                raise ValueError(f"--{option} {robot}: '{robot}' is not a {kind}")
             source.remove(robot)
             target.append(robot)
     for robot in arguments.remove:
@@ -132,13 +132,15 @@ def _commands(
     asked = f'swarm members --robot {robot}' + (f' --namespace {namespace}' if namespace else '')
     lines = []
     if missing:
-        lines.append(f'to let in whom swarm.yaml names: {asked} --add {" ".join(missing)}')
+        lines.append(f'to add the robots that swarm.yaml lists: {asked} --add {" ".join(missing)}')
     if gone:
-        lines.append(f'to let go whom it does not name: {asked} --remove {" ".join(gone)}')
+        lines.append(
+            f'to remove the robots that it does not list: {asked} --remove {" ".join(gone)}'
+        )
     if guests:
         lines.append(
-            'guests decide nothing that is in the log; to let them in: '
-            f'{asked} --add {" ".join(guests)}'
+            f'guests do not take part in committed decisions; to add them: {asked} --add '
+            f'{" ".join(guests)}'
         )
     return lines
 

@@ -11,8 +11,8 @@ import sys
 import threading
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli.asking import add_file_arguments
 from swarm_consensus.core.cli.arguments import seconds
+from swarm_consensus.core.cli.asking import add_file_arguments
 
 if TYPE_CHECKING:
     from swarm_consensus.core.runtime_types.events import FrameArrived
@@ -77,13 +77,15 @@ def _record(
         signal.signal(number, lambda *_: stop.set())
     path = arguments.output
     if path.is_dir():
-        print(f'{path} is a folder; name a new file, such as {path / "run.mcap"}', file=sys.stderr)
+        print(
+            f'{path} is a directory; name a new file, such as {path / "run.mcap"}', file=sys.stderr
+        )
         return 1
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
         bag = Bag(path)
     except FileExistsError:
-        print(f'{path}: File exists, and is not written over; name a new one', file=sys.stderr)
+        print(f'{path}: File exists, and is not overwritten; name a new one', file=sys.stderr)
         return 1
     except OSError as error:
         print(error, file=sys.stderr)
@@ -128,7 +130,7 @@ def _mend(path: Path) -> int:
         print(error, file=sys.stderr)
         return 1
     if rest is None:
-        print(f'{path} has an end, and is as it was')
+        print(f'{path} is complete and was not changed')
     else:
-        print(f'{path} has an end again; {rest.stat().st_size} bytes behind it are in {rest}')
+        print(f'{path} was repaired; {rest.stat().st_size} trailing bytes were moved to {rest}')
     return 0

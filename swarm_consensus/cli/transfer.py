@@ -6,7 +6,7 @@ import argparse
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:
@@ -18,7 +18,7 @@ GROUP = 'operate'
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     parser.add_argument(
-        'target', nargs='?', default='', help='the new leader (default: the fittest robot)'
+        'target', nargs='?', default='', help='the new leader (default: the most suitable voter)'
     )
     add_robot_arguments(parser, timeout=5.0)
 

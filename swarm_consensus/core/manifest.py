@@ -34,6 +34,7 @@ class ClientAttribute:
     """
     The attribute `client.<name>` of both Python clients.
 
+    :param name: '' makes the methods those of the client itself.
     :param methods: a subclass of `ClientMethods`, for `SwarmClient`.
     :param twin: its `Twin`, for `AsyncioSwarmClient`.
     """
@@ -275,9 +276,11 @@ def check_unique(what: str, declared: Iterable[tuple[object, str]]) -> None:
 @cache
 def manifests() -> tuple[Manifest, ...]:
     """Return the manifests of all features, in the order of `features.FEATURES`."""
-    return tuple(
-        import_module(f'swarm_consensus.features.{name}.manifest').MANIFEST for name in FEATURES
-    )
+    found = [import_module(f'swarm_consensus.features.{x}.manifest').MANIFEST for x in FEATURES]
+    for name, manifest in zip(FEATURES, found, strict=True):
+        if manifest.name != name:
+            raise ValueError(f'feature {name}: set name={name!r} in its manifest.py')
+    return tuple(found)
 
 
 @cache

@@ -13,14 +13,9 @@ import numpy as np
 import onnx
 from onnx import numpy_helper
 
-from swarm_consensus.features.models.protocol.architecture import (
-    DTYPES,
-    Architecture,
-    Tensor,
-    Vector,
-)
-from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.inference.errors import ModelError, describe_error
+from swarm_consensus.inference.parameters.architecture import DTYPES, Architecture, Tensor, Vector
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 _TYPES = {onnx.helper.np_dtype_to_tensor_dtype(np.dtype(name)): name for name in DTYPES}
 
@@ -39,9 +34,7 @@ class Blueprint:
         try:
             self._model = onnx.load(str(path))
         except Exception as error:  # noqa: BLE001 -- it raises what protobuf raises
-            raise ModelError(
-                f'model {path} cannot be taken apart: {describe_error(error)}'
-            ) from error
+            raise ModelError(f'model {path} cannot be parsed: {describe_error(error)}') from error
         # Skip empty tensors.
         self._initializers = [
             each

@@ -15,7 +15,7 @@ from zipfile import ZIP_STORED, BadZipFile, ZipFile
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
-from swarm_consensus.features.models.protocol.errors import ParametersError
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 
 def write_arrays(file: IO[bytes], arrays: Mapping[str, ArrayLike]) -> None:
@@ -43,7 +43,7 @@ def read_arrays(file: IO[bytes]) -> dict[str, NDArray[Any]]:
         with np.load(file, allow_pickle=False) as arrays:
             return dict(arrays)
     except (OSError, ValueError, TypeError, EOFError, BadZipFile, AttributeError) as error:
-        raise ParametersError(f'this is no .npz file of arrays: {error}') from error
+        raise ParametersError(f'this is not a .npz file of arrays: {error}') from error
 
 
 def arrays_from_bytes(data: bytes) -> dict[str, NDArray[Any]]:

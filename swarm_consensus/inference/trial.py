@@ -13,7 +13,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.inference.errors import (
     InvalidOutputError,
     ModelError,
@@ -23,6 +22,7 @@ from swarm_consensus.inference.errors import (
 from swarm_consensus.inference.likelihood import as_logits, log_softmax
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.parameter_file import read_arrays
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 INPUTS = 'inputs'
 LABELS = 'labels'
@@ -78,7 +78,7 @@ def load_held_out(path: Path, model: LoadedModel) -> HeldOut:
     if labels.ndim != 1 or len(labels) == 0 or inputs.shape[:1] != labels.shape:
         raise ModelError(
             f'{stated}: {INPUTS} has shape {list(inputs.shape)} and {LABELS} '
-            f'{list(labels.shape)}; (examples, ...) and (examples,) are wanted'
+            f'{list(labels.shape)}; expected (examples, ...) and (examples,)'
         )
     if inputs.dtype.kind not in 'fiu' or inputs[0].size != buffer.size:
         raise ModelError(
@@ -99,10 +99,10 @@ def _indices(labels: NDArray[Any], names: tuple[str, ...], stated: str) -> NDArr
             raise ModelError(f'{stated}: label {unknown[0]!r} is none of {", ".join(names)}')
         return np.array([place[name] for name in labels.tolist()], np.int64)
     if labels.dtype.kind not in 'iu':
-        raise ModelError(f'{stated}: {LABELS} are {labels.dtype}; indices or names are wanted')
+        raise ModelError(f'{stated}: {LABELS} are {labels.dtype}; expected indices or names')
     if labels.min() < 0 or labels.max() >= len(names):
         raise ModelError(
-            f'{stated}: {LABELS} reach from {labels.min()} to {labels.max()}, but there are '
+            f'{stated}: {LABELS} range from {labels.min()} to {labels.max()}, but there are '
             f'{len(names)} labels'
         )
     return labels.astype(np.int64)

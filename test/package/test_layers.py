@@ -257,9 +257,10 @@ def test_features_import_exactly_the_features_that_they_require_and_no_cycle() -
 
 
 def test_every_feature_has_a_manifest_and_a_readme() -> None:
-    for name in ('manifest.py', 'README.md'):
-        assert {path.parent.name for path in SOURCE.glob(f'features/*/{name}')} == set(FEATURES)
-    assert {path.parent.name for path in SOURCE.glob('features/*/*.py')} == set(FEATURES)
+    for name in {path.parent.name for path in SOURCE.glob('features/*/*.py')}:
+        assert name in FEATURES, f'feature {name}: add it to FEATURES in features/__init__.py'
+        for file in ('manifest.py', 'README.md'):
+            assert (SOURCE / 'features' / name / file).exists(), f'feature {name}: write {file}'
 
 
 def test_no_directory_has_more_than_30_modules() -> None:

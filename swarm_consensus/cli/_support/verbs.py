@@ -21,7 +21,6 @@ GROUPS = {
     'develop': 'For developers',
 }
 _DEFAULT_GROUP = 'use'
-_NO_VERBS = {'asking', 'main'}
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,7 +33,7 @@ class VerbSummary:
 
 def verb_modules() -> dict[str, str]:
     """Return the module of each verb, in alphabetical order: this package's and the features'."""
-    own = {path.stem for path in Path(__file__).parents[1].glob('[!_]*.py')} - _NO_VERBS
+    own = {path.stem for path in Path(__file__).parents[1].glob('[!_]*.py')} - {'main'}
     found = {name.replace('_', '-'): f'swarm_consensus.cli.{name}' for name in own}
     for manifest in manifests():
         found |= {verb.name: manifest.module_name(verb.module) for verb in manifest.verbs}

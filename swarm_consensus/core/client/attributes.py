@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from operator import attrgetter
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin
@@ -34,15 +34,28 @@ class _LazyAttribute:
 
 def with_feature_attributes(client: type[ClientT]) -> type[ClientT]:
     """
-    Add the attribute that each manifest declares to a client class.
+    Return a subclass of a client class with the methods that each manifest declares.
 
     :raises TypeError: the name of an attribute is already in use.
     """
-    for manifest in manifests():
-        if (declared := manifest.client) is not None:
-            if hasattr(client, declared.name):
-                raise TypeError(
-                    f'feature {manifest.name}: {client.__name__}.{declared.name} already exists'
-                )
-            setattr(client, declared.name, _LazyAttribute(manifest, declared))
-    return client
+    declared = [(manifest, manifest.client) for manifest in manifests() if manifest.client]
+    bases = [
+        manifest.load(each.twin if issubclass(client, Twin) else each.methods)
+        for manifest, each in declared
+        if not each.name
+    ]
+    extended = type(client.__name__, (client, *bases), {'__module__': client.__module__})
+    for manifest, each in declared:
+        if hasattr(extended, each.name):
+            raise TypeError(
+                f'feature {manifest.name}: {client.__name__}.{each.name} already exists'
+            )
+        if each.name:
+            setattr(extended, each.name, _LazyAttribute(manifest, each))
+    return extended
+
+
+def methods_of(client: ClientMethods | Twin, kind: type[ClientT]) -> ClientT:
+    """Return the methods of one feature with their type: `client.tasks` for `Tasks`."""
+    (name,) = (each.client.name for each in manifests() if each.client and each.owns(kind))
+    return cast(ClientT, getattr(client, name) if name else client)

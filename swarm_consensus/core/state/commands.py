@@ -27,7 +27,6 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     Transaction,
 )
 from swarm_consensus.features.missions.protocol.operations import (
-    PAUSE_FORMAT,
     AnyOperation,
     EndActivity,
     EndKind,
@@ -143,7 +142,7 @@ class TaskCommand:
 
     def __post_init__(self) -> None:
         if sum(each is not None for each in self._operations) != 1:
-            raise ValueError('a command of the book of tasks has exactly one operation')
+            raise ValueError('a task command has exactly one operation')
 
     @property
     def _operations(self) -> tuple[TaskOperation | None, ...]:
@@ -226,6 +225,8 @@ def replicated_types(features: Iterable[Manifest]) -> dict[int, type[ReplicatedT
 REPLICATED_TYPES = replicated_types(manifests())
 COMMAND_TABLE = COMMAND_KINDS | {number: each.command for number, each in REPLICATED_TYPES.items()}
 COMMANDS: Codec[AnyCommand] = Codec(COMMAND_TABLE)
+# From this format on, a stop can pause missions.
+PAUSE_FORMAT = 13
 _FORMATS: dict[type, int] = {
     TransactionCommand: 5,
     TaskWithDataCommand: TASK_DATA_FORMAT,

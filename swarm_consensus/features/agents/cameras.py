@@ -12,9 +12,9 @@ import time
 from rclpy.node import Node, NodeNameNonExistentError
 from sensor_msgs.msg import CompressedImage, Image
 
-from swarm_consensus.client import AsyncioSwarmClient
 from swarm_consensus.core.base.problems import Problems
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
 from swarm_consensus.core.client.discovery import robots_there
 from swarm_consensus.core.client.loops import Loop
 from swarm_consensus.core.client.methods import ClientMethods
@@ -114,7 +114,7 @@ class AsyncioCameras(Twin):
     look = awaited(Cameras.look)
 
 
-def cameras_of(swarm: AsyncioSwarmClient) -> AsyncioCameras:
+def cameras_of(swarm: AsyncioBaseClient) -> AsyncioCameras:
     """Return the cameras that a client can reach."""
     return AsyncioCameras(swarm._bridge, lambda client: Cameras(client._connection))
 
@@ -220,5 +220,5 @@ def _missing(node: Node, namespace: str, camera: str, found: Iterable[str]) -> s
         there = ', '.join(each.strip('/') for each in robots)
         return f"NO SUCH ROBOT: '{robot}' is not there; there are {there or 'none'}"
     if not found:
-        return f"NO CAMERA: '{robot}' publishes no pictures"
+        return f"NO CAMERA: '{robot}' publishes no images"
     return f"NO SUCH CAMERA: '{robot}' has no '{camera}'; it has {', '.join(found)}"

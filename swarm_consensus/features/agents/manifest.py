@@ -20,7 +20,7 @@ def _is_answer(change: Any) -> bool:
 
 MANIFEST = Manifest(
     name='agents',
-    requires=('keyvalue', 'missions', 'recall'),
+    requires=('event_log', 'keyvalue', 'missions', 'objects', 'recall', 'stop', 'tasks'),
     verbs=(Verb('approve', 'cli.approve'), Verb('mcp', 'cli.mcp')),
     schema='checks:SCHEMA',
     rights=(

@@ -25,8 +25,10 @@ from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
 from sensor_msgs.msg import CompressedImage, Image
 
-from swarm_consensus.client import MemoryList, RecalledMemory, Status, SwarmClient
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.attributes import methods_of
+from swarm_consensus.core.client.base_client import BaseClient
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.inference_status import inference_status
@@ -43,6 +45,7 @@ from swarm_consensus.features.agents.judge.question import Case
 from swarm_consensus.features.agents.judge.replies import AnswerError
 from swarm_consensus.features.agents.judge.settings import JUDGE_PARAMETERS
 from swarm_consensus.features.agents.judge.validation import PIXELS_MAX, validate_judge
+from swarm_consensus.features.recall.client import Memories, MemoryList, RecalledMemory
 from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.inference.node.sensors import stamp_and_frame
 from swarm_consensus.inference.pixels import read_image
@@ -91,7 +94,7 @@ class AgentNode(ManagedNode):
         self.autostart = bool(values['autostart'])
         self._entities: list[Callable[[], object]] = []
         self._worker: InferenceWorker[Matter] | None = None
-        self._client: SwarmClient | None = None
+        self._client: BaseClient | None = None
         self._camera: SensorSubscription | None = None
         # Belief sequence numbers continue after the node is reconfigured.
         self._numbers = itertools.count(1)
@@ -134,7 +137,7 @@ class AgentNode(ManagedNode):
             )
             self._entities.append(self._camera.destroy)
         if values['recall']:
-            self._client = SwarmClient(self)
+            self._client = BaseClient(self)
             self._entities.append(self._client.close)
         # Use the steady clock, because the endpoint runs in real time.
         clock = Clock(clock_type=ClockType.STEADY_TIME)
@@ -210,7 +213,7 @@ class AgentNode(ManagedNode):
             self._worker.put(self._subject, matter)
             return
         oldest_s = self.get_clock().now().nanoseconds * 1e-9 - values['recall_age_max']
-        recalled = self._client.memory.recall(
+        recalled = methods_of(self._client, Memories).recall(
             values['recall'],
             kinds=values['recall_kinds'],
             since=max(0.0, oldest_s) if values['recall_age_max'] else 0.0,
@@ -248,7 +251,7 @@ class AgentNode(ManagedNode):
             level = DiagnosticStatus.STALE
             message = f'learns from examples: {learner.learned} of {self._examples}'
         elif self._camera is not None and not (self._last or self._busy):
-            level, message = DiagnosticStatus.STALE, f'no picture on {self._camera.topic_name}'
+            level, message = DiagnosticStatus.STALE, f'no image on {self._camera.topic_name}'
             values = [findings_value([self._silent_topics.finding(self._camera.topic_name)])]
         status = DiagnosticStatus(
             level=level,

@@ -8,13 +8,15 @@ from pathlib import Path
 import sys
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.cli.asking import ask, robot_actions
+from swarm_consensus.core.cli.asking import ask, robot_actions
 from swarm_consensus.core.cli.input import read_file, read_stream
 from swarm_consensus.core.cli.printing import escaped, print_bytes
 from swarm_consensus.core.settings.size_limits import VALUE
 
 if TYPE_CHECKING:
-    from swarm_consensus.client import AsyncioSwarmClient, Item, KeyChange, KeyEvent
+    from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods
+    from swarm_consensus.features.keyvalue.client.values import KeyChange, KeyEvent
+    from swarm_consensus.features.keyvalue.protocol.operations import Item
 
 PAGE = 1000
 
@@ -96,7 +98,7 @@ def line(event: KeyEvent) -> str:
     """Format a change as one line."""
     name = event.kind.name
     if name == 'COMPACTED':
-        return f'{event.index:>8} COMPACTED  changes before are missing; list the keys again'
+        return f'{event.index:>8} COMPACTED  earlier changes are missing; list the keys again'
     told = f'  v{event.version} {shown(event.value)}' if name == 'PUT' else ''
     return f'{event.index:>8} {name:<9} {event.key}{told}'
 
@@ -107,7 +109,7 @@ def run(arguments: argparse.Namespace) -> int:
     return ask(arguments, lambda client: question(arguments, client))
 
 
-async def _get(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _get(arguments: argparse.Namespace, client: AsyncioKeyValueMethods) -> int:
     answer = await client.get(
         arguments.key, linearizable=not arguments.local, timeout=arguments.timeout
     )
@@ -119,14 +121,14 @@ async def _get(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int
     return 0
 
 
-async def _put(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _put(arguments: argparse.Namespace, client: AsyncioKeyValueMethods) -> int:
     change = await client.put(
         arguments.key, value_of(arguments), lease=arguments.lease, **_expected(arguments)
     )
     return _tell(change, f'v{change.version} at index {change.index}')
 
 
-async def _delete(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _delete(arguments: argparse.Namespace, client: AsyncioKeyValueMethods) -> int:
     change = await client.delete(arguments.key, **_expected(arguments))
     return _tell(change, f'deleted at index {change.index}')
 
@@ -150,7 +152,7 @@ def _tell(change: KeyChange, done: str) -> int:
     return 1
 
 
-async def _list(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _list(arguments: argparse.Namespace, client: AsyncioKeyValueMethods) -> int:
     after, more = '', True
     while more:
         page = await client.range(
@@ -168,7 +170,7 @@ async def _list(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> in
     return 0
 
 
-async def _watch(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _watch(arguments: argparse.Namespace, client: AsyncioKeyValueMethods) -> int:
     from_index = 1
     if not arguments.past:
         now = await client.range(count_max=1, linearizable=False, timeout=arguments.timeout)
@@ -182,7 +184,7 @@ async def _watch(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> i
     return 0
 
 
-_QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioSwarmClient], Awaitable[int]]] = {
+_QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioKeyValueMethods], Awaitable[int]]] = {
     'get': _get,
     'put': _put,
     'delete': _delete,

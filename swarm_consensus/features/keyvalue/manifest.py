@@ -5,7 +5,14 @@ from typing import Any
 from swarm_consensus.core.graph.access import NameSpace, Right, Use, offer
 from swarm_consensus.core.graph.name import OUT, ChannelValues, service, topic
 from swarm_consensus.core.graph.reserved import ReservedName
-from swarm_consensus.core.manifest import Manifest, NodeSettings, Part, RuntimePart, Verb
+from swarm_consensus.core.manifest import (
+    ClientAttribute,
+    Manifest,
+    NodeSettings,
+    Part,
+    RuntimePart,
+    Verb,
+)
 
 _READ = Right('read_keys', Use.PRIVATE, 'Read the key-value store.', 'key')
 _WRITE = Right(
@@ -29,6 +36,9 @@ def _read(request: Any) -> tuple[str, ...]:
 MANIFEST = Manifest(
     name='keyvalue',
     consensus_settings=NodeSettings('settings:KeyValueSettings', rank=4, before='record'),
+    client=ClientAttribute(
+        '', 'client.methods:KeyValueMethods', 'client.methods:AsyncioKeyValueMethods'
+    ),
     runtime=(
         RuntimePart(
             'runtime:KeyValueRequests',

@@ -3,10 +3,17 @@
 from swarm_consensus.core.graph.access import NameSpace, Right, Use, offer
 from swarm_consensus.core.graph.name import OUT, ChannelValues, action, service, topic
 from swarm_consensus.core.graph.reserved import ReservedName
-from swarm_consensus.core.manifest import Manifest, NodeSettings, Part, RuntimePart, Verb
+from swarm_consensus.core.manifest import (
+    ClientAttribute,
+    Manifest,
+    NodeSettings,
+    Part,
+    RuntimePart,
+    Verb,
+)
 
 _READ = Right('read_missions', Use.PUBLIC, 'See missions and their history.')
-_QUERY = Right('query_mission', Use.PRIVATE, 'Ask the code of a mission a question.', 'mission')
+_QUERY = Right('query_mission', Use.PRIVATE, 'Query a mission.', 'mission')
 _BEGIN = Right('begin_mission', Use.CHANGE, 'Begin a mission, by the name of its code.', 'name')
 _SIGNAL = Right('signal_mission', Use.CHANGE, 'Send a signal to a mission.', 'mission')
 _CANCEL = Right('cancel_mission', Use.CHANGE, 'Cancel or forget a mission.', 'mission')
@@ -15,6 +22,9 @@ MANIFEST = Manifest(
     name='missions',
     requires=('keyvalue', 'tasks'),
     consensus_settings=NodeSettings('settings:MissionSettings', rank=8),
+    client=ClientAttribute(
+        '', 'client.methods:MissionMethods', 'client.methods:AsyncioMissionMethods'
+    ),
     runtime=(
         RuntimePart(
             'runtime.feature:MissionFeature',
@@ -60,7 +70,7 @@ MANIFEST = Manifest(
         service(
             'query_mission',
             'QueryMission',
-            'Ask the code of a mission a question.',
+            'Query a mission.',
             rank=22,
             stations=offer(_QUERY),
             channel=ChannelValues('MissionQueryRequest', 'MissionQueryResponse', idempotent=True),

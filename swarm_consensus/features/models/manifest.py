@@ -5,7 +5,14 @@ from functools import partial
 from swarm_consensus.core.graph.access import LOCAL, NameSpace, Right, Use, offer
 from swarm_consensus.core.graph.name import IN, OUT, service, topic
 from swarm_consensus.core.graph.reserved import ReservedName
-from swarm_consensus.core.manifest import Manifest, MessageKind, NodeSettings, Part, RuntimePart
+from swarm_consensus.core.manifest import (
+    ClientAttribute,
+    Manifest,
+    MessageKind,
+    NodeSettings,
+    Part,
+    RuntimePart,
+)
 from swarm_consensus.core.transport.frame import TrafficClass
 
 _message = partial(MessageKind, traffic_class=TrafficClass.BULK, named_only=True, log_guests=True)
@@ -16,6 +23,7 @@ _CHANGE = Right('change_models', Use.CHANGE, 'Contribute to shared models and me
 MANIFEST = Manifest(
     name='models',
     consensus_settings=NodeSettings('settings:ModelSettings', rank=2, before='tick'),
+    client=ClientAttribute('', 'client:ModelMethods', 'client:AsyncioModelMethods'),
     runtime=(
         RuntimePart(
             'runtime.feature:ModelFeature',
@@ -61,14 +69,14 @@ MANIFEST = Manifest(
         service(
             'contribute_model',
             'ContributeModel',
-            'Hand in what this robot learnt of a shared model.',
+            "Submit this robot's trained parameters for a shared model.",
             rank=24,
             stations=offer(_CHANGE),
         ),
         service(
             'read_model',
             'ReadModel',
-            'Read the parameters in force of a shared model.',
+            'Read the current parameters of a shared model.',
             rank=25,
             stations=offer(_READ),
         ),

@@ -8,12 +8,14 @@ from pathlib import Path
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli.asking import ask, robot_actions
+from swarm_consensus.core.cli.asking import ask, robot_actions
 from swarm_consensus.core.cli.printing import escaped, print_bytes
 from swarm_consensus.features.keyvalue.cli import shown, value_of
 
 if TYPE_CHECKING:
-    from swarm_consensus.client import AsyncioSwarmClient, SharedEvent, SharedItem, SharedOutcome
+    from swarm_consensus.features.shared_state.client.methods import AsyncioSharedState
+    from swarm_consensus.features.shared_state.client.values import SharedEvent, SharedOutcome
+    from swarm_consensus.features.shared_state.protocol.operations import SharedItem
 
 PAGE = 1000
 
@@ -64,14 +66,14 @@ def row(item: SharedItem) -> str:
 def lines(event: SharedEvent) -> list[str]:
     """Format a change as lines of text."""
     if event.missed:
-        return ['missed    changes before are missing; list the keys again']
+        return ['missed    earlier changes are missing; list the keys again']
     return [row(item) for item in event.items] or [f'removed   {event.key}']
 
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
     question = _QUESTIONS[arguments.action]
-    return ask(arguments, lambda client: question(arguments, client))
+    return ask(arguments, lambda client: question(arguments, client.shared))
 
 
 def _tell(outcome: SharedOutcome) -> int:
@@ -84,8 +86,8 @@ def _tell(outcome: SharedOutcome) -> int:
     return 1
 
 
-async def _get(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
-    answer = await client.shared.get(arguments.key, timeout=arguments.timeout)
+async def _get(arguments: argparse.Namespace, client: AsyncioSharedState) -> int:
+    answer = await client.get(arguments.key, timeout=arguments.timeout)
     answer.raise_for_status()
     if not answer.items or (arguments.raw and answer.value is None):
         print(f"there is nothing under '{arguments.key}'", file=sys.stderr)
@@ -98,36 +100,34 @@ async def _get(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int
     return 0
 
 
-async def _put(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
-    shared, value = client.shared, value_of(arguments)
-    change = shared.assign if arguments.all else shared.put
+async def _put(arguments: argparse.Namespace, client: AsyncioSharedState) -> int:
+    value = value_of(arguments)
+    change = client.assign if arguments.all else client.put
     return _tell(await change(arguments.key, value, timeout=arguments.timeout))
 
 
-async def _add(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
-    change = client.shared.grow if arguments.grow_only else client.shared.add
+async def _add(arguments: argparse.Namespace, client: AsyncioSharedState) -> int:
+    change = client.grow if arguments.grow_only else client.add
     element = arguments.element.encode()
     return _tell(await change(arguments.key, element, timeout=arguments.timeout))
 
 
-async def _remove(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _remove(arguments: argparse.Namespace, client: AsyncioSharedState) -> int:
     key, timeout = arguments.key, arguments.timeout
     if arguments.element is None:
-        return _tell(await client.shared.remove(key, timeout=timeout))
+        return _tell(await client.remove(key, timeout=timeout))
     element = arguments.element.encode()
-    return _tell(await client.shared.discard(key, element, timeout=timeout))
+    return _tell(await client.discard(key, element, timeout=timeout))
 
 
-async def _increment(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
-    return _tell(
-        await client.shared.increment(arguments.key, arguments.amount, timeout=arguments.timeout)
-    )
+async def _increment(arguments: argparse.Namespace, client: AsyncioSharedState) -> int:
+    return _tell(await client.increment(arguments.key, arguments.amount, timeout=arguments.timeout))
 
 
-async def _list(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _list(arguments: argparse.Namespace, client: AsyncioSharedState) -> int:
     after, more = '', True
     while more:
-        page = await client.shared.list(
+        page = await client.list(
             arguments.prefix, after=after, count_max=PAGE, timeout=arguments.timeout
         )
         page.raise_for_status()
@@ -138,9 +138,9 @@ async def _list(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> in
     return 0
 
 
-async def _watch(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _watch(arguments: argparse.Namespace, client: AsyncioSharedState) -> int:
     left = arguments.count
-    async for event in client.shared.changes(arguments.prefix):
+    async for event in client.changes(arguments.prefix):
         print('\n'.join(map(escaped, lines(event))), flush=True)
         left -= 1
         if left == 0:
@@ -148,7 +148,7 @@ async def _watch(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> i
     return 0
 
 
-_QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioSwarmClient], Awaitable[int]]] = {
+_QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioSharedState], Awaitable[int]]] = {
     'get': _get,
     'put': _put,
     'add': _add,

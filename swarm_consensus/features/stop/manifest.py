@@ -27,7 +27,6 @@ _BUTTON = (_STOP.when(lambda button: button.data), _UNPRESSED.when(lambda button
 
 MANIFEST = Manifest(
     name='stop',
-    requires=('missions',),
     consensus_settings=NodeSettings('settings:StopSettings', rank=5, before='record'),
     runtime=(
         RuntimePart(
@@ -50,7 +49,7 @@ MANIFEST = Manifest(
     ),
     commands=(LogCommandKind(16, 'protocol.releases:StopReleases', format=7),),
     records=(RecordKind('stops', 1, 'runtime.records:KeptStops'),),
-    verbs=(Verb('stop', 'cli'),),
+    verbs=(Verb('stop', 'cli.stop'),),
     client=ClientAttribute('fleet', 'client:Fleet', 'client:AsyncioFleet'),
     part=Part('node.services:StopServices'),
     schema='checks:SCHEMA',

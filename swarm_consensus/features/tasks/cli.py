@@ -7,12 +7,12 @@ from collections.abc import Awaitable, Callable
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli.asking import ask, robot_actions
 from swarm_consensus.core.cli.arguments import metres, quantity, seconds
+from swarm_consensus.core.cli.asking import ask, robot_actions
 from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:
-    from swarm_consensus.client import AsyncioSwarmClient, TaskOutcome, TaskState
+    from swarm_consensus.features.tasks.client.methods import AsyncioTasks, TaskOutcome, TaskState
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -78,7 +78,7 @@ def run(arguments: argparse.Namespace) -> int:
         print('give x and y, or --at with the id of an object', file=sys.stderr)
         return 2
     question = _QUESTIONS[arguments.action]
-    return ask(arguments, lambda client: question(arguments, client))
+    return ask(arguments, lambda client: question(arguments, client.tasks))
 
 
 def _tell(outcome: TaskOutcome) -> int:
@@ -88,9 +88,9 @@ def _tell(outcome: TaskOutcome) -> int:
     return 1
 
 
-async def _add(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
     try:
-        outcome = await client.tasks.add(
+        outcome = await client.add(
             arguments.task,
             arguments.x,
             arguments.y,
@@ -116,16 +116,14 @@ async def _add(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int
     return _tell(outcome)
 
 
-async def _cancel(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
-    return _tell(
-        await client.tasks.cancel(arguments.task, arguments.why, timeout=arguments.timeout)
-    )
+async def _cancel(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
+    return _tell(await client.cancel(arguments.task, arguments.why, timeout=arguments.timeout))
 
 
-async def _list(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _list(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
     after, more = '', True
     while more:
-        page = await client.tasks.list(
+        page = await client.list(
             arguments.task,
             prefix=arguments.prefix,
             after=after,
@@ -143,7 +141,7 @@ async def _list(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> in
     return 0
 
 
-_QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioSwarmClient], Awaitable[int]]] = {
+_QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioTasks], Awaitable[int]]] = {
     'add': _add,
     'cancel': _cancel,
     'list': _list,

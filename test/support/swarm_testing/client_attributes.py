@@ -10,5 +10,5 @@ def attribute_classes() -> dict[str, tuple[type, type]]:
     return {
         each.client.name: (each.load(each.client.methods), each.load(each.client.twin))
         for each in manifests()
-        if each.client is not None
+        if each.client and each.client.name
     }

@@ -13,9 +13,9 @@ from dataclasses import dataclass
 import numpy as np
 
 from swarm_consensus.examples._small_network import accuracy, train
-from swarm_consensus.features.models.protocol.architecture import Architecture, Tensor
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
 from swarm_consensus.features.models.protocol.quantise import Encoding
+from swarm_consensus.inference.parameters.architecture import Architecture, Tensor
 from swarm_testing.model_swarm import ModelSwarm
 from swarm_testing.small_network import first_parameters
 

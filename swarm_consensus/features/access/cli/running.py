@@ -23,7 +23,8 @@ from swarm_consensus.features.access.manifest import FORMAT
 from swarm_consensus.features.access.messages import KeyReport
 
 if TYPE_CHECKING:
-    from swarm_consensus.client import AsyncioSwarmClient
+    from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
+    from swarm_consensus.features.access.client import AsyncioKeyMethods
 
 # How long the command waits for the robots in reach to confirm a change.
 CONFIRM_S, POLL_S = 3.0, 0.1
@@ -49,7 +50,7 @@ class KeyOrder:
     trust: str = ''
 
 
-async def list_keys(client: AsyncioSwarmClient, timeout: float) -> int:
+async def list_keys(client: AsyncioBaseClient, timeout: float) -> int:
     """Print the keys as one robot knows them."""
     report = await _read(client, timeout)
     lines = [f'valid keys, as {report.robot} knows them:']
@@ -63,7 +64,7 @@ async def list_keys(client: AsyncioSwarmClient, timeout: float) -> int:
 
 
 async def change_keys(
-    client: AsyncioSwarmClient, swarm: Swarm, keys: Keys, order: KeyOrder, timeout: float
+    client: AsyncioBaseClient, swarm: Swarm, keys: Keys, order: KeyOrder, timeout: float
 ) -> int:
     """
     Sign and commit a change, and print where it holds; return 0 if all robots in reach confirm it.
@@ -82,7 +83,7 @@ async def change_keys(
 
 
 async def _change(
-    client: AsyncioSwarmClient,
+    client: AsyncioBaseClient,
     swarm: Swarm,
     keys: Keys,
     order: KeyOrder,
@@ -121,7 +122,7 @@ async def _change(
 
 
 async def _confirmed_history(
-    client: AsyncioSwarmClient,
+    client: AsyncioBaseClient,
     swarm: Swarm,
     order: KeyOrder,
     report: KeyReport,
@@ -170,7 +171,7 @@ def _done_by(order: KeyOrder, report: KeyReport) -> KeyringChange | None:
 
 
 async def _commit(
-    client: AsyncioSwarmClient,
+    client: AsyncioBaseClient,
     change: KeyringChange,
     robot: str,
     holders: set[str],
@@ -184,7 +185,7 @@ async def _commit(
     :param cut_off: whether announcements are watched.
     :raises ValueError: the change was not made, or its outcome is unknown.
     """
-    request = asyncio.create_task(client.keys.commit(change, timeout=timeout))
+    request = asyncio.create_task(_keys(client).commit(change, timeout=timeout))
     await _wait(lambda: request.done() or bool(holders), math.inf)
     if not request.done():
         request.cancel()
@@ -198,7 +199,7 @@ async def _commit(
         return
     advice = 'This command has changed nothing'
     if answer.status is Status.UNKNOWN:
-        advice = 'Check with --list whether the change holds; repeating the command is safe'
+        advice = 'Check with --list whether the change took effect; repeating the command is safe'
     raise ValueError(escaped(f'{answer.status.name}: {answer.reason}. {advice}'))
 
 
@@ -209,11 +210,11 @@ async def _wait(condition: Callable[[], bool], timeout: float) -> None:
 
 
 async def _await_confirmations(
-    client: AsyncioSwarmClient, report: KeyReport, number: int, timeout: float
+    client: AsyncioBaseClient, report: KeyReport, number: int, timeout: float
 ) -> int:
     deadline = time.monotonic() + CONFIRM_S
     while True:
-        latest = (await client.keys.read(number, timeout=timeout)).report
+        latest = (await _keys(client).read(number, timeout=timeout)).report
         if (latest is not None and not _unconfirmed(latest, number)) or time.monotonic() > deadline:
             break
         await asyncio.sleep(POLL_S)
@@ -229,11 +230,11 @@ def _print_confirmations(report: KeyReport, number: int) -> int:
     return 1 if _unconfirmed(report, number) else 0
 
 
-async def _read(client: AsyncioSwarmClient, timeout: float) -> KeyReport:
+async def _read(client: AsyncioBaseClient, timeout: float) -> KeyReport:
     """Return a report with all changes."""
     changes: tuple[KeyringChange, ...] = ()
     while True:
-        answer = await client.keys.read(len(changes), timeout=timeout)
+        answer = await _keys(client).read(len(changes), timeout=timeout)
         if (report := answer.report) is None:
             hint = 'a robot without keys, or of an older release, does not list keys'
             raise ValueError(escaped(f'{answer.status.name}: {answer.reason}; {hint}'))
@@ -317,3 +318,11 @@ def _confirmations(report: KeyReport, number: int) -> list[str]:
         ('not in reach; it holds there only after they are back', report.absent),
     )
     return [f'{text}: {", ".join(robots)}' for text, robots in groups if robots]
+
+
+def _keys(client: AsyncioBaseClient) -> AsyncioKeyMethods:
+    # Imported late, because the other actions of `swarm keys` need no ROS.
+    from swarm_consensus.core.client.attributes import methods_of
+    from swarm_consensus.features.access.client import AsyncioKeyMethods
+
+    return methods_of(client, AsyncioKeyMethods)

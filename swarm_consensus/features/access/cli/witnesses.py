@@ -22,11 +22,11 @@ from swarm_consensus.features.access.messages import ATTESTATION, announcement_l
 from swarm_consensus.srv import Range
 
 if TYPE_CHECKING:
-    from swarm_consensus.client import AsyncioSwarmClient
+    from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
 
 
 async def attesting_robots(
-    client: AsyncioSwarmClient, swarm: Swarm, history: KeyHistory, timeout: float
+    client: AsyncioBaseClient, swarm: Swarm, history: KeyHistory, timeout: float
 ) -> list[str]:
     """
     Return the robots of swarm.yaml that sign the head of a history; a majority ends the wait.
@@ -78,7 +78,7 @@ def _ask_attestation(
 
 
 async def watch_announcements(
-    client: AsyncioSwarmClient, head: bytes, announced: Callable[[list[str]], object]
+    client: AsyncioBaseClient, head: bytes, announced: Callable[[list[str]], object]
 ) -> None:
     """
     Report the robots that the station has heard announce a change, until the client is closed.

@@ -17,15 +17,18 @@ import socket
 from typing import Any
 import uuid
 
-from swarm_consensus.client import AsyncioSwarmClient, KeyChange, KeyRange, Status, SwarmClientError
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.errors import SwarmClientError
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.agents.manifest import APPROVALS, NO, YES
+from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods
+from swarm_consensus.features.keyvalue.client.values import KeyChange, KeyRange
 from swarm_consensus.features.keyvalue.protocol.operations import Item, ResultStatus
 
 # A person must read the whole request, so it has to fit on one screen.
 CHARACTERS_MAX = 2000
-TOO_LATE = 'too late: it no longer waits'
+TOO_LATE = 'too late: the question is no longer pending'
 REQUEST_S = 10.0
 # Lease margin: a question expires if its assistant dies, but not before its timeout.
 SPARE_S = 2 * REQUEST_S
@@ -59,7 +62,7 @@ class Approvals:
     :param wait_s: timeout for an answer.
     """
 
-    def __init__(self, swarm: AsyncioSwarmClient, wait_s: float) -> None:
+    def __init__(self, swarm: AsyncioKeyValueMethods, wait_s: float) -> None:
         self._swarm = swarm
         self._wait_s = wait_s
         self._asker = f'{socket.gethostname()}:{os.getpid()}'
@@ -143,7 +146,7 @@ class Approvals:
         return (await self._swarm.get(key, timeout=REQUEST_S)).value or b''
 
 
-async def open_questions(swarm: AsyncioSwarmClient) -> AsyncIterator[list[PendingApproval]]:
+async def open_questions(swarm: AsyncioKeyValueMethods) -> AsyncIterator[list[PendingApproval]]:
     """
     Yield all pending questions, initially and after each change.
 
@@ -155,12 +158,12 @@ async def open_questions(swarm: AsyncioSwarmClient) -> AsyncIterator[list[Pendin
         yield await questions_now(swarm)
 
 
-async def questions_now(swarm: AsyncioSwarmClient) -> list[PendingApproval]:
+async def questions_now(swarm: AsyncioKeyValueMethods) -> list[PendingApproval]:
     """Return the pending questions; see `open_questions`."""
     return questions_in((await _read(swarm)).items)
 
 
-async def _read(swarm: AsyncioSwarmClient) -> KeyRange:
+async def _read(swarm: AsyncioKeyValueMethods) -> KeyRange:
     found = await swarm.range(APPROVALS, linearizable=False, timeout=REQUEST_S)
     return found.raise_for_status()
 
@@ -172,7 +175,7 @@ def questions_in(items: tuple[Item, ...]) -> list[PendingApproval]:
 
 
 async def answer(
-    swarm: AsyncioSwarmClient, question: PendingApproval, yes: bool, timeout: float = REQUEST_S
+    swarm: AsyncioKeyValueMethods, question: PendingApproval, yes: bool, timeout: float = REQUEST_S
 ) -> str:
     """Answer a question if it is unchanged; return the reason for failure, or ''."""
     put = await swarm.put(

@@ -7,7 +7,8 @@ from contextlib import suppress
 
 from mcp.server.mcpserver.exceptions import ToolError
 
-from swarm_consensus.client import AsyncioSwarmClient, SwarmClientError
+from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
+from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.features.agents.texts import quoted
 
 
@@ -18,7 +19,7 @@ class RobotLink:
     :param swarm: a client that is not open yet.
     """
 
-    def __init__(self, swarm: AsyncioSwarmClient) -> None:
+    def __init__(self, swarm: AsyncioBaseClient) -> None:
         self._swarm = swarm
         self._attempt: asyncio.Task[str]
 

@@ -11,7 +11,7 @@ from mcp.server.mcpserver import Context
 from mcp.server.mcpserver.exceptions import ToolError
 from mcp.types import CallToolResult, InputRequiredResult, ToolAnnotations
 
-from swarm_consensus.client import AsyncioSwarmClient
+from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
 from swarm_consensus.core.ros.message_fields import check_text
 from swarm_consensus.core.settings.problems import did_you_mean, listed
 from swarm_consensus.features.agents.assistant.answers import Result
@@ -72,12 +72,12 @@ class SwarmServer(MCPServer[None]):
                 problems = [f'{".".join(map(str, each["loc"]))}: {each["msg"]}' for each in found()]
         raise ToolError(
             f'WRONG ARGUMENTS, and nothing has changed: {"; ".join(problems)}. '
-            f'Call it so: {_usage(name, schema)}'
+            f'Usage: {_usage(name, schema)}'
         )
 
 
 def make_server(
-    swarm: AsyncioSwarmClient, grants: Grants, approvals: Approvals, link: RobotLink | None = None
+    swarm: AsyncioBaseClient, grants: Grants, approvals: Approvals, link: RobotLink | None = None
 ) -> MCPServer[None]:
     """
     Create a server that exposes the swarm tools.

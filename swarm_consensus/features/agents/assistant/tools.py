@@ -16,9 +16,11 @@ from typing import Any
 from mcp.server.mcpserver import Image
 from mcp.server.mcpserver.exceptions import ToolError
 
-from swarm_consensus.client import AsyncioSwarmClient, Decision, LogRecord
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
+from swarm_consensus.core.client.attributes import methods_of
+from swarm_consensus.core.client.values import Decision
 from swarm_consensus.features.agents.assistant.answers import (
     Result,
     answered,
@@ -37,7 +39,14 @@ from swarm_consensus.features.agents.assistant.pages import (
 from swarm_consensus.features.agents.cameras import CameraError, cameras_of
 from swarm_consensus.features.agents.images import jpeg
 from swarm_consensus.features.agents.texts import quoted
+from swarm_consensus.features.event_log.client.methods import AsyncioEventLog
+from swarm_consensus.features.event_log.client.values import LogRecord
+from swarm_consensus.features.missions.client.methods import AsyncioMissionMethods
 from swarm_consensus.features.missions.client.pages import MissionPages
+from swarm_consensus.features.objects.client import AsyncioObjects
+from swarm_consensus.features.recall.client import AsyncioMemories
+from swarm_consensus.features.stop.client import AsyncioFleet
+from swarm_consensus.features.tasks.client.methods import AsyncioTasks
 from swarm_consensus.inference.errors import FrameError
 
 # Time spent collecting the current decisions.
@@ -53,9 +62,15 @@ class SwarmTools:
     :param swarm: a connected client.
     """
 
-    def __init__(self, swarm: AsyncioSwarmClient) -> None:
+    def __init__(self, swarm: AsyncioBaseClient) -> None:
         self._swarm = swarm
         self._cameras = cameras_of(swarm)
+        self._fleet = methods_of(swarm, AsyncioFleet)
+        self._log = methods_of(swarm, AsyncioEventLog)
+        self._memory = methods_of(swarm, AsyncioMemories)
+        self._missions = methods_of(swarm, AsyncioMissionMethods)
+        self._objects = methods_of(swarm, AsyncioObjects)
+        self._tasks = methods_of(swarm, AsyncioTasks)
 
     # -- read-only tools ---------------------------------------------------------------------------
 
@@ -115,7 +130,7 @@ class SwarmTools:
             cursor: cursor from the previous result, to read the next page.
         """
         after = position_of('objects', cursor, '')
-        found = await answered(self._swarm.objects())
+        found = await answered(self._objects())
         objects = {each.id: each for each in found.objects}
         return {'frame': plain(found.frame)} | _by_name('objects', objects, after)
 
@@ -128,7 +143,7 @@ class SwarmTools:
             cursor: cursor from the previous result, to read the next page.
         """
         after = position_of('tasks', cursor, '')
-        found = await answered(self._swarm.tasks.list(ended=ended, after=after))
+        found = await answered(self._tasks.list(ended=ended, after=after))
         return page('tasks', ((each.task, plain(each)) for each in found.tasks), found.more)
 
     async def read_missions(self, cursor: str = '') -> Result:
@@ -138,9 +153,9 @@ class SwarmTools:
         Args:
             cursor: cursor from the previous result, to read the next page.
         """
-        pages = MissionPages(lambda first: answered(self._swarm.missions(first=first)))
+        pages = MissionPages(lambda first: answered(self._missions.missions(first=first)))
         found = await pages.read(position_of('missions', cursor, ''))
-        assert found is not None, '`answered` raises where there is no answer'
+        assert found is not None, '`answered` raises if there is no answer'
         missions, more = found
         return page('missions', ((each.mission, plain(each)) for each in missions), more)
 
@@ -179,7 +194,7 @@ class SwarmTools:
         skipped = position_of('memories', cursor, 0)
         since = time.time() - 60.0 * minutes if minutes > 0.0 else 0.0
         answer = await answered(
-            self._swarm.memory.recall(
+            self._memory.recall(
                 text,
                 near=near,
                 since=since,
@@ -215,15 +230,15 @@ class SwarmTools:
             last: number of events, up to 100.
             cursor: cursor from the previous result, to read older events.
         """
-        oldest = await answered(self._swarm.log.read(stream, count_max=1))
+        oldest = await answered(self._log.read(stream, count_max=1))
         first = oldest.records[0].offset if oldest.records else oldest.end
         # The robot flushes buffered events after a read, so only a second read finds the true end.
-        newest = await answered(self._swarm.log.read(stream, new=True))
+        newest = await answered(self._log.read(stream, new=True))
         end = min(position_of('events', cursor, newest.end), newest.end)
         start = max(first, end - max(1, min(last, 100)))
         records: list[LogRecord] = []
         while start < end:
-            read = await answered(self._swarm.log.read(stream, offset=start, count_max=end - start))
+            read = await answered(self._log.read(stream, offset=start, count_max=end - start))
             records = [each for each in read.records if each.offset < end]
             if read.next >= end or not records:
                 break
@@ -290,7 +305,7 @@ class SwarmTools:
             target: name of the related entity.
         """
         edges = [(relation, target)] if relation or target else []
-        await answered(self._swarm.memory.remember(text, about=about, kind=kind, relations=edges))
+        await answered(self._memory.remember(text, about=about, kind=kind, relations=edges))
         return {'status': 'the robot remembers it'}
 
     async def add_task(
@@ -314,12 +329,12 @@ class SwarmTools:
             data: additional data for the robot.
         """
         place = {'at': at} if at else {'x': x, 'y': y}
-        asked = self._swarm.tasks.add(task, **place, capabilities=needs or (), data=data)
+        asked = self._tasks.add(task, **place, capabilities=needs or (), data=data)
         return await done(asked)
 
     async def cancel_task(self, task: str, why: str = '') -> Result:
         """Cancel a task; it ends as soon as the assigned robots have stopped."""
-        return await done(self._swarm.tasks.cancel(task, why))
+        return await done(self._tasks.cancel(task, why))
 
     async def begin_mission(self, mission: str, name: str, given: Any = None) -> Result:
         """
@@ -330,16 +345,16 @@ class SwarmTools:
             name: name of the mission function.
             given: input of the mission function, as JSON.
         """
-        return await done(self._swarm.begin_mission(mission, name, given))
+        return await done(self._missions.begin_mission(mission, name, given))
 
     async def signal_mission(self, mission: str, signal: str, payload: Any = None) -> Result:
         """Send a signal to a running mission."""
-        asked = self._swarm.signal_mission(mission, signal, payload)
+        asked = self._missions.signal_mission(mission, signal, payload)
         return await done(asked)
 
     async def stop_robots(self) -> Result:
         """Stop all robots immediately. Only a person can let them move again."""
-        answer = await received(self._swarm.fleet.stop())
+        answer = await received(self._fleet.stop())
         if answer.reason:
             reason = quoted(answer.reason)
             raise ToolError(f'NO ROBOT HAS ANSWERED, so they may still move: {reason}')

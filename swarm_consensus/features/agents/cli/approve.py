@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING
 
 from rich.cells import chop_cells
 
-from swarm_consensus.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:
-    from swarm_consensus.client import AsyncioSwarmClient
     from swarm_consensus.features.agents.assistant.approvals import PendingApproval
+    from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods
 
 HOW = 'type `yes` or `no`, and the number of the question'
 BELL = '\a'
@@ -34,7 +34,7 @@ def run(arguments: argparse.Namespace) -> int:
         print('swarm approve needs a terminal with a person at it', file=sys.stderr)
         return 2
 
-    async def question(client: AsyncioSwarmClient) -> int:
+    async def question(client: AsyncioKeyValueMethods) -> int:
         print('waiting for questions of assistants; end with Ctrl-C', flush=True)
         questions = OpenQuestions(client, arguments.timeout)
         following = asyncio.create_task(questions.follow())
@@ -74,7 +74,7 @@ class OpenQuestions:
     read.
     """
 
-    def __init__(self, client: AsyncioSwarmClient, timeout: float) -> None:
+    def __init__(self, client: AsyncioKeyValueMethods, timeout: float) -> None:
         self._client = client
         self._timeout = timeout
         self._numbers: dict[str, int] = {}
@@ -89,7 +89,7 @@ class OpenQuestions:
             for number, question in list(self._open.items()):
                 if question.key not in there:
                     del self._open[number]
-                    print(f'{number}: no longer waits', flush=True)
+                    print(f'{number}: no longer pending', flush=True)
             for question in questions:
                 if question.key not in self._numbers:
                     number = self._numbers[question.key] = len(self._numbers) + 1
@@ -111,7 +111,7 @@ class OpenQuestions:
         number = int(words[1])
         question = self._open.pop(number, None)
         if question is None:
-            return f'no question {number} waits'
+            return f'question {number} is not pending'
         problem = await answer(self._client, question, words[0] == 'yes', self._timeout)
         return f'{number}: {problem or words[0]}'
 

@@ -6,7 +6,7 @@ import argparse
 import asyncio
 import sys
 
-from swarm_consensus.cli.asking import add_robot_arguments
+from swarm_consensus.core.cli.asking import add_robot_arguments
 from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.features.agents.settings import AssistantSettings
 
@@ -36,19 +36,23 @@ def run(arguments: argparse.Namespace) -> int:
             raise
         print(MISSING, file=sys.stderr)
         return 1
-    from swarm_consensus.client import SwarmClient
+    from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
+    from swarm_consensus.core.client.attributes import methods_of
     from swarm_consensus.features.agents.assistant.approvals import Approvals
     from swarm_consensus.features.agents.assistant.grants import Grants
     from swarm_consensus.features.agents.assistant.robot_link import RobotLink
+    from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods
 
-    where = {'namespace': arguments.namespace} if arguments.namespace else {}
+    namespace = arguments.namespace or ''
     robot = '' if arguments.namespace else arguments.robot
 
     async def serve() -> None:
-        swarm = SwarmClient.connect(robot, **where, timeout=arguments.timeout)
+        swarm = AsyncioBaseClient(robot, namespace=namespace, discovery_timeout=arguments.timeout)
         async with RobotLink(swarm) as link:
             grants = Grants(settings.grants, settings.confirm)
-            approvals = Approvals(swarm, settings.confirm_timeout)
+            approvals = Approvals(
+                methods_of(swarm, AsyncioKeyValueMethods), settings.confirm_timeout
+            )
             server = make_server(swarm, grants, approvals, link)
             if arguments.port is None:
                 await server.run_stdio_async()

@@ -15,10 +15,10 @@ import sys
 import time
 from typing import TYPE_CHECKING, Any
 
-from swarm_consensus.cli.asking import ask, robot_actions
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.base.quantities import read_time
 from swarm_consensus.core.cli.arguments import file_name
+from swarm_consensus.core.cli.asking import ask, robot_actions
 from swarm_consensus.core.cli.input import SETTINGS_FILE, read_file
 from swarm_consensus.core.cli.printing import escaped, print_json
 from swarm_consensus.features.keyvalue.cli import shown
@@ -29,10 +29,10 @@ _QUOTED = re.compile(r"""(?P<value>"[^"]*"|'[^']*')\s*(#.*)?""")
 _COMMENT = re.compile(r'\s+#.*|^#(\s.*)?$')
 
 if TYPE_CHECKING:
-    from swarm_consensus.client import AsyncioSwarmClient, LogRecord
     from swarm_consensus.features.event_log.client.methods import AsyncioEventLog
     from swarm_consensus.features.event_log.client.reader import LogReader
     from swarm_consensus.features.event_log.client.shared_log import SharedLog
+    from swarm_consensus.features.event_log.client.values import LogRecord
 
 
 def kafka_target(address: str, file: Path | None) -> tuple[dict[str, str], str]:
@@ -55,7 +55,7 @@ def _settings(file: Path) -> dict[str, str]:
     try:
         lines = read_file(file, SETTINGS_FILE).decode('utf-8-sig').splitlines()
     except UnicodeError:
-        raise ValueError(f'{file}: no text in UTF-8') from None
+        raise ValueError(f'{file}: not valid UTF-8') from None
     settings = {}
     for number, line in enumerate(map(str.strip, lines), start=1):
         if line and not line.startswith(('#', ';', '!')):
@@ -141,7 +141,7 @@ def run(arguments: argparse.Namespace) -> int:
         return 1
     question = _QUESTIONS[arguments.action]
     try:
-        return ask(arguments, lambda client: question(arguments, client))
+        return ask(arguments, lambda client: question(arguments, client.log))
     except KeyboardInterrupt:
         return 0
 
@@ -185,18 +185,18 @@ def _since(arguments: argparse.Namespace) -> float | None:
         if arguments.since:
             raise ValueError('give one of --offset and --since')
         if not 0 <= arguments.offset < 2**63:
-            raise ValueError(f'offset {arguments.offset} never was')
+            raise ValueError(f'offset {arguments.offset} is out of range')
     return read_time(arguments.since, time.time()) if arguments.since else None
 
 
-def _log(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> AsyncioEventLog | SharedLog:
+def _log(arguments: argparse.Namespace, client: AsyncioEventLog) -> AsyncioEventLog | SharedLog:
     """Return the event log that the arguments select: the robot's own or a shared one."""
     if arguments.shared is None:
-        return client.log
-    return client.log.shared([robot.strip() for robot in arguments.shared.split(',')])
+        return client
+    return client.shared([robot.strip() for robot in arguments.shared.split(',')])
 
 
-def _records(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> LogReader:
+def _records(arguments: argparse.Namespace, client: AsyncioEventLog) -> LogReader:
     """Return a reader that starts at the requested offset or time."""
     since = _since(arguments)
     log = _log(arguments, client)
@@ -204,7 +204,7 @@ def _records(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> LogRe
 
 
 async def _print(arguments: argparse.Namespace, records: LogReader) -> int:
-    from swarm_consensus.client import RecordsGoneError
+    from swarm_consensus.features.event_log.client.values import RecordsGoneError
 
     left = arguments.count
     while True:
@@ -224,11 +224,11 @@ async def _print(arguments: argparse.Namespace, records: LogReader) -> int:
             return 0
 
 
-async def _read(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _read(arguments: argparse.Namespace, client: AsyncioEventLog) -> int:
     return await _print(arguments, _records(arguments, client))
 
 
-async def _tail(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _tail(arguments: argparse.Namespace, client: AsyncioEventLog) -> int:
     log, offset = _log(arguments, client), None
     if arguments.last > 0:
         page = await log.read(arguments.stream, new=True, timeout=arguments.timeout)
@@ -237,8 +237,8 @@ async def _tail(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> in
     return await _print(arguments, records)
 
 
-async def _list(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
-    answer = await client.log.list(timeout=arguments.timeout)
+async def _list(arguments: argparse.Namespace, client: AsyncioEventLog) -> int:
+    answer = await client.list(timeout=arguments.timeout)
     for each in answer.raise_for_status().streams:
         topic = f'  from {each.topic}' if each.topic else ''
         span = f'{each.start}..{each.end - 1}' if each.end > each.start else 'empty'
@@ -246,7 +246,7 @@ async def _list(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> in
     return 0
 
 
-async def _append(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _append(arguments: argparse.Namespace, client: AsyncioEventLog) -> int:
     answer = await _log(arguments, client).append(
         arguments.stream, arguments.text, key=arguments.key, timeout=arguments.timeout
     )
@@ -257,7 +257,7 @@ async def _append(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> 
     return 1
 
 
-async def _export(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _export(arguments: argparse.Namespace, client: AsyncioEventLog) -> int:
     from swarm_consensus.features.event_log.client.export import export
 
     if '://' in arguments.target:
@@ -282,9 +282,9 @@ async def _export(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> 
     return 0
 
 
-async def _export_to_kafka(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _export_to_kafka(arguments: argparse.Namespace, client: AsyncioEventLog) -> int:
     if find_spec('confluent_kafka') is None:
-        raise ValueError('the export needs a client of Kafka: pip install confluent-kafka')
+        raise ValueError('the export needs a Kafka client: pip install confluent-kafka')
     from swarm_consensus.features.event_log.client.epochs import SHARED
     from swarm_consensus.features.event_log.client.kafka_export import KafkaExport
     from swarm_consensus.features.event_log.client.kafka_topic import KafkaTopic
@@ -312,7 +312,7 @@ def _warn(text: str) -> None:
     print(escaped(text), file=sys.stderr)
 
 
-async def _play(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _play(arguments: argparse.Namespace, client: AsyncioEventLog) -> int:
     from swarm_consensus.features.event_log.client.export import play
 
     records = _records(arguments, client)
@@ -320,7 +320,7 @@ async def _play(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> in
     return 0
 
 
-_QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioSwarmClient], Awaitable[int]]] = {
+_QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioEventLog], Awaitable[int]]] = {
     'list': _list,
     'tail': _tail,
     'read': _read,

@@ -9,12 +9,13 @@ import json
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli.asking import ask, robot_actions
 from swarm_consensus.core.base.json_text import json_text
+from swarm_consensus.core.cli.asking import ask, robot_actions
 from swarm_consensus.core.cli.printing import escaped, print_json
 
 if TYPE_CHECKING:
-    from swarm_consensus.client import AsyncioSwarmClient, MissionChange, MissionReport
+    from swarm_consensus.features.missions.client.methods import AsyncioMissionMethods
+    from swarm_consensus.features.missions.client.values import MissionChange, MissionReport
 
 POLL_S = 0.2
 
@@ -72,7 +73,7 @@ def run(arguments: argparse.Namespace) -> int:
     return ask(arguments, lambda client: question(arguments, client))
 
 
-async def _list(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _list(arguments: argparse.Namespace, client: AsyncioMissionMethods) -> int:
     first, more = 1, True
     while more:
         found = await client.missions(arguments.prefix, first=first, timeout=arguments.timeout)
@@ -83,7 +84,7 @@ async def _list(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> in
     return 0
 
 
-async def _show(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _show(arguments: argparse.Namespace, client: AsyncioMissionMethods) -> int:
     first, more = 1, True
     while more:
         found = await client.mission(
@@ -100,7 +101,7 @@ async def _show(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> in
     return 0
 
 
-async def _begin(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _begin(arguments: argparse.Namespace, client: AsyncioMissionMethods) -> int:
     return _tell(
         await client.begin_mission(
             arguments.mission,
@@ -111,7 +112,7 @@ async def _begin(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> i
     )
 
 
-async def _signal(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _signal(arguments: argparse.Namespace, client: AsyncioMissionMethods) -> int:
     return _tell(
         await client.signal_mission(
             arguments.mission,
@@ -122,17 +123,17 @@ async def _signal(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> 
     )
 
 
-async def _cancel(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _cancel(arguments: argparse.Namespace, client: AsyncioMissionMethods) -> int:
     return _tell(
         await client.cancel_mission(arguments.mission, arguments.reason, timeout=arguments.timeout)
     )
 
 
-async def _forget(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _forget(arguments: argparse.Namespace, client: AsyncioMissionMethods) -> int:
     return _tell(await client.forget_mission(arguments.mission, timeout=arguments.timeout))
 
 
-async def _query(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _query(arguments: argparse.Namespace, client: AsyncioMissionMethods) -> int:
     found = await client.query_mission(
         arguments.mission,
         arguments.name,
@@ -146,7 +147,7 @@ async def _query(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> i
     return 0
 
 
-async def _wait(arguments: argparse.Namespace, client: AsyncioSwarmClient) -> int:
+async def _wait(arguments: argparse.Namespace, client: AsyncioMissionMethods) -> int:
     while True:
         found = await client.mission(arguments.mission, count_max=1, timeout=arguments.timeout)
         mission = found.raise_for_status().missions[0]
@@ -168,7 +169,7 @@ def _tell(change: MissionChange) -> int:
     return 1
 
 
-_QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioSwarmClient], Awaitable[int]]] = {
+_QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioMissionMethods], Awaitable[int]]] = {
     'list': _list,
     'show': _show,
     'begin': _begin,

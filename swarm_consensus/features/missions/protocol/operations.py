@@ -24,8 +24,8 @@ from swarm_consensus.features.missions.protocol.bounds import (
 )
 from swarm_consensus.features.missions.protocol.events import AnyCommandEvent
 
-# Format version that introduced `Pause`, and the duration of one `Pause` in committed time.
-PAUSE_FORMAT, PAUSE_MS = 13, 3000
+# Duration of one `Pause` in committed time.
+PAUSE_MS = 3000
 
 
 @value

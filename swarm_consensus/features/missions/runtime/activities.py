@@ -13,6 +13,7 @@ from dataclasses import dataclass, replace
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime_types.events import Notice, Output
+from swarm_consensus.core.state.commands import PAUSE_FORMAT
 from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.features.missions.engine.registry import Registry
 from swarm_consensus.features.missions.engine.texts import short
@@ -38,7 +39,6 @@ from swarm_consensus.features.missions.protocol.bounds import (
     PAYLOAD_BYTES_MAX,
 )
 from swarm_consensus.features.missions.protocol.operations import (
-    PAUSE_FORMAT,
     Attempt,
     AttemptHeartbeat,
     EndActivity,

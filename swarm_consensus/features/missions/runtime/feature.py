@@ -16,6 +16,7 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime_types.events import Notice, Output
+from swarm_consensus.core.state.commands import PAUSE_FORMAT
 from swarm_consensus.core.state.replicated import Applied, Outcome
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.features.missions.engine.errors import NonDeterminismError
@@ -41,7 +42,6 @@ from swarm_consensus.features.missions.protocol.events import (
     event_bytes,
 )
 from swarm_consensus.features.missions.protocol.operations import (
-    PAUSE_FORMAT,
     PAUSE_MS,
     AppendCommands,
     ClaimMission,

@@ -10,12 +10,12 @@ from typing import Any
 
 from swarm_consensus.core.settings.problems import MachineError
 from swarm_consensus.features.models.node.worker import SharedModel
-from swarm_consensus.features.models.protocol.blobs import CHUNK_BYTES
-from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
 from swarm_consensus.features.models.protocol.messages import NAME_CHARACTERS_MAX
 from swarm_consensus.features.models.protocol.quantise import Encoding
 from swarm_consensus.features.models.settings import ModelSettings
+from swarm_consensus.inference.parameters.blobs import CHUNK_BYTES
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 MODEL_NAME = re.compile(rf'[A-Za-z0-9][A-Za-z0-9_.-]{{0,{NAME_CHARACTERS_MAX - 1}}}')
 # Frame overhead in addition to a chunk.
@@ -41,7 +41,7 @@ def models_from(values: Mapping[str, Any]) -> tuple[SharedModel, ...]:
     if len(files) != len(names) or len(set(names)) != len(names):
         raise ValueError(
             f'models names {len(names)} models and model_files {len(files)} files: give each model '
-            'a name of its own, and its file in the same place'
+            'a name of its own, and list the files in the same order'
         )
     if int(values['frame_bytes_max']) < CHUNK_BYTES + CHUNK_OVERHEAD_BYTES:
         raise ValueError(
@@ -61,7 +61,7 @@ def models_from(values: Mapping[str, Any]) -> tuple[SharedModel, ...]:
         if not MODEL_NAME.fullmatch(name):
             raise ValueError(
                 f"model name {name[:120]!r}: use 1 to {NAME_CHARACTERS_MAX} letters, digits, '_', "
-                "'-' or '.', with a letter or a digit in front"
+                "'-' or '.', starting with a letter or a digit"
             )
         try:
             blueprint = Blueprint(Path(file).expanduser().absolute())

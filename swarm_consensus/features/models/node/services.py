@@ -38,8 +38,8 @@ from swarm_consensus.features.models.messages import (
 from swarm_consensus.features.models.node.config import models_from, trials_from
 from swarm_consensus.features.models.node.worker import Candidate, ModelWorker, SharedModel
 from swarm_consensus.features.models.protocol.contributions import ContributionManifest
-from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.runtime.feature import SUBJECT_PREFIX
+from swarm_consensus.inference.parameters.errors import ParametersError
 from swarm_consensus.msg import ModelTrial, ModelVersion
 from swarm_consensus.srv import ContributeModel, MergeModel, ReadModel
 

@@ -25,10 +25,7 @@ from swarm_consensus.features.models.messages import (
     ModelMade,
     ModelReady,
 )
-from swarm_consensus.features.models.protocol.architecture import Architecture, Vector, to_bytes
-from swarm_consensus.features.models.protocol.blobs import HASH_BYTES, Blob, cut, join
 from swarm_consensus.features.models.protocol.contributions import ContributionManifest
-from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.exchange import Ready
 from swarm_consensus.features.models.protocol.merge import Rule
 from swarm_consensus.features.models.protocol.model_work import (
@@ -42,6 +39,9 @@ from swarm_consensus.features.models.protocol.quantise import Encoding, ErrorFee
 from swarm_consensus.features.models.protocol.version import ModelVersion
 from swarm_consensus.features.models.runtime.setup import ModelSetup
 from swarm_consensus.inference.parameter_file import arrays_from_bytes, read_arrays, write_arrays
+from swarm_consensus.inference.parameters.architecture import Architecture, Vector, to_bytes
+from swarm_consensus.inference.parameters.blobs import HASH_BYTES, Blob, cut, join
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 CHUNKS_BYTES_MAX = 2 << 30
 # Each boot has its own range of contribution versions, so no counter needs to be persisted.
@@ -214,11 +214,11 @@ class ModelWorker:
         state = self._state(name)
         ready = state.ready
         if ready is None:
-            raise ParametersError('the parameters in force are not here yet')
+            raise ParametersError('the current parameters have not arrived yet')
         if base and base != ready.result.root.hex():
             raise ParametersError(
-                f'it is to the parameters {base[:12]}, and those in force are '
-                f'{ready.result.root.hex()[:12]}: train on from them'
+                f'it is based on the parameters {base[:12]}, but the current ones are '
+                f'{ready.result.root.hex()[:12]}: continue training from those'
             )
         digest = _digest(arrays, ready.result.root, weight)
         if state.manifest is not None and state.asked == digest:
@@ -313,7 +313,7 @@ class ModelWorker:
         """
         state = self._state(name)
         if state.ready is None:
-            raise ParametersError('the parameters in force are not here yet')
+            raise ParametersError('the current parameters have not arrived yet')
         return state.ready, state.file, state.model.architecture.hash
 
     def _state(self, name: str) -> _ModelState:

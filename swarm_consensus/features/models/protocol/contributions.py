@@ -14,10 +14,10 @@ import math
 import struct
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.models.protocol.architecture import Architecture
-from swarm_consensus.features.models.protocol.blobs import HASH_BYTES, Blob
-from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.quantise import Encoding
+from swarm_consensus.inference.parameters.architecture import Architecture
+from swarm_consensus.inference.parameters.blobs import HASH_BYTES, Blob
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 ROBOTS_MAX = 256
 ROBOT_BYTES_MAX = 256
@@ -55,16 +55,18 @@ class ContributionManifest:
 
     def __post_init__(self) -> None:
         if not 0 < len(self.robot.encode()) <= ROBOT_BYTES_MAX:
-            raise ParametersError('the robot of a contribution has no name, or too long a one')
+            raise ParametersError('the robot name of a contribution is empty or too long')
         if not 0 < self.version <= VERSION_MAX:
-            raise ParametersError(f'version {self.version} of a contribution of {self.robot}')
+            raise ParametersError(
+                f'invalid version {self.version} of a contribution of {self.robot}'
+            )
         if not (0.0 < self.weight <= WEIGHT_MAX and math.isfinite(self.weight)):
             raise ParametersError(
-                f'weight {self.weight} of a contribution of {self.robot}: above 0 and at most '
-                f'{WEIGHT_MAX:g} is wanted'
+                f'weight {self.weight} of a contribution of {self.robot}: must be above 0 and at '
+                f'most {WEIGHT_MAX:g}'
             )
         if len(self.base) != HASH_BYTES or len(self.architecture) != HASH_BYTES:
-            raise ParametersError(f'a hash in a contribution of {self.robot} has no 32 bytes')
+            raise ParametersError(f'a hash in a contribution of {self.robot} is not 32 bytes long')
 
     def encoded(self) -> bytes:
         """Return the canonical encoding of the manifest."""
@@ -106,10 +108,10 @@ def manifest_from(data: bytes) -> ContributionManifest:
     :raises ParametersError: the data is not a valid manifest.
     """
     if len(data) < _HEAD.size:
-        raise ParametersError(f'{len(data)} bytes are no manifest')
+        raise ParametersError(f'invalid manifest of {len(data)} bytes')
     form, length = _HEAD.unpack_from(data)
     if form != _FORM or len(data) != _HEAD.size + length + _BODY.size:
-        raise ParametersError(f'{len(data)} bytes of form {form} are no manifest')
+        raise ParametersError(f'invalid manifest: {len(data)} bytes, format {form}')
     version, base, architecture, weight, encoding, size, root = _BODY.unpack_from(
         data, _HEAD.size + length
     )
@@ -120,7 +122,7 @@ def manifest_from(data: bytes) -> ContributionManifest:
         )
     except ValueError as error:
         # ValueError covers ParametersError, invalid UTF-8 names and unknown encodings.
-        raise ParametersError(f'no manifest: {error}') from error
+        raise ParametersError(f'invalid manifest: {error}') from error
 
 
 class Contributions:

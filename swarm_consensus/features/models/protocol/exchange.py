@@ -16,15 +16,15 @@ from collections import Counter
 from collections.abc import Callable, Sequence
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.models.protocol.architecture import Architecture
-from swarm_consensus.features.models.protocol.blobs import Blob
 from swarm_consensus.features.models.protocol.contributions import (
     ContributionManifest,
     Contributions,
 )
-from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.merge import Rule
 from swarm_consensus.features.models.protocol.version import ModelVersion, version_from
+from swarm_consensus.inference.parameters.architecture import Architecture
+from swarm_consensus.inference.parameters.blobs import Blob
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 
 @value
@@ -237,14 +237,14 @@ class Exchange:
         :returns: the reason for failure, or '' on success.
         """
         if not self._ready:
-            return 'the parameters in force are not here yet'
+            return 'the current parameters have not arrived yet'
         if self._trying:
-            return 'a version is being made already'
+            return 'a merge is already in progress'
         complete = self.complete
         needed = max(contributions_min, self._config.rule.contributions_min)
         if len(complete) < needed:
             return (
-                f'{len(complete)} contributions to the parameters in force are here '
+                f'{len(complete)} contributions to the current parameters are here '
                 f'({", ".join(each.robot for each in complete) or "of nobody"}), and {needed} are '
                 'needed'
             )
@@ -312,7 +312,7 @@ class Exchange:
         """Record that a blob is inconsistent and cannot be fetched."""
         self._fetching.discard(blob)
         self.refused['MALFORMED'] += 1
-        self._effects.append(Refused(f'blob {blob.root.hex()[:12]} contradicts itself'))
+        self._effects.append(Refused(f'blob {blob.root.hex()[:12]} is inconsistent'))
 
     def made(
         self,
@@ -352,7 +352,7 @@ class Exchange:
             self._effects.append(
                 Refused(
                     f'version {self._revision} could not be made here, its result is fetched: '
-                    + (reason or 'the merge has another result than the decision says')
+                    + (reason or 'the merge result differs from the decided one')
                 )
             )
         self._go_on()

@@ -27,8 +27,8 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.models.protocol.architecture import Vector
-from swarm_consensus.features.models.protocol.errors import ParametersError
+from swarm_consensus.inference.parameters.architecture import Vector
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 # Number of coordinates sorted at a time; bounds the temporary memory.
 SLICE = 1 << 16
@@ -58,7 +58,7 @@ class Rule:
 
     def __post_init__(self) -> None:
         if (self.kind is RuleKind.TRIMMED_MEAN) != (self.trim > 0):
-            raise ParametersError(f'{self.kind.name} does not go with trim {self.trim}')
+            raise ParametersError(f'{self.kind.name} cannot be used with trim {self.trim}')
 
     @property
     def contributions_min(self) -> int:
@@ -98,7 +98,7 @@ def merge(base: Vector, updates: Sequence[Update], rule: Rule) -> Vector:
             f'{rule.contributions_min}'
         )
     if any(update.values.shape != base.shape for update in ordered):
-        raise ParametersError('a contribution of another length than the base')
+        raise ParametersError('a contribution differs in length from the base')
     if rule.kind is RuleKind.WEIGHTED_MEAN:
         change = _weighted_mean(ordered, base.size)
     else:

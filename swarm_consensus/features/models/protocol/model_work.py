@@ -8,18 +8,18 @@ thread. It needs only the chunks.
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.models.protocol.architecture import (
+from swarm_consensus.features.models.protocol.contributions import ContributionManifest
+from swarm_consensus.features.models.protocol.exchange import Make
+from swarm_consensus.features.models.protocol.merge import Update, merge
+from swarm_consensus.features.models.protocol.quantise import Encoding, ErrorFeedback, decode
+from swarm_consensus.inference.parameters.architecture import (
     Architecture,
     Vector,
     from_bytes,
     to_bytes,
 )
-from swarm_consensus.features.models.protocol.blobs import Blob, Read, cut, join
-from swarm_consensus.features.models.protocol.contributions import ContributionManifest
-from swarm_consensus.features.models.protocol.errors import ParametersError
-from swarm_consensus.features.models.protocol.exchange import Make
-from swarm_consensus.features.models.protocol.merge import Update, merge
-from swarm_consensus.features.models.protocol.quantise import Encoding, ErrorFeedback, decode
+from swarm_consensus.inference.parameters.blobs import Blob, Read, cut, join
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 
 class ContributionError(ParametersError):
@@ -50,7 +50,7 @@ def parameters_of(blob: Blob, architecture: Architecture, read: Read) -> Vector:
     """
     data = join(blob, read)
     if data is None:
-        raise ParametersError(f'blob {blob.root.hex()[:12]} is not here as it should be')
+        raise ParametersError(f'blob {blob.root.hex()[:12]} is missing or corrupt')
     vector = from_bytes(data)
     architecture.check(vector)
     return vector
@@ -68,7 +68,7 @@ def make(job: Make, architecture: Architecture, read: Read) -> Made:
     for manifest in job.contributions:
         data = join(manifest.update, read)
         if data is None:
-            raise ParametersError(f'the update of {manifest.robot} is not here as it should be')
+            raise ParametersError(f'the update of {manifest.robot} is missing or corrupt')
         try:
             values = decode(data, manifest.encoding, architecture.count)
         except ParametersError as error:

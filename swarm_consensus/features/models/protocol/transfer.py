@@ -19,7 +19,6 @@ from dataclasses import dataclass, field
 from random import Random
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.models.protocol.blobs import Blob, BlobPart, Read
 from swarm_consensus.features.models.protocol.effects import (
     Arrived,
     ExchangeEffects,
@@ -36,6 +35,7 @@ from swarm_consensus.features.models.protocol.messages import (
     ChunksWanted,
     Message,
 )
+from swarm_consensus.inference.parameters.blobs import Blob, BlobPart, Read
 
 WINDOW_FIRST = 4.0
 # Maximum backoff factor; a chunk's timeout doubles with each retry.

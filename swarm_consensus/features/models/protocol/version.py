@@ -10,11 +10,11 @@ from __future__ import annotations
 import struct
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.models.protocol.blobs import Blob
 from swarm_consensus.features.models.protocol.contributions import ROBOTS_MAX, ContributionManifest
-from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
 from swarm_consensus.features.models.protocol.quantise import Encoding
+from swarm_consensus.inference.parameters.blobs import Blob
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 # Format, rule, trim, architecture, base, result size and root, contribution count; big-endian.
 _HEAD = struct.Struct('>BBH32s32sI32sH')
@@ -52,7 +52,7 @@ class ModelVersion:
         for manifest in self.contributions:
             if manifest.base != self.base or manifest.architecture != self.architecture:
                 raise ParametersError(
-                    f'the contribution of {manifest.robot} is to other parameters than the base'
+                    f'the contribution of {manifest.robot} is not based on the base parameters'
                 )
 
     def encoded(self) -> bytes:
@@ -94,7 +94,7 @@ def version_from(data: bytes) -> ModelVersion:
     try:
         form, kind, trim, architecture, base, size, root, count = _HEAD.unpack_from(data)
         if form != _FORM or count > ROBOTS_MAX:
-            raise ParametersError(f'form {form} with {count} contributions')
+            raise ParametersError(f'invalid header: format {form}, {count} contributions')
         at = _HEAD.size
         contributions = []
         for _ in range(count):
@@ -112,9 +112,9 @@ def version_from(data: bytes) -> ModelVersion:
                 )
             )
         if at != len(data):
-            raise ParametersError(f'{len(data) - at} bytes beside the version')
+            raise ParametersError(f'{len(data) - at} trailing bytes after the version')
         return ModelVersion(
             architecture, base, Rule(RuleKind(kind), trim), tuple(contributions), Blob(size, root)
         )
     except (struct.error, ValueError) as error:
-        raise ParametersError(f'no version of a model: {error}') from error
+        raise ParametersError(f'invalid model version: {error}') from error

@@ -34,10 +34,8 @@ from swarm_consensus.features.models.messages import (
     ModelReport,
     ModelStatus,
 )
-from swarm_consensus.features.models.protocol.blobs import Blob, chunks_of
 from swarm_consensus.features.models.protocol.contributions import manifest_from
 from swarm_consensus.features.models.protocol.effects import Arrived
-from swarm_consensus.features.models.protocol.errors import ParametersError
 from swarm_consensus.features.models.protocol.exchange import (
     ContributionApplied,
     Effect,
@@ -55,6 +53,8 @@ from swarm_consensus.features.models.protocol.messages import (
 )
 from swarm_consensus.features.models.protocol.transfer import BlobTransfer, TransferConfig
 from swarm_consensus.features.models.runtime.setup import ModelSetup
+from swarm_consensus.inference.parameters.blobs import Blob, chunks_of
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 # Delay between cleanups and after boot. It lets peers re-announce their contributions, whose chunks
 # may already be stored here.

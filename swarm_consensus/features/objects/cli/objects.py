@@ -7,12 +7,17 @@ import math
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.arguments import metres
+from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:
-    from swarm_consensus.client import AsyncioSwarmClient, MapObject, ObjectChange, ObjectList
+    from swarm_consensus.features.objects.client import (
+        AsyncioObjects,
+        MapObject,
+        ObjectChange,
+        ObjectList,
+    )
 
 HEAD = ('id', 'label', 'p', 'x', 'y', 'z', 'm/s', 'seen by', 'was')
 
@@ -72,16 +77,16 @@ def line(change: ObjectChange) -> str:
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
 
-    async def question(client: AsyncioSwarmClient) -> int:
-        found = await client.objects(timeout=arguments.timeout)
+    async def question(client: AsyncioObjects) -> int:
+        found = await client(timeout=arguments.timeout)
         if not found.status.answered:
             print(escaped(f'{found.status.name}: {found.reason}'), file=sys.stderr)
             return 1
         if not arguments.follow:
             print('\n'.join(table(found)))
             return 0
-        async for change in client.objects.changes(moved=arguments.moved):
+        async for change in client.changes(moved=arguments.moved):
             print(escaped(line(change)), flush=True)
         return 0
 
-    return ask(arguments, question)
+    return ask(arguments, lambda client: question(client.objects))

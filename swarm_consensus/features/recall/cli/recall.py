@@ -11,13 +11,13 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.base.quantities import read_time
 from swarm_consensus.core.cli.arguments import metres, place_or_name
+from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:
-    from swarm_consensus.client import AsyncioSwarmClient, MemoryList, RecalledMemory
+    from swarm_consensus.features.recall.client import AsyncioMemories, MemoryList, RecalledMemory
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -99,9 +99,9 @@ def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
     now = time.time()
 
-    async def question(client: AsyncioSwarmClient) -> int:
+    async def question(client: AsyncioMemories) -> int:
         since = read_time(arguments.since, now) if arguments.since else 0.0
-        answer = await client.memory.recall(
+        answer = await client.recall(
             arguments.text,
             kinds=arguments.kind,
             about=arguments.about,
@@ -119,7 +119,7 @@ def run(arguments: argparse.Namespace) -> int:
         )
         return shown(answer, bool(arguments.step), arguments.pictures)
 
-    return ask(arguments, question)
+    return ask(arguments, lambda client: question(client.memory))
 
 
 def shown(answer: MemoryList, with_things: bool, folder: Path | None) -> int:
@@ -133,7 +133,7 @@ def shown(answer: MemoryList, with_things: bool, folder: Path | None) -> int:
         if folder is not None and memory.picture:
             code |= _save(memory.picture, folder)
     if not answer.memories:
-        print('nothing fits')
+        print('no matching memories')
     elif with_things and answer.things:
         print(escaped(f'leads to {", ".join(answer.things)}'))
     print(escaped(_coverage(answer)), file=sys.stderr)
@@ -160,7 +160,7 @@ def _coverage(answer: MemoryList) -> str:
     for words, robots in (
         (f'nothing in the sketches ({answer.sketch_age:.0f} s old) of', answer.skipped),
         ('no answer from', answer.silent),
-        ('nonsense from', answer.rejected),
+        ('invalid answer from', answer.rejected),
         ('without a language model:', answer.by_words),
     ):
         if robots:

@@ -7,13 +7,13 @@ from pathlib import Path
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.arguments import file_name, place_or_name
+from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.input import PICTURE_FILE, read_file
 from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:
-    from swarm_consensus.client import AsyncioSwarmClient
+    from swarm_consensus.features.recall.client import AsyncioMemories
 
 PIXELS_MAX = 50_000_000
 
@@ -70,8 +70,8 @@ def run(arguments: argparse.Namespace) -> int:
         print(f"--at is '{arguments.at}', give x and y in m, such as 3.5,4", file=sys.stderr)
         return 2
 
-    async def question(client: AsyncioSwarmClient) -> int:
-        outcome = await client.memory.remember(
+    async def question(client: AsyncioMemories) -> int:
+        outcome = await client.remember(
             arguments.text,
             kind=arguments.kind,
             place=arguments.at,
@@ -85,4 +85,4 @@ def run(arguments: argparse.Namespace) -> int:
             print(escaped(f'{outcome.status.name}: {outcome.reason}'), file=sys.stderr)
         return 0 if outcome.done else 1
 
-    return ask(arguments, question)
+    return ask(arguments, lambda client: question(client.memory))

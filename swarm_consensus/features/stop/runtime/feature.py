@@ -21,10 +21,10 @@ from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime.wire import KINDS
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Notice, Output
+from swarm_consensus.core.state.commands import PAUSE_FORMAT
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.transport.frame import DIRECT_FORMAT
 from swarm_consensus.core.transport.guard import Receipt
-from swarm_consensus.features.missions.protocol.operations import PAUSE_FORMAT
 from swarm_consensus.features.stop.messages import (
     ButtonUpdate,
     GateUpdate,

@@ -22,7 +22,8 @@ from rclpy.clock import Clock, ClockType
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from sensor_msgs.msg import BatteryState
 
-from swarm_consensus.client import AssignedTask, ReportKind, SwarmClient, TaskEnd
+from swarm_consensus.core.client.attributes import methods_of
+from swarm_consensus.core.client.base_client import BaseClient
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
@@ -30,6 +31,8 @@ from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.silent_topics import findings_value, missing_transform
 from swarm_consensus.core.ros.simulated_time import SimulatedClock
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
+from swarm_consensus.features.tasks.client.methods import Tasks
+from swarm_consensus.features.tasks.client.worker import AssignedTask, TaskEnd
 from swarm_consensus.features.tasks.node.departure import DepartureDeadline
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
@@ -43,6 +46,7 @@ from swarm_consensus.features.tasks.protocol.execution.execution import (
     TaskExecution,
 )
 from swarm_consensus.features.tasks.protocol.execution.motion import MotionHistory
+from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.worker.calls import WorkCall
 from swarm_consensus.features.tasks.worker.localization import RobotLocation, RobotLocator
 from swarm_consensus.features.tasks.worker.navigator import Navigator
@@ -62,7 +66,7 @@ LEAVE_S = 5.0
 DIAGNOSTICS_DEPTH = 10
 # Period of the log message about a robot that does not stop.
 REPEAT_S = 10.0
-TAKEN_OVER = 'somebody else has sent the robot somewhere'
+TAKEN_OVER = 'another client has sent the robot a navigation goal'
 # Best effort is compatible with any reliability that the driver uses.
 BATTERY = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
 # Matches the publisher in consensus_node, so late subscribers receive the state.
@@ -114,7 +118,7 @@ class NavWorker(ManagedNode):
         self._settings.warn_of_unknown()
         self.autostart = bool(values['autostart'])
         self._entities: list[Callable[[], object]] = []
-        self._client: SwarmClient | None = None
+        self._client: BaseClient | None = None
         self._serving: Any = None
         self._run: ActiveTask | None = None
         self._located: RobotLocation | str = ''
@@ -240,8 +244,8 @@ class NavWorker(ManagedNode):
     def _serve(self) -> None:
         """Start accepting tasks; no goal of an earlier worker may be active."""
         values: Mapping[str, Any] = self._settings.values
-        client = self._client = SwarmClient(self)
-        self._serving = client.tasks.serve(
+        client = self._client = BaseClient(self)
+        self._serving = methods_of(client, Tasks).serve(
             self._carry_out,
             position=self._position,
             paused=self._paused,
@@ -261,7 +265,7 @@ class NavWorker(ManagedNode):
             self._serving.cancel()
         return self._serving
 
-    def _served(self, client: SwarmClient, serving: Any) -> None:
+    def _served(self, client: BaseClient, serving: Any) -> None:
         client.close()
         if self._client is client:
             self._client = self._serving = None

@@ -10,6 +10,8 @@ from swarm_testing.client_attributes import attribute_classes
 
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
 from swarm_consensus.core.client import attributes
+from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
+from swarm_consensus.core.client.base_client import BaseClient
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.twins import Twin
 from swarm_consensus.features.stop.client import AsyncioFleet, Fleet
@@ -30,6 +32,23 @@ def test_a_declared_attribute_is_created_once_for_each_client(monkeypatch) -> No
     assert (type(client.brakes), type(twin.brakes)) == (Fleet, AsyncioFleet)
     assert client.brakes is client.brakes
     assert twin.brakes._origin(client) is client.brakes
+
+
+def test_methods_without_an_attribute_become_those_of_the_client(monkeypatch) -> None:
+    declare(monkeypatch, '')
+    unused: Any = object()
+    client = attributes.with_feature_attributes(type('Client', (ClientMethods,), {}))(unused)
+    twin = attributes.with_feature_attributes(type('Asyncio', (Twin,), {}))(unused, unused)
+    assert isinstance(client, Fleet) and isinstance(twin, AsyncioFleet)
+    assert attributes.methods_of(twin, AsyncioFleet) is twin
+
+
+def test_the_base_clients_have_all_methods_of_the_public_clients() -> None:
+    def names(client: type) -> set[str]:
+        return {name for name in dir(client) if not name.startswith('__')}
+
+    assert names(SwarmClient) - names(BaseClient) == {'connect'}
+    assert names(AsyncioSwarmClient) == names(AsyncioBaseClient)
 
 
 def test_an_attribute_cannot_replace_a_method(monkeypatch) -> None:

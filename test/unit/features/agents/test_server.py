@@ -47,6 +47,8 @@ def call(
             _bridge=None, **{name: answering(answer) for name, answer in answers.items()}
         )
         swarm.memory = SimpleNamespace(recall=answering(answers.get('recall')))
+        for unused in {'fleet', 'log', 'objects', 'tasks'} - answers.keys():
+            setattr(swarm, unused, None)
         server = make_server(swarm, grants, Approvals(swarm, 1.0))
         async with Client(server) as client:
             result = await client.call_tool(name, given)

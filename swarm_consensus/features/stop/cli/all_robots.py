@@ -10,11 +10,14 @@ import uuid
 
 from rclpy.node import Node
 
-from swarm_consensus.client import SwarmClient, SwarmClientError
+from swarm_consensus.core.client.attributes import methods_of
+from swarm_consensus.core.client.base_client import BaseClient
 from swarm_consensus.core.client.discovery import SETTLED_S, robots_there
+from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
+from swarm_consensus.features.stop.client import Fleet
 
 T = TypeVar('T')
 
@@ -29,7 +32,7 @@ class _Domain(Generic[T]):
         self,
         stack: ExitStack,
         domain_id: int | None,
-        question: Callable[[SwarmClient], PollingFuture[T]],
+        question: Callable[[Fleet], PollingFuture[T]],
         find_s: float,
     ) -> None:
         context = make_context(domain_id)
@@ -50,9 +53,9 @@ class _Domain(Generic[T]):
         """Send the request to each robot that is new."""
         for namespace in named or robots_there(self._node):
             if namespace not in self._requests:
-                client = SwarmClient(self._node, namespace=namespace)
+                client = BaseClient(self._node, namespace=namespace)
                 self._stack.callback(client.close)
-                self._requests[namespace] = self._question(client)
+                self._requests[namespace] = self._question(methods_of(client, Fleet))
                 complete = named or (expected and self._requests.keys() >= set(expected))
                 self._search_until = 0.0 if complete else time.monotonic() + SETTLED_S
 
@@ -71,7 +74,7 @@ class _Domain(Generic[T]):
 
 
 def ask_all_robots(
-    question: Callable[[SwarmClient], PollingFuture[T]],
+    question: Callable[[Fleet], PollingFuture[T]],
     answered: Callable[[T], bool],
     *,
     domains: Sequence[int | None],

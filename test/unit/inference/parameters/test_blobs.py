@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 import numpy as np
 import pytest
 
-from swarm_consensus.features.models.protocol import blobs
-from swarm_consensus.features.models.protocol.blobs import (
+from swarm_consensus.inference.parameters import blobs
+from swarm_consensus.inference.parameters.blobs import (
     BLOB_BYTES_MAX,
     CHUNK_BYTES,
     FANOUT,
@@ -19,7 +19,7 @@ from swarm_consensus.features.models.protocol.blobs import (
     cut,
     join,
 )
-from swarm_consensus.features.models.protocol.errors import ParametersError
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 
 def pattern(size: int) -> bytes:
@@ -33,7 +33,7 @@ def pattern(size: int) -> bytes:
 @example(CHUNK_BYTES + 1)
 @example(FANOUT * CHUNK_BYTES)
 @example(FANOUT * CHUNK_BYTES + 1)
-def test_a_blob_is_put_together_from_its_chunks(size):
+def test_blob_is_reassembled_from_chunks(size):
     data = pattern(size)
     blob, chunks = cut(data)
     assert join(blob, chunks.get) == data
@@ -41,7 +41,7 @@ def test_a_blob_is_put_together_from_its_chunks(size):
     assert all(len(chunk) <= CHUNK_BYTES for chunk in chunks.values())
 
 
-def test_the_form_of_the_tree_is_the_one_that_is_documented():
+def test_hash_tree_layout_matches_documentation():
     data = pattern(CHUNK_BYTES + 5)
     leaves = [
         hashlib.sha256(b'\x00' + data[:CHUNK_BYTES]).digest(),
@@ -53,14 +53,14 @@ def test_the_form_of_the_tree_is_the_one_that_is_documented():
     assert cut(data[:9])[0].root == hashlib.sha256(b'\x00' + data[:9]).digest()
 
 
-def test_equal_chunks_are_one():
+def test_identical_chunks_are_deduplicated():
     blob, chunks = cut(bytes(100 * CHUNK_BYTES))
     assert len(chunks) == 2
     assert join(blob, chunks.get) == bytes(100 * CHUNK_BYTES)
 
 
 @pytest.mark.parametrize('size', [5, 3 * CHUNK_BYTES, FANOUT * CHUNK_BYTES + 9])
-def test_a_chunk_that_is_missing_or_wrong_shows(size):
+def test_join_detects_missing_or_corrupt_chunk(size):
     blob, chunks = cut(pattern(size))
     for name in list(chunks)[:: max(1, len(chunks) // 20)]:
         without = {each: data for each, data in chunks.items() if each != name}
@@ -70,28 +70,28 @@ def test_a_chunk_that_is_missing_or_wrong_shows(size):
         assert join(blob, (chunks | {name: chunks[name] + b'0'}).get) is None
 
 
-def test_a_node_cannot_pass_for_a_leaf():
+def test_inner_node_is_not_accepted_as_leaf():
     data = pattern(2 * CHUNK_BYTES)
     blob, chunks = cut(data)
     # A blob that claims the node's bytes as its content would refer to the same chunk.
     assert join(Blob(len(chunks[blob.root]), blob.root), chunks.get) is None
 
 
-def test_another_size_of_the_same_root_is_another_blob():
+def test_join_rejects_wrong_size_for_root():
     blob, chunks = cut(pattern(3 * CHUNK_BYTES))
     for size in (1, 3 * CHUNK_BYTES - 1, 3 * CHUNK_BYTES + 1, BLOB_BYTES_MAX):
         assert join(Blob(size, blob.root), chunks.get) is None
 
 
 @pytest.mark.parametrize('size', [0, -1, BLOB_BYTES_MAX + 1])
-def test_sizes_that_no_blob_has_are_refused(size):
+def test_invalid_blob_sizes_are_rejected(size):
     with pytest.raises(ParametersError):
         Blob(size, bytes(32))
     with pytest.raises(ParametersError):
         Blob(5, bytes(31))
 
 
-def test_what_is_too_large_or_nothing_is_not_cut(monkeypatch):
+def test_cut_rejects_empty_or_oversized_data(monkeypatch):
     monkeypatch.setattr(blobs, 'BLOB_BYTES_MAX', 10)
     for data in (b'', bytes(11)):
         with pytest.raises(ParametersError):

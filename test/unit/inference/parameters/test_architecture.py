@@ -7,7 +7,7 @@ from hypothesis import strategies as st
 import numpy as np
 import pytest
 
-from swarm_consensus.features.models.protocol.architecture import (
+from swarm_consensus.inference.parameters.architecture import (
     PARAMETERS_MAX,
     Architecture,
     Tensor,
@@ -15,14 +15,14 @@ from swarm_consensus.features.models.protocol.architecture import (
     from_bytes,
     to_bytes,
 )
-from swarm_consensus.features.models.protocol.errors import ParametersError
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 TENSORS = (Tensor('w', (2, 3)), Tensor('b', (3,), 'float16'), Tensor('s', (), 'float64'))
 ARCHITECTURE = Architecture(TENSORS)
 ARRAYS = {'w': np.arange(6).reshape(2, 3), 'b': np.array([7, 8, 9]), 's': np.array(10.5)}
 
 
-def test_tensors_stand_one_after_another_in_row_major_order():
+def test_tensors_are_flattened_in_row_major_order():
     vector = ARCHITECTURE.flatten(ARRAYS)
     assert vector.tolist() == [0, 1, 2, 3, 4, 5, 7, 8, 9, 10.5]
     # The memory layout does not matter.
@@ -38,12 +38,12 @@ def test_tensors_stand_one_after_another_in_row_major_order():
     assert all(np.array_equal(again[name], ARRAYS[name]) for name in ARRAYS)
 
 
-def test_what_a_half_cannot_hold_is_cut_to_its_largest():
+def test_float16_overflow_is_clamped():
     vector = ARCHITECTURE.flatten(ARRAYS | {'b': np.array([1e6, -1e6, 0])})
     assert ARCHITECTURE.split(vector)['b'].tolist() == [65504, -65504, 0]
 
 
-def test_tensors_left_out_are_those_of_the_base():
+def test_omitted_tensors_default_to_base_values():
     base = ARCHITECTURE.flatten(ARRAYS)
     other = ARCHITECTURE.flatten({'b': np.zeros(3)}, base)
     assert other.tolist() == [0, 1, 2, 3, 4, 5, 0, 0, 0, 10.5]
@@ -60,7 +60,7 @@ def test_tensors_left_out_are_those_of_the_base():
         (ARRAYS | {'s': np.array(1e39)}, 'not finite as float32'),
     ],
 )
-def test_arrays_that_do_not_fit_are_refused(arrays, message):
+def test_arrays_not_matching_architecture_are_rejected(arrays, message):
     with pytest.raises(ParametersError, match=message):
         ARCHITECTURE.flatten(arrays)
 
@@ -69,11 +69,11 @@ def test_arrays_that_do_not_fit_are_refused(arrays, message):
     ('tensors', 'message'),
     [
         ([], '0 tensors'),
-        ([Tensor('w', (1,)), Tensor('w', (2,))], 'two tensors of one name'),
+        ([Tensor('w', (1,)), Tensor('w', (2,))], 'two tensors with the same name'),
         ([Tensor('a', (PARAMETERS_MAX,)), Tensor('b', (1,))], 'at most 16777216'),
     ],
 )
-def test_architectures_that_cannot_be_exchanged_are_refused(tensors, message):
+def test_invalid_architectures_are_rejected(tensors, message):
     with pytest.raises(ParametersError, match=message):
         Architecture(tensors)
 
@@ -81,12 +81,12 @@ def test_architectures_that_cannot_be_exchanged_are_refused(tensors, message):
 @pytest.mark.parametrize(
     'tensor', [('', (1,)), ('w' * 1025, (1,)), ('w', (0,)), ('w', (1,) * 17), ('w', (1,), 'int64')]
 )
-def test_tensors_that_cannot_be_exchanged_are_refused(tensor):
+def test_invalid_tensors_are_rejected(tensor):
     with pytest.raises(ParametersError):
         Tensor(*tensor)
 
 
-def test_the_hash_tells_names_types_shapes_and_order_apart():
+def test_hash_depends_on_tensor_names_types_shapes_and_order():
     variants = [
         TENSORS,
         TENSORS[::-1],
@@ -103,13 +103,13 @@ def test_the_hash_tells_names_types_shapes_and_order_apart():
 
 
 @given(st.lists(st.floats(width=32, allow_nan=False, allow_infinity=False), min_size=1))
-def test_the_bytes_of_a_vector_are_the_vector(values):
+def test_vector_bytes_round_trip(values):
     vector = np.array(values, np.float32)
     assert from_bytes(to_bytes(vector)).tobytes() == vector.tobytes()
     assert digest(vector) == digest(from_bytes(to_bytes(vector)))
 
 
-def test_bytes_that_are_no_vector_are_refused():
+def test_invalid_vector_bytes_are_rejected():
     with pytest.raises(ParametersError):
         from_bytes(b'12345')
     with pytest.raises(ParametersError, match='has 10'):

@@ -15,7 +15,7 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.models.protocol.errors import ParametersError
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 CHUNK_BYTES = 32_768
 HASH_BYTES = 32
@@ -42,7 +42,9 @@ class Blob:
 
     def __post_init__(self) -> None:
         if not 0 < self.size <= BLOB_BYTES_MAX or len(self.root) != HASH_BYTES:
-            raise ParametersError(f'{self.size} bytes named by {len(self.root)}: no blob is so')
+            raise ParametersError(
+                f'invalid blob: {self.size} bytes, with a hash of {len(self.root)} bytes'
+            )
 
     @property
     def whole(self) -> BlobPart:

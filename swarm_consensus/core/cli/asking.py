@@ -7,14 +7,11 @@ import asyncio
 from collections.abc import Awaitable, Callable
 import os
 import sys
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from swarm_consensus.core.base.garbage import paused_garbage_collector
 from swarm_consensus.core.cli.arguments import file_name, seconds
 from swarm_consensus.core.cli.silence import silence_hint
-
-if TYPE_CHECKING:
-    from swarm_consensus.client import AsyncioSwarmClient
 
 
 class _StoreSwarmFile(argparse.Action):
@@ -103,28 +100,29 @@ def robot_actions(
     return action
 
 
-def ask(
-    arguments: argparse.Namespace, question: Callable[[AsyncioSwarmClient], Awaitable[int]]
-) -> int:
+def ask(arguments: argparse.Namespace, question: Callable[[Any], Awaitable[int]]) -> int:
     """
     Run `question` against the robot and return its exit code, or 1 if it is unreachable.
 
     The domain and middleware come from the environment, as for any ROS program.
+
+    :param question: takes a connected client, which has all methods of `AsyncioSwarmClient`.
     """
     # Restrict discovery to localhost unless the environment overrides it.
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
     # Imported late, so that `swarm --help` does not wait for ROS.
     with paused_garbage_collector():
-        from swarm_consensus.client import RobotNotFoundError, SwarmClient, SwarmClientError
+        from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
         from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
+        from swarm_consensus.core.client.errors import RobotNotFoundError, SwarmClientError
 
     where: dict[str, Any] = {'namespace': arguments.namespace} if arguments.namespace else {}
     if arguments.timeout > DISCOVERY_TIMEOUT_S:
-        where['timeout'] = arguments.timeout
+        where['discovery_timeout'] = arguments.timeout
     robot = '' if arguments.namespace else arguments.robot
 
     async def asking() -> int:
-        async with SwarmClient.connect(robot, **where) as client:
+        async with AsyncioBaseClient(robot, **where) as client:
             return await question(client)
 
     try:

@@ -10,13 +10,13 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
-from swarm_consensus.cli.asking import add_file_arguments
 from swarm_consensus.core.cli.arguments import seconds
+from swarm_consensus.core.cli.asking import add_file_arguments
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.cli.silence import silence_hint
 
 if TYPE_CHECKING:
-    from swarm_consensus.client import FleetMotion
+    from swarm_consensus.features.stop.client import FleetMotion
 
 GROUP = 'operate'
 
@@ -92,11 +92,11 @@ def _tell_all(
     :returns: the answers by namespace; none if no robot is found.
     """
     # Imported late, so that `swarm --help` does not wait for ROS.
-    from swarm_consensus.cli._support.all_robots import ask_all_robots
-    from swarm_consensus.client import FleetMotion
+    from swarm_consensus.features.stop.cli.all_robots import ask_all_robots
+    from swarm_consensus.features.stop.client import FleetMotion
 
     domain, results = ask_all_robots(
-        lambda client: (client.fleet.stop if stop else client.fleet.motion)(timeout=timeout),
+        lambda fleet: (fleet.stop if stop else fleet.motion)(timeout=timeout),
         lambda answer: bool(answer.robots),
         domains=domains,
         named=_named(arguments),
@@ -136,8 +136,7 @@ def report(answers: list[FleetMotion], unheard: Iterable[str] = ()) -> tuple[lis
 
     :param unheard: further robots to list.
     """
-    from swarm_consensus.client import RobotMotion
-    from swarm_consensus.features.stop.protocol.messages import HELD
+    from swarm_consensus.features.stop.protocol.messages import HELD, RobotMotion
 
     robots = {robot: RobotMotion(robot, None, '') for robot in unheard}
     for answer in answers:
@@ -191,15 +190,20 @@ async def _release_at(
 
     :param failed: the errors so far.
     """
-    from swarm_consensus.client import Status, SwarmClient, SwarmClientError
+    from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
+    from swarm_consensus.core.client.attributes import methods_of
+    from swarm_consensus.core.client.errors import SwarmClientError
+    from swarm_consensus.core.decisions.types import Status
+    from swarm_consensus.features.stop.client import AsyncioFleet
 
     released: set[str] = set()
     guests: list[str] = []
 
     async def release(robot: str, alone: bool) -> None:
         try:
-            async with SwarmClient.connect(robot) as client:
-                answer = await client.fleet.release(stops, alone=alone, timeout=arguments.timeout)
+            async with AsyncioBaseClient(robot) as client:
+                fleet = methods_of(client, AsyncioFleet)
+                answer = await fleet.release(stops, alone=alone, timeout=arguments.timeout)
                 guest = answer.status is Status.REFUSED and (await client.status()).guest
         except (SwarmClientError, ValueError) as error:
             failed.append(str(error))

@@ -18,8 +18,8 @@ import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.models.protocol.blobs import cut
-from swarm_consensus.features.models.protocol.errors import ParametersError
+from swarm_consensus.inference.parameters.blobs import cut
+from swarm_consensus.inference.parameters.errors import ParametersError
 
 Vector = NDArray[np.float32]
 
@@ -83,11 +83,11 @@ class Architecture:
         self.tensors = tuple(tensors)
         if not 0 < len(self.tensors) <= TENSORS_MAX:
             raise ParametersError(
-                f'the model has {len(self.tensors)} tensors of floating point: 1 to {TENSORS_MAX} '
+                f'the model has {len(self.tensors)} floating-point tensors: 1 to {TENSORS_MAX} '
                 'can be exchanged'
             )
         if len({tensor.name for tensor in self.tensors}) < len(self.tensors):
-            raise ParametersError('the model has two tensors of one name')
+            raise ParametersError('the model has two tensors with the same name')
         self.count = sum(tensor.count for tensor in self.tensors)
         if self.count > PARAMETERS_MAX:
             raise ParametersError(
@@ -201,7 +201,7 @@ def from_bytes(data: bytes) -> Vector:
     :raises ParametersError: the length is not a multiple of the float32 size.
     """
     if len(data) % 4:
-        raise ParametersError(f'{len(data)} bytes are no vector of float32')
+        raise ParametersError(f'{len(data)} bytes are not a float32 vector')
     return np.frombuffer(data, '<f4').astype(np.float32)
 
 

@@ -1,0 +1,1 @@
+"""The parameters of a model as values: their layout and their hash tree; no I/O."""
