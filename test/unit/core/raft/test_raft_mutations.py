@@ -328,11 +328,11 @@ BY_STORM: list[Callable[[pytest.MonkeyPatch], None]] = [
 BY_SCENARIO: list[tuple[Callable[[pytest.MonkeyPatch], None], Callable[[], None]]] = [
     (
         commit_by_counting_an_old_term,
-        test_replication.test_figure_8_an_entry_of_an_older_term_is_not_committed_by_counting,
+        test_replication.test_figure_8_old_term_entry_is_not_committed_by_counting_replicas,
     ),
     (
         vote_is_not_durable,
-        test_elections.test_a_vote_leaves_only_when_it_is_durable_and_outlives_a_reboot,
+        test_elections.test_vote_is_persisted_before_sending_and_survives_reboot,
     ),
     (
         a_rebooted_robot_votes_at_once,
@@ -344,19 +344,19 @@ BY_SCENARIO: list[tuple[Callable[[pytest.MonkeyPatch], None], Callable[[], None]
     ),
     (
         what_a_voter_asks_never_falls,
-        lambda: test_priority.test_a_lower_rank_leads_where_the_highest_can_refuse_but_not_win(1),
+        lambda: test_priority.test_lower_priority_robot_leads_if_highest_cannot_win(1),
     ),
     (
         an_install_leaves_what_conflicts_behind_it,
-        test_log.test_snapshots_between_cuts_leave_memory_and_disk_as_a_slow_twin_has_them,
+        test_log.test_log_with_snapshots_and_truncation_matches_naive_model,
     ),
     (
         a_follower_that_lost_its_pieces_is_not_believed,
-        test_snapshots.test_a_follower_that_crashes_in_the_middle_begins_anew_and_gets_it,
+        test_snapshots.test_snapshot_transfer_restarts_after_follower_crash,
     ),
     (
         the_mark_has_the_membership_of_the_settings,
-        test_snapshots.test_the_membership_in_the_mark_is_the_one_under_the_log,
+        test_snapshots.test_snapshot_stores_membership_at_its_index,
     ),
 ]
 

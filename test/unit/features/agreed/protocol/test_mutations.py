@@ -482,127 +482,127 @@ BY_STORM: list[Callable[[Patch], None]] = [
 BY_TEST: list[tuple[Callable[[Patch], None], Callable[[], None]]] = [
     (
         f_robots_are_believed,
-        lambda: test_binary.test_a_side_is_supported_once_f_plus_1_do_and_not_before(SEVEN),
+        lambda: test_binary.test_SUPPORT_is_relayed_at_f_plus_1_supporters(SEVEN),
     ),
     (
         two_f_supporters_make_a_side_possible,
-        lambda: test_binary.test_a_side_is_held_to_once_2f_plus_1_support_it(FOUR),
+        lambda: test_binary.test_AUX_is_sent_at_2f_plus_1_supporters(FOUR),
     ),
     (
         half_of_n_plus_f_echoes_are_enough,
-        lambda: test_broadcast.test_more_than_half_of_n_plus_f_echoes_make_it_ready(
+        lambda: test_broadcast.test_echo_quorum_triggers_ready(
             QuorumSizes(5, 1, True), 4
         ),
     ),
     (
         one_robot_fewer_is_waited_for,
-        lambda: test_graded.test_at_most_one_side_comes_out_of_a_half_whatever_each_hears(FOUR),
+        lambda: test_graded.test_phase_outputs_at_most_one_binary_value_for_any_vote_subset(FOUR),
     ),
     (
         half_of_the_robots_are_a_majority,
-        lambda: test_graded.test_at_most_one_side_comes_out_of_a_half_whatever_each_hears(
+        lambda: test_graded.test_phase_outputs_at_most_one_binary_value_for_any_vote_subset(
             FIVE_CRASH
         ),
     ),
     (
         f_holders_are_enough,
-        test_broadcast.test_where_robots_only_crash_a_value_that_f_plus_1_hold_is_delivered,
+        test_broadcast.test_crash_mode_delivers_value_held_by_f_plus_1_robots,
     ),
     (
         AUX_is_counted_for_sides_that_are_not_possible,
-        test_binary.test_who_holds_to_a_side_that_is_not_possible_here_is_not_counted_until_it_is,
+        test_binary.test_AUX_is_not_counted_until_its_value_is_accepted,
     ),
     (
         CONF_says_what_is_possible,
-        test_binary.test_CONF_says_what_was_seen_and_not_all_that_is_possible,
+        test_binary.test_CONF_contains_seen_values_not_all_accepted_values,
     ),
     (
         CONF_is_left_out,
-        test_attack.test_with_CONF_it_is_settled_before_the_first_share_which_side_can_be_seen_alone,
+        test_attack.test_CONF_binds_the_value_before_the_first_coin_share,
     ),
     (
         what_was_seen_before_CONF_is_gone_on_with,
-        lambda: test_attack.test_with_CONF_the_same_attack_fails_for_every_coin(0),
+        lambda: test_attack.test_CONF_defeats_the_attack_for_any_coin(0),
     ),
     (
         a_side_seen_alone_is_decided_without_the_coin,
-        test_binary.test_END_counts_as_support_and_AUX_and_CONF_in_the_rounds_that_come,
+        test_binary.test_END_counts_as_SUPPORT_AUX_and_CONF_in_later_rounds,
     ),
     (
         a_share_is_given_at_the_begin_of_a_round,
-        test_binary.test_no_share_is_given_before_n_minus_f_robots_said_what_they_saw,
+        test_binary.test_coin_share_is_withheld_until_n_minus_f_CONFs,
     ),
     (
         END_is_not_counted_in_later_rounds,
-        test_binary.test_END_counts_as_support_and_AUX_and_CONF_in_the_rounds_that_come,
+        test_binary.test_END_counts_as_SUPPORT_AUX_and_CONF_in_later_rounds,
     ),
     (
         END_counts_beside_what_the_same_robot_holds_to,
-        test_binary.test_END_does_not_count_beside_what_the_same_robot_said_in_that_round,
+        test_binary.test_END_is_not_counted_in_addition_to_senders_vote_in_same_round,
     ),
     (
         who_has_decided_is_silent,
-        test_the_end.test_who_has_decided_supports_what_a_slower_robot_needs,
+        test_the_end.test_decided_robot_relays_support_for_slower_robot,
     ),
     (
         who_decided_because_others_had_takes_no_further_part,
-        test_the_end.test_who_decided_because_others_had_goes_on_through_the_rounds,
+        test_the_end.test_robot_decided_by_ENDs_keeps_participating_in_rounds,
     ),
     (
         rounds_that_are_over_here_get_no_support,
-        test_binary.test_support_is_given_in_rounds_that_are_over_here,
+        test_binary.test_SUPPORT_is_relayed_for_past_rounds,
     ),
     (
         more_than_half_bring_a_side_out_also_with_liars,
-        lambda: test_graded.test_at_most_one_side_comes_out_of_a_half_whatever_each_hears(FOUR),
+        lambda: test_graded.test_phase_outputs_at_most_one_binary_value_for_any_vote_subset(FOUR),
     ),
     (
         f_plus_1_words_decide_also_with_liars,
-        lambda: test_graded.test_what_n_minus_f_robots_hold_to_and_no_fewer_is_decided(SEVEN),
+        lambda: test_graded.test_fewer_than_n_minus_f_matching_grades_do_not_decide(SEVEN),
     ),
     (
         a_side_that_few_have_is_not_gone_on_with,
-        lambda: test_graded.test_f_plus_1_words_of_a_side_decide_it_and_one_is_gone_on_with(
+        lambda: test_graded.test_crash_mode_decides_on_f_plus_1_grades_and_adopts_on_one(
             NEITHER, (0, NEITHER), None, 1, [0]
         ),
     ),
     (
         who_has_no_input_yet_leaves_a_round_without_a_word,
-        test_graded.test_nobody_leaves_a_round_without_a_word_in_it,
+        test_graded.test_robot_votes_in_every_round_before_advancing,
     ),
     (
         f_ready_robots_make_ready,
-        lambda: test_broadcast.test_f_plus_1_ready_robots_make_it_ready_and_f_do_not(FOUR),
+        lambda: test_broadcast.test_f_plus_1_ready_messages_trigger_ready(FOUR),
     ),
     (
         f_plus_1_ready_robots_deliver,
-        lambda: test_broadcast.test_2f_plus_1_ready_robots_deliver_it(SEVEN),
+        lambda: test_broadcast.test_value_is_delivered_at_2f_plus_1_ready_messages(SEVEN),
     ),
     (
         an_echo_counts_for_every_value_that_a_robot_echoes,
-        lambda: test_broadcast.test_two_values_of_one_robot_are_told_apart_and_the_first_one_counts(
+        lambda: test_broadcast.test_conflicting_hash_from_one_sender_is_detected_and_first_is_kept(
             'echo'
         ),
     ),
     (
         anybody_may_say_what_the_value_is,
-        test_broadcast.test_a_hash_that_f_robots_echo_may_be_a_lie_and_what_f_plus_1_echo_is_asked_for,
+        test_broadcast.test_value_is_requested_only_after_f_plus_1_echoes,
     ),
     (
         the_last_value_of_the_proposer_counts,
-        test_broadcast.test_a_second_value_of_the_proposer_is_a_lie_and_is_not_echoed,
+        test_broadcast.test_second_value_from_proposer_is_rejected_and_not_echoed,
     ),
     (
         the_smallest_hash_is_asked_for,
-        test_broadcast.test_what_only_the_proposer_vouches_for_never_bars_the_way_to_what_others_hold,
+        test_broadcast.test_proposers_partial_value_does_not_block_pulling_echoed_value,
     ),
     (
         the_rest_is_voted_against_too_early,
-        test_subset.test_whoever_has_n_minus_f_inputs_in_votes_against_the_rest_and_not_before,
+        test_subset.test_remaining_inputs_are_voted_out_only_after_n_minus_f_are_accepted,
     ),
     (
         a_settled_robot_hears_no_votes,
-        test_subset.test_a_robot_goes_on_to_support_though_all_is_settled_here,
+        test_subset.test_support_is_still_relayed_after_local_decision,
     ),
 ]
 
