@@ -13,6 +13,8 @@ from swarm_consensus.cli._support.live_console import live_console
 from swarm_consensus.core.cli.arguments import seconds
 
 GROUP = 'try'
+# The last lines of the robots' log, which a failed demo prints.
+LOG_LINES = 40
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -80,7 +82,8 @@ def run(arguments: argparse.Namespace) -> int:
         with Display(console) as display:
             outcome = perform(options, display.say, display.watch)
     except RuntimeError as error:
-        print(f'the demo failed: {error}', file=sys.stderr)
+        log = (options.output / 'robots.log').read_text(encoding='utf-8').splitlines()
+        print(*log[-LOG_LINES:], f'the demo failed: {error}', sep='\n', file=sys.stderr)
         return 1
     finally:
         signal.signal(signal.SIGTERM, before)

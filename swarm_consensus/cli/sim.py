@@ -51,6 +51,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         'killed',
     )
     add_dashboard_flag(parser)
+    parser.add_argument(
+        '--logs', action='store_true', help='with --gazebo and no file: print the logs of the nodes'
+    )
     parser.add_argument('--gui', action='store_true', help="with --gazebo: open Gazebo's window")
     for name, what in (('world', 'SDF world'), ('model', 'SDF robot'), ('bridge', 'bridge YAML')):
         parser.add_argument(
@@ -107,15 +110,15 @@ def run(arguments: argparse.Namespace) -> int:
     try:
         if arguments.gazebo:
             return _gazebo(arguments)
-        _refuse(arguments, 'gui world model bridge animation', 'goes with --gazebo')
+        _refuse(arguments, 'gui logs world model bridge animation', 'requires --gazebo')
         if arguments.ros:
             return _ros(arguments)
         if arguments.factor is not None and not arguments.dashboard:
             raise ValueError(
-                '--factor goes with --ros, --gazebo or --dashboard: other runs are not paced'
+                '--factor requires --ros, --gazebo or --dashboard: other runs are not paced'
             )
         if arguments.tasks:
-            raise ValueError('--tasks goes with --ros or --gazebo: the search has its own tasks')
+            raise ValueError('--tasks requires --ros or --gazebo: the search has its own tasks')
         if arguments.file is None:
             return _search(arguments)
         return _file(arguments)
@@ -179,7 +182,7 @@ def _ros(arguments: argparse.Namespace) -> int:
 
     if arguments.file is None:
         raise ValueError('--ros starts the robots of a swarm.yaml: name it')
-    reason = 'goes without --ros: there, walls and distance part the robots'
+    reason = 'cannot be combined with --ros, where walls and distance determine connectivity'
     _refuse(arguments, 'loss seconds split', reason)
     swarm = _swarm(arguments, arguments.file)
     specs = simulated(with_tasks_at_objects(swarm) if arguments.tasks else swarm)
@@ -215,9 +218,9 @@ def _gazebo(arguments: argparse.Namespace) -> int:
         else:
             plan = search.prepare_tour(*common) if arguments.tasks else prepare(*common)
         print('\n'.join(plan.notes), flush=True)
-        return run_nodes(
-            swarm, plan.nodes, programs=[*plan.programs, *_dashboard(arguments, swarm)]
-        )
+        programs = [*plan.programs, *_dashboard(arguments, swarm)]
+        demo = '' if arguments.file or arguments.logs else search.REFEREE
+        return run_nodes(swarm, plan.nodes, programs=programs, demo=demo)
 
 
 @contextmanager
@@ -304,10 +307,10 @@ def _file(arguments: argparse.Namespace) -> int:
     )
     print(f'objects   {report.objects}, decided {report.decided}, right {report.right}')
     print(f'alone     {report.alone:.1%} of the beliefs of single robots are right')
-    print(f'central   {report.central:.1%} of the objects, by a centre that has all beliefs')
+    print(f'central   {report.central:.1%} of the objects, by a central server with all beliefs')
     if report.latencies_s:
         latency_ms = 1e3 * statistics.median(report.latencies_s)
         print(f'latency   {latency_ms:.0f} ms from first sight to decision (median)')
     if report.contradictions:
-        print(f'FAULT: robots told different answers on {report.contradictions} objects')
+        print(f'FAULT: robots reported different answers on {report.contradictions} objects')
     return 1 if report.contradictions else 0

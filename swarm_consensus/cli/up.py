@@ -153,6 +153,7 @@ def run_nodes(
     log_format: str = 'text',
     ready_timeout: float = READY_TIMEOUT_S,
     programs: Sequence[ProcessCommand] = (),
+    demo: str = '',
 ) -> int:
     """
     Run nodes for another verb, until a signal arrives or all have exited; return the exit code.
@@ -167,7 +168,7 @@ def run_nodes(
         )
         if isinstance(plan, RefusedRun):
             return _refuse(plan)
-        return SwarmRun(plan, log_format=log_format, ready_timeout=ready_timeout).run()
+        return SwarmRun(plan, log_format=log_format, ready_timeout=ready_timeout, demo=demo).run()
 
 
 def _refuse(refused: RefusedRun) -> int:

@@ -66,7 +66,7 @@ class DecisionLog:
             # If several robots report the same, the last report provides the line.
             robots = known_by.pop(_line(number, entry.decision), None)
             if robots is not None:
-                lines.append(_shown(entry, robots))
+                lines.append(line_of(entry.decision, entry.time_ns, robots))
         return tuple(reversed(lines))
 
 
@@ -79,10 +79,10 @@ def _line(number: int, decision: Decision) -> tuple[object, ...]:
     return decision.subject, decision.level, decision.status, reason
 
 
-def _shown(entry: _Entry, known_by: set[str]) -> DecisionLine:
-    decision = entry.decision
+def line_of(decision: Decision, time_ns: int, known_by: set[str]) -> DecisionLine:
+    """Return a decision as a line of the decision log."""
     return DecisionLine(
-        entry.time_ns,
+        time_ns,
         decision.subject,
         decision.choice,
         decision.revision,

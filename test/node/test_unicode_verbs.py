@@ -35,6 +35,7 @@ COMMANDS: dict[str, dict[str, str]] = {
     'check': {'file': 'swarm.yaml'},
     'completion': {'shell': 'bash'},
     'dashboard': {'certificate': 'missing.pem', 'key': 'missing.pem'},
+    'decide': {'subject': 'animal'},
     'demo': {},
     'doctor': {'swarm_file': 'missing.yaml'},
     'echo': {},

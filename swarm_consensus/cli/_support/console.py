@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Iterable
 from dataclasses import dataclass
 from datetime import UTC, datetime
@@ -33,6 +34,8 @@ _CRASH = re.compile(
 )
 # Python writes a traceback in several pieces, so a record waits for further lines.
 _RECORD_WAIT_S = 0.2
+# Lines that a demo keeps, to print them if it fails.
+_HELD_MAX = 200
 
 
 def log_variables(log_format: str) -> dict[str, str]:
@@ -105,6 +108,9 @@ class Console:
     def flush(self) -> None:
         """Print the output that is held back."""
 
+    def failed(self) -> None:
+        """Print the output that is held back unless the run fails."""
+
     def _show_line(self, label: str, text: str, color: int) -> None:
         self._show(label, self._colors.get(label.partition('/')[0], _BOLD), text, color)
 
@@ -137,6 +143,32 @@ class Console:
             if not self._file_failed:
                 self._file_failed = True
                 self._show_message(f'{self._file.path} misses lines: {error.strerror}', 'warn', '')
+
+
+class DemoConsole(Console):
+    """Prints the output of one program and the warnings of the run; the rest only on failure."""
+
+    def __init__(self, labels: Iterable[str], program: str, *, file: LogFile | None) -> None:
+        super().__init__(labels, file=file)
+        self._program = program
+        self._held: deque[tuple[str, str]] = deque(maxlen=_HELD_MAX)
+
+    def failed(self) -> None:
+        """Print the last lines of the nodes."""
+        for label, text in self._held:
+            super()._show_line(label, text, 0)
+
+    def _show_line(self, label: str, text: str, color: int) -> None:
+        if label == self._program:
+            self._print(without_controls(text))
+        else:
+            self._held.append((label, text))
+
+    def _show_message(self, text: str, level: Level, about: str) -> None:
+        if level == 'info':
+            self._held.append((_OWN, text))
+        else:
+            super()._show_message(text, level, about)
 
 
 @dataclass(slots=True)

@@ -16,7 +16,7 @@ import time
 
 import msgspec
 
-from swarm_consensus.cli._support.console import Console, JsonConsole, Level
+from swarm_consensus.cli._support.console import Console, DemoConsole, JsonConsole, Level
 from swarm_consensus.cli._support.run_plan import READINESS, STATE_PREFIX, ReadinessState, RunPlan
 from swarm_consensus.core.processes.log_file import LogFile
 from swarm_consensus.core.processes.notify import ServiceManager
@@ -51,6 +51,7 @@ class SwarmRun:
     :param ready_timeout: seconds to wait for all robots to follow a leader and load their models
         before reporting those that are not ready; 0 skips the wait.
     :param stop_timeout: seconds that a node may take to exit before it is killed.
+    :param demo: label of the only program whose output is printed, unless the run fails.
     """
 
     def __init__(
@@ -62,15 +63,16 @@ class SwarmRun:
         fail_fast: bool = False,
         ready_timeout: float = READY_TIMEOUT_S,
         stop_timeout: float = STOP_TIMEOUT_S,
+        demo: str = '',
     ) -> None:
         self._plan = plan
         labels = [label for command in plan.commands for label in command.labels]
         file = LogFile(plan.swarm, plan.log_name)
-        self._console = (
-            JsonConsole(file=file)
-            if log_format == 'json'
-            else Console(labels, times=log_format == 'text', file=file)
-        )
+        self._console = Console(labels, times=log_format == 'text', file=file)
+        if demo:
+            self._console = DemoConsole(labels, demo, file=file)
+        elif log_format == 'json':
+            self._console = JsonConsole(file=file)
         self._fail_fast = fail_fast
         self._manager = ServiceManager()
         self._notified_ready = False
@@ -111,6 +113,8 @@ class SwarmRun:
             self._console.flush()
             for number, handler in before.items():
                 signal.signal(number, handler)
+        if self._failed:
+            self._console.failed()
         codes = {states[label].exit_code for label in self._plan.consensus.values()}
         misconfigured = gave_up and codes == {EXIT_CONFIGURATION}
         return EXIT_CONFIGURATION if misconfigured else int(self._failed)
@@ -190,7 +194,7 @@ class SwarmRun:
         how = f'{standing.leader} leads'
         if not standing.leader:
             command = f'{self._plan.members_command} --add {" ".join(standing.guests)}'
-            how = f'as guests; to let them into the log: {command}'
+            how = f'as guests; to add them to the log: {command}'
         heard = f'{len(standing.heard)} of {len(self._plan.consensus)} robots'
         self._console.say(f'ready after {time.monotonic() - began:.1f} s: {heard}, {how}')
 
@@ -237,9 +241,9 @@ class SwarmRun:
             )
         if standing.loading and standing.leader:
             return f'not all ready: no model loaded yet at {", ".join(standing.loading)}'
-        where = 'the others run elsewhere?'
+        where = 'do the others run on other machines?'
         if self._plan.radio:
-            where = 'some are out of reach of the others?'
+            where = 'are some robots unreachable?'
         return f'no leader yet: {heard}, {where}'
 
     def _end(self) -> None:
@@ -256,6 +260,6 @@ class SwarmRun:
             ending.join(0.1)
             if self._signals > seen:
                 seen = self._signals
-                self._console.say('killing what is left')
+                self._console.say('killing the remaining processes')
                 self._supervisor.kill()
         self._console.say('all ended')

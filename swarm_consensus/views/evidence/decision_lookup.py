@@ -7,7 +7,7 @@ only the fusing robot that of a fused answer.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import Any
 
@@ -45,6 +45,12 @@ def has_evidence(line: DecisionLine) -> bool:
     return line.revision > 0 and (bool(line.voters) or line.level == 'fused')
 
 
+def heard_robots(view: SwarmView) -> list[str]:
+    """Return the robots that can be asked, the best one first."""
+    heard = [row.robot for row in view.robots if row.heard]
+    return sorted(heard, key=lambda robot: robot != view.to_ask)
+
+
 async def find_decision(reader: EventLogReader, view: SwarmView, key: DecisionId) -> DecisionLine:
     """
     Return a decision from the view, or else from the stream `decisions`.
@@ -54,7 +60,7 @@ async def find_decision(reader: EventLogReader, view: SwarmView, key: DecisionId
     for line in view.decisions:
         if decision_id(line) == str(key):
             return line
-    message = (await _logged(reader, view, key)).value
+    message = (await _logged(reader, heard_robots(view), key)).value
     return DecisionLine(
         _stamp_ns(message), message.subject, message.choice, message.revision,
         message.confidence, key.level, Status(message.status).name, message.index, message.term,
@@ -63,10 +69,9 @@ async def find_decision(reader: EventLogReader, view: SwarmView, key: DecisionId
 
 
 async def find_evidence(
-    reader: EventLogReader, view: SwarmView, key: DecisionId, line: DecisionLine
+    reader: EventLogReader, heard: Sequence[str], key: DecisionId, line: DecisionLine
 ) -> FoundEvidence:
     """Return the exact record of a decision if a robot has it, or else another robot's."""
-    heard = [row.robot for row in view.robots if row.heard]
     others = [each for each in (key.robot, *line.voters, *heard) if each in heard]
     robots = [line.proposer] if line.level == 'fused' else [line.proposer, *others]
     problems: dict[str, str] = {}
@@ -74,21 +79,21 @@ async def find_evidence(
         try:
             if robot not in heard:
                 raise EventLogError(NOT_HEARD)
-            return FoundEvidence(await _recorded(reader, view, robot, key, line), problems)
+            return FoundEvidence(await _recorded(reader, heard, robot, key, line), problems)
         except EventLogError as error:
             problems[robot] = str(error)
     return FoundEvidence(None, problems)
 
 
-async def _logged(reader: EventLogReader, view: SwarmView, key: DecisionId) -> LoggedRecord:
+async def _logged(reader: EventLogReader, heard: Sequence[str], key: DecisionId) -> LoggedRecord:
     """Return the record of a decision in the stream `decisions`."""
     # Fused answers and reports of no answer belong to one robot, and their revisions repeat.
     shared = key.level != 'fused' and key.revision > 0
     robot = key.robot
-    if not any(row.heard and row.robot == robot for row in view.robots):
-        if not shared or not view.to_ask:
+    if robot not in heard:
+        if not shared or not heard:
             raise EventLogError(NOT_HEARD)
-        robot = view.to_ask
+        robot = heard[0]
     wanted = (key.subject, Level[key.level.upper()], key.revision)
     any_time = shared or not key.time_ms
 
@@ -107,12 +112,12 @@ async def _logged(reader: EventLogReader, view: SwarmView, key: DecisionId) -> L
 
 
 async def _recorded(
-    reader: EventLogReader, view: SwarmView, robot: str, key: DecisionId, line: DecisionLine
+    reader: EventLogReader, heard: Sequence[str], robot: str, key: DecisionId, line: DecisionLine
 ) -> EvidenceRecord:
     """Return a robot's record of a decision's evidence."""
     if line.level == 'fused':
         # An answer whose confidence has only drifted has the record of an earlier revision.
-        time_s = (await _logged(reader, view, key)).time_s
+        time_s = (await _logged(reader, heard, key)).time_s
         return await _search(reader, robot, line, time_s + WRITTEN_S, time_s + LAG_S)
     with suppress(NotRecordedError):
         return await _search(reader, robot, line, key.time_ms / 1e3 + WRITTEN_S)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.types import Gossip
@@ -13,6 +13,7 @@ from swarm_consensus.views.evidence.decision_lookup import (
     find_decision,
     find_evidence,
     has_evidence,
+    heard_robots,
 )
 from swarm_consensus.views.evidence.explanation import (
     EvidenceQuality,
@@ -56,9 +57,16 @@ async def explain_decision(reader: EventLogReader, view: SwarmView, key: Decisio
         return Explanation(
             key.subject, sentence, EvidenceQuality.UNAVAILABLE, f'{key.robot}: {error}.'
         )
+    return await explain_line(reader, heard_robots(view), key, line)
+
+
+async def explain_line(
+    reader: EventLogReader, heard: Sequence[str], key: DecisionId, line: DecisionLine
+) -> Explanation:
+    """Look up the evidence of a known decision at the robots that are heard, and explain it."""
     if not has_evidence(line):
         return _without_beliefs(line)
-    return with_evidence(line, await find_evidence(reader, view, key, line))
+    return with_evidence(line, await find_evidence(reader, heard, key, line))
 
 
 def _base(line: DecisionLine, sentence: str, quality: EvidenceQuality, note: str) -> Explanation:
@@ -192,7 +200,10 @@ def _checks(line: DecisionLine, record: EvidenceRecord, count: int) -> tuple[Pol
 def _policy_facts(record: EvidenceRecord) -> Iterator[tuple[str, str]]:
     policy = record.policy
     if policy is None:
-        yield 'Policy', f'Unknown, as is who was missing: {record.robot} ran an older release.'
+        yield (
+            'Policy',
+            f'The policy and the missing robots are unknown: {record.robot} ran an older release.',
+        )
         return
     yield 'Policy', f'that of {record.robot} at the time'
     yield 'Fusion', FUSIONS.get(policy.fusion, policy.fusion)

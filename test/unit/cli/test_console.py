@@ -14,7 +14,7 @@ import pytest
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.cli._support import console as console_module
-from swarm_consensus.cli._support.console import Console, JsonConsole, log_variables
+from swarm_consensus.cli._support.console import Console, DemoConsole, JsonConsole, log_variables
 from swarm_consensus.core.processes import log_file
 from swarm_consensus.core.processes.log_file import LogFile, log_files
 
@@ -103,3 +103,14 @@ def test_an_unwritable_file_is_reported_once(
     console.say('two')
     assert stream.getvalue().count('misses lines: Not a directory') == 1
     assert stream.getvalue().endswith('two\n')
+
+
+def test_demo_prints_its_result_and_warnings_and_node_logs_only_on_failure(capsys) -> None:
+    console = DemoConsole(['robot_1/node', 'search'], 'search', file=None)
+    console.line('robot_1/node', '[INFO] started')
+    console.say('robot_1/node died', 'warn')
+    console.line('search', '8 objects')
+    console.say('all ended')
+    assert capsys.readouterr().out == 'swarm        | robot_1/node died\n8 objects\n'
+    console.failed()
+    assert capsys.readouterr().out == 'robot_1/node | [INFO] started\nswarm        | all ended\n'

@@ -15,6 +15,7 @@ from swarm_consensus.simulation.gazebo.plan import GazeboOptions, GazeboPlan, pr
 from swarm_consensus.simulation.node.settings import ARENA_FILE
 from swarm_consensus.simulation.node.simulated import with_tasks_at_objects
 
+REFEREE = 'search'
 LIMIT_S = 240.0
 STORAGE = 'storage'
 
@@ -57,6 +58,6 @@ def prepare_search(
     words = [f'{__package__}.referee', str(swarm.file), str(directory), str(limit_s)]
     words += [str(animation)] if animation else []
     referee = ProcessCommand(
-        'search', '', (sys.executable, '-m', *words), respawn=False, essential=True
+        REFEREE, '', (sys.executable, '-m', *words), respawn=False, essential=True
     )
     return replace(plan, programs=(*plan.programs, referee))

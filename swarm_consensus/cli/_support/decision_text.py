@@ -1,0 +1,51 @@
+"""The output of `swarm decide` and `swarm propose`."""
+
+from __future__ import annotations
+
+import sys
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+
+from swarm_consensus.core.base.json_text import json_text
+from swarm_consensus.core.cli.printing import escaped, print_json
+from swarm_consensus.views.evidence.explanation import Explanation, percent
+
+if TYPE_CHECKING:
+    from swarm_consensus.client import Decision
+
+
+def print_decision(decision: Decision, as_json: bool, why: Explanation | None = None) -> int:
+    """Print a decision, or why there is none; return the exit code, 0 if it has an answer."""
+    if as_json:
+        # msgspec writes the bytes of `value` as base64.
+        fields: dict[str, Any] = msgspec.to_builtins(decision)
+        fields |= {'status': decision.status.name, 'level': decision.level.name.lower()}
+        print_json(json_text(fields | ({'why': msgspec.to_builtins(why)} if why else {})))
+    elif decision.answered:
+        print('\n'.join(map(escaped, [_summary(decision), *_lines(why)])), flush=True)
+    else:
+        text = f'{decision.subject}: {decision.status.name}: {decision.reason}'
+        print(escaped(text), file=sys.stderr)
+    return int(not decision.answered)
+
+
+def _summary(decision: Decision) -> str:
+    source = f'proposed by {decision.proposer}'
+    if decision.voters or decision.level.name == 'FUSED':
+        count = decision.robots or len(decision.voters)
+        source = f'{percent(decision.confidence)} sure, robots: {count}'
+    choice = decision.choice or f'<{len(decision.value)} bytes>'
+    place = f'{decision.level.name.lower()}, revision {decision.revision}'
+    return f'{decision.subject}: {decision.status.name} {choice} ({source}; {place})'
+
+
+def _lines(why: Explanation | None) -> list[str]:
+    if why is None:
+        return []
+    votes = [
+        f'{x.robot} {x.stance.value}: {x.label} {x.sure}' + (f' ({x.detail})' if x.detail else '')
+        for x in why.testimonies
+    ]
+    checks = [f'{x.name}: {x.reached or "-"}, policy {x.demanded}' for x in why.checks]
+    return [f'  {line}' for line in (why.sentence, *votes, *why.missing, *checks, why.note)]

@@ -1,0 +1,72 @@
+"""Print the swarm's decision on a subject; wait for one if there is none yet."""
+
+from __future__ import annotations
+
+import argparse
+from typing import TYPE_CHECKING, Any
+
+from swarm_consensus.core.cli.asking import add_robot_arguments, ask
+
+if TYPE_CHECKING:
+    from swarm_consensus.client import AsyncioSwarmClient, Decision
+    from swarm_consensus.views.evidence.explanation import Explanation
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the verb."""
+    parser.add_argument('subject', help='such as sign, or sign/object_17')
+    parser.add_argument(
+        '--follow',
+        action='store_true',
+        help='print each decision on the subject and its instances, until Ctrl-C',
+    )
+    parser.add_argument('--why', action='store_true', help='also print the evidence of each robot')
+    parser.add_argument('--json', action='store_true', help='print one JSON object per decision')
+    add_robot_arguments(parser, timeout=10.0)
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Run the verb; return 1 if there is no answer within the timeout."""
+    from swarm_consensus.cli._support.decision_text import print_decision
+
+    async def question(client: AsyncioSwarmClient) -> int:
+        async def show(decision: Decision) -> int:
+            wanted = arguments.why and decision.answered
+            why = await _explain(client, arguments, decision) if wanted else None
+            return print_decision(decision, arguments.json, why)
+
+        if not arguments.subject:
+            raise ValueError('the subject is empty')
+        if not arguments.follow:
+            return await show(await client.decide(arguments.subject, timeout=arguments.timeout))
+        async for decision in client.decisions(arguments.subject, answered_only=False):
+            await show(decision)
+        return 0
+
+    return ask(arguments, question)
+
+
+async def _explain(
+    client: AsyncioSwarmClient, arguments: argparse.Namespace, decision: Decision
+) -> Explanation:
+    """Look up the evidence in the robots' event logs, as the dashboard does."""
+    from swarm_consensus.client import SwarmClientError
+    from swarm_consensus.views.decision_log import line_of
+    from swarm_consensus.views.evidence.decisions import explain_line
+    from swarm_consensus.views.evidence.ids import DecisionId
+    from swarm_consensus.views.history.reader import EventLogError, EventLogReader
+
+    status = await client.status(timeout=arguments.timeout)
+    described = arguments.described.robots if arguments.described else ()
+    namespaces = {robot.name: robot.namespace for robot in described}
+
+    async def read(robot: str, stream: str, **options: Any) -> Any:
+        log = client.log if robot == status.robot else client.log.of(namespaces.get(robot, robot))
+        try:
+            return await log.read(stream, **options)
+        except SwarmClientError as error:
+            raise EventLogError(str(error)) from None
+
+    line = line_of(decision, 0, {status.robot})
+    key = DecisionId(0, line.proposer or status.robot, line.level, line.revision, line.subject)
+    return await explain_line(EventLogReader(read), [status.robot, *status.alive], key, line)
