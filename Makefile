@@ -64,8 +64,9 @@ demo-search:  ## five robots with cameras search four rooms in a simulation, in 
 	@$(SET_UP) demo sim $(if $(WATCH),view)
 	@$(BIN)/swarm sim --robots 5 --headless $(WATCH)
 
-demo-gazebo: gazebo  ## three robots search in Gazebo; the leader is killed half-way (SEED=n, GUI=1)
-	@$(BIN)/swarm sim --gazebo $(if $(SEED),--seed $(SEED)) $(if $(filter-out 0,$(GUI)),--gui) $(WATCH)
+demo-gazebo: gazebo  ## three robots search in Gazebo; the leader is killed half-way (SEED=n, GUI=1, LOGS=1)
+	@$(BIN)/swarm sim --gazebo $(if $(SEED),--seed $(SEED)) $(if $(filter-out 0,$(GUI)),--gui) \
+		$(if $(filter-out 0,$(LOGS)),--logs) $(WATCH)
 
 gazebo:  ## install Gazebo from conda-forge into build/ (3 GB), unless this machine has one
 	@$(SET_UP) demo $(if $(WATCH),view)
@@ -80,6 +81,7 @@ PYTEST_ARGS ?=
 # One more than there are cores: robots that wait for a busy core cost time, too.
 AT_ONCE := $(shell cores=$$(nproc 2>/dev/null || echo 2); echo $$((cores < 5 ? cores + 1 : 6)))
 # Those of test/long_tests.txt are left to TESTS=long, unless their files are named.
+# SLICE=n adds one slice of them.
 CHOSEN := $(if $(filter long,$(TESTS)),long,not long)
 ifneq ($(filter $(TESTS),test long),)
 BESIDE := test/package test/unit test/simulation
@@ -97,14 +99,15 @@ endif
 # Threads of BLAS wait by spinning, on cores that robots need.
 test check soak: export OPENBLAS_NUM_THREADS := 1
 
-test: $(if $(filter kilted,$(ROS)),lint docs)  ## lint, types, docs and tests (TESTS=path or long, PYTEST_ARGS='-k name')
+test: $(if $(filter kilted,$(ROS)),lint docs)  ## lint, types, docs and tests (TESTS=path or long, SLICE=n, PYTEST_ARGS='-k name')
 	@$(SET_UP) demo sim view test
-	@$(BIN)/python build_support/run_tests.py $(RUNS) -- $(PYTEST_ARGS)
+	@$(BIN)/python build_support/run_tests.py $(RUNS) -- $(if $(SLICE),--slice=$(SLICE)) $(PYTEST_ARGS)
 
 FEATURE_TESTS = $(wildcard test/*/features/$(FEATURE) test/unit/core/$(FEATURE))
 
 check:  ## lint, types, the tests of one feature and a few seeds (FEATURE=name)
-	@test -n '$(FEATURE)' -a -n '$(FEATURE_TESTS)' || { echo 'FEATURE must be one of:' \
+	@test -n '$(FEATURE)' -a -n '$(FEATURE_TESTS)' || { echo 'no tests in test/unit/features/$(FEATURE);' \
+		'add them, or set FEATURE to one of:' \
 		$$(ls test/unit/features) $$(ls test/unit/core) >&2; exit 2; }
 	@$(MAKE) --no-print-directory lint
 	@$(BIN)/pytest -q -n $(AT_ONCE) --dist loadfile -m 'not long and not alone' \

@@ -29,17 +29,22 @@ settings.register_profile(
 settings.load_profile('untimed')
 
 
+def pytest_addoption(parser: pytest.Parser) -> None:
+    """Declare `--slice`."""
+    parser.addoption('--slice', type=int, help='do not mark this slice of the long tests as long')
+
+
 def pytest_configure() -> None:
     """Handle interrupts in a background run as in a terminal."""
     heed_interrupts()
 
 
 @pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
+def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     """Mark the long tests before `-m` selects tests."""
-    listed = long_tests.pattern(long_tests.entries())
+    is_long = long_tests.is_long(long_tests.entries(), config.getoption('slice'))
     for item in items:
-        if listed.match(item.nodeid):
+        if is_long(item.nodeid):
             item.add_marker(pytest.mark.long)
 
 

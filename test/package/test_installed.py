@@ -121,9 +121,9 @@ def test_generated_interfaces_and_our_modules_are_one_package(
     program = (
         'import swarm_consensus.msg, swarm_consensus.srv, swarm_consensus.action\n'
         'import swarm_consensus.client, swarm_consensus.core.ros.convert as convert\n'
-        'import pathlib, swarm_consensus\n'
+        'import pathlib, swarm_consensus, swarm_consensus.nodes.consensus_node as stub\n'
         'home = pathlib.Path(swarm_consensus.__file__).parent\n'
-        'for module in (swarm_consensus.msg, swarm_consensus.action, convert):\n'
+        'for module in (swarm_consensus.msg, swarm_consensus.action, convert, stub):\n'
         '    assert home in pathlib.Path(module.__file__).parents, module.__file__\n'
         'print(home)'
     )
@@ -139,7 +139,8 @@ def test_every_module_and_page_of_the_source_is_installed(prefix: Path, source: 
         str(path.relative_to(modules))
         for path in modules.rglob('*.*')
         if '__pycache__' not in path.parts
-        and not (site / 'swarm_consensus' / path.relative_to(modules)).exists()
+        and path != modules / '_released' / '__init__.py'
+        and not (site / str(path.relative_to(source)).replace('_released/', '')).exists()
     ]
     assert not missing
 

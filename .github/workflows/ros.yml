@@ -1,0 +1,65 @@
+name: ROS 2
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: '17 2 * * *'
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  colcon:
+    name: ${{ matrix.distribution }} on ${{ matrix.runner }}
+    strategy:
+      fail-fast: false
+      matrix:
+        distribution: [jazzy, kilted]
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    container: ros:${{ matrix.distribution }}-ros-base
+    timeout-minutes: 60
+    defaults:
+      run:
+        shell: bash
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          path: src/swarm_consensus
+      - name: Install the dependencies
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends python3-pip
+          rosdep update --rosdistro "$ROS_DISTRO"
+          rosdep install --from-paths src --ignore-src -y
+          python3 -m pip install --break-system-packages -r src/swarm_consensus/requirements-ros.txt onnxruntime
+      - name: Build
+        run: |
+          # shellcheck source=/dev/null
+          source "/opt/ros/$ROS_DISTRO/setup.bash"
+          colcon build --packages-select swarm_consensus --event-handlers console_direct+
+      - name: Run the launch tests
+        run: |
+          # shellcheck source=/dev/null
+          source install/setup.bash
+          colcon test --packages-select swarm_consensus --event-handlers console_direct+ --ctest-args -R '^launch$' --no-tests=error
+          colcon test-result --verbose
+
+  # The tests on the ROS 2 wheels: with one slice of the long tests for each change, and all of them every night.
+  wheels:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 300
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The tests of mixed releases run earlier commits.
+          fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v2
+      - name: Run the tests
+        env:
+          TESTS: ${{ github.event_name == 'schedule' && 'long' || 'test' }}
+        # Network namespaces and mounts need root.
+        run: sudo env PATH="$PATH" TESTS="$TESTS" bash .ci/run
