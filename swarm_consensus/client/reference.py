@@ -36,6 +36,11 @@ HEAD = (
     'futures to await, and iterators for `async for`. The methods whose names begin with `on_` '
     'exist only there. Times are in seconds.'
 )
+CONSTRUCTORS = (
+    ('SwarmClient.connect', client.SwarmClient.connect),
+    ('AsyncioSwarmClient', client.AsyncioSwarmClient),
+    ('SwarmClient', client.SwarmClient),
+)
 GROUPS: tuple[tuple[str, str, type], ...] = (
     ('Subjects and decisions', 'swarm', DecisionMethods),
     ('Key-value store', 'swarm', KeyValueMethods),
@@ -59,7 +64,10 @@ _WIDTH = 116
 
 def reference() -> str:
     """Return the reference page as Markdown."""
-    parts = ['# Reference of the Python client\n', f'{_wrapped(HEAD)}\n']
+    parts = ['# Reference of the Python client\n', f'{_wrapped(HEAD)}\n', '## Connecting\n']
+    for name, subject in CONSTRUCTORS:
+        parts.append(f'### `{name}({_arguments(subject, skipped=0)})`\n')
+        parts += _described(subject)
     for title, owner, group in GROUPS:
         parts.append(f'## {title}\n')
         if group in (Lock, Election, SharedLog):
@@ -85,16 +93,17 @@ def reference() -> str:
     return '\n'.join(parts)
 
 
-def _arguments(method: Any) -> str:
-    """Return the arguments with their defaults, without their types."""
+def _arguments(method: Any, skipped: int = 1) -> str:
+    """Return the arguments after the first `skipped`, with defaults and without types."""
     shown = []
     starred = False
-    for each in list(inspect.signature(method).parameters.values())[1:]:
+    for each in list(inspect.signature(method).parameters.values())[skipped:]:
         if each.kind is each.KEYWORD_ONLY and not starred:
             starred = True
             shown.append('*')
         default = '' if each.default is each.empty else f'={_value(each.default)}'
-        shown.append(f'{each.name}{default}')
+        stars = '**' if each.kind is each.VAR_KEYWORD else ''
+        shown.append(f'{stars}{each.name}{default}')
     return ', '.join(shown)
 
 

@@ -10,3 +10,10 @@ from swarm_consensus.client.reference import reference
 def test_client_reference_page_is_up_to_date(repository: Path) -> None:
     """If this fails, run `python -m swarm_consensus.client.reference > docs/client.md`."""
     assert (repository / 'docs' / 'client.md').read_text() == reference()
+
+
+def test_the_page_shows_how_to_connect() -> None:
+    page = reference()
+    assert "### `SwarmClient.connect(robot='', *, namespace='', timeout=" in page
+    assert ', **options)`' in page
+    assert '### `SwarmClient(node, ' in page
