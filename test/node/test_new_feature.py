@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
+import re
 import shutil
 import subprocess
 import sys
@@ -15,10 +16,13 @@ import sys
 import pytest
 from swarm_testing.patience import WAIT_S
 
+from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
+
 SUPPORT = Path(__file__).parents[1] / 'support'
 PACKAGE = Path(__file__).parents[2] / 'swarm_consensus'
 NEW = SUPPORT / 'new_feature'
 SWARM = ('-m', 'swarm_consensus.cli.main')
+FORMAT = NEWEST_FORMAT + 1
 FILE = """\
 swarm: tally
 robots: [alpha, beta, gamma]
@@ -37,6 +41,8 @@ def package(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
     features = root / PACKAGE.name / 'features'
     shutil.copytree(PACKAGE, features.parent)
     shutil.copytree(NEW / 'tally', features / 'tally')
+    manifest = features / 'tally' / 'manifest.py'
+    manifest.write_text(re.sub(r'FORMAT = \d+', f'FORMAT = {FORMAT}', manifest.read_text()))
     table = features / '__init__.py'
     table.write_text(table.read_text().replace('FEATURES = (\n', "FEATURES = (\n    'tally',\n"))
     # Without PYTHONSAFEPATH, the package in the working directory would take precedence.
@@ -63,7 +69,39 @@ def test_new_feature_needs_one_line_outside_its_directory(package: dict[str, str
 
 
 def test_new_feature_replicates_once_and_through_snapshots(package: dict[str, str]) -> None:
-    assert run({**os.environ, **package}, NEW / 'in_simulation.py').split() == ['12'] * 3
+    pytest_ = ('-m', 'pytest', '-q', '--noconftest', '-p', 'no:cacheprovider')
+    assert '1 passed' in run({**os.environ, **package}, *pytest_, NEW / 'in_simulation.py')
+
+
+def test_it_passes_the_layer_test(package: dict[str, str]) -> None:
+    root = Path(package['PYTHONPATH'].partition(os.pathsep)[0])
+    test = root / 'test' / 'package' / 'test_layers.py'
+    test.parent.mkdir(parents=True)
+    shutil.copy(SUPPORT.parent / 'package' / test.name, test)
+    rules = 'role_allows or require or readme or defined_once'
+    assert '4 passed' in run({**os.environ, **package}, '-m', 'pytest', '-q', test, '-k', rules)
+
+
+@pytest.mark.parametrize(
+    ('mistake', 'advice'),
+    [
+        ((f'FORMAT = {FORMAT}', 'FORMAT = 17'), f'the format {FORMAT} in its manifest.py'),
+        (("TallyState', format=FORMAT", "TallyState', format=7"), 'command 200 has format 7'),
+        (("name='tally'", "name='count'"), "set name='tally' in its manifest.py"),
+    ],
+)
+def test_a_mistake_names_the_feature_and_the_fix(package, mistake, advice: str) -> None:
+    root = Path(package['PYTHONPATH'].partition(os.pathsep)[0])
+    manifest = root / PACKAGE.name / 'features' / 'tally' / 'manifest.py'
+    text = manifest.read_text()
+    manifest.write_text(text.replace(*mistake))
+    try:
+        environment = {**os.environ, **package, 'PYTHONDONTWRITEBYTECODE': '1'}
+        shutil.rmtree(manifest.with_name('__pycache__'), ignore_errors=True)
+        error = run(environment, *SWARM, '--version', code=1)
+    finally:
+        manifest.write_text(text)
+    assert 'feature tally: ' in error and advice in error
 
 
 def test_new_feature_setting_is_validated(package: dict[str, str], tmp_path: Path) -> None:

@@ -17,7 +17,7 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.manifest import manifests
+from swarm_consensus.core.manifest import Manifest, manifests
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
@@ -27,11 +27,48 @@ from swarm_consensus.core.transport.frame import MAC_FORMAT
 # The first release has format 1. Later types declare their format in wire.py or a manifest; only a
 # change that no manifest declares raises CORE_FORMAT.
 CORE_FORMAT = 18
-NEWEST_FORMAT = max(
-    CORE_FORMAT,
-    *(kind.format for each in manifests() for kind in each.messages),
-    *(kind.format for each in manifests() for kind in each.commands),
-)
+# The numbers of the features' messages and commands in each format up to CORE_FORMAT. Robots that
+# announce such a format know exactly these, so nothing can be added to it.
+_CLOSED = {
+    ('message', 1): (*range(64, 71), 79, *range(96, 101), *range(104, 108), *range(112, 116)),
+    ('message', 7): (80,),
+    ('command', 7): (16,),
+    ('message', 11): range(120, 127),
+    ('message', 12): (88, 89, 90),
+    ('message', 13): (81,),
+    ('message', 16): (82, *range(91, 96)),
+}
+
+
+def newest_format(features: Iterable[Manifest]) -> int:
+    """
+    Return the newest format that the core or a feature declares.
+
+    :raises ValueError: a new message or command has the format of the core or of another feature.
+        Robots that do not know it would receive it, and skip a committed entry.
+    """
+    new = [
+        (each.name, what, kind)
+        for each in features
+        for what, kinds in (('message', each.messages), ('command', each.commands))
+        for kind in kinds
+        if kind.number not in _CLOSED.get((what, kind.format), ())
+    ]
+    newest = max([CORE_FORMAT, *(kind.format for _, _, kind in new)])
+    owners: dict[int, str] = {}
+    for name, what, kind in new:
+        owner = owners.setdefault(kind.format, name)
+        if kind.format <= CORE_FORMAT or owner != name:
+            raise ValueError(
+                f'feature {name}: {what} {kind.number} has format {kind.format}, which '
+                f'{"robots without it already announce" if owner == name else f"{owner} has too"}. '
+                f'Give a new {what} the format {newest + 1} in its manifest.py; list a released '
+                'one in _CLOSED in core/runtime/formats.py'
+            )
+    return newest
+
+
+NEWEST_FORMAT = newest_format(manifests())
 
 # Rate limit: a new peer is notified immediately, but peers that join together share one
 # announcement.
@@ -94,7 +131,7 @@ class Formats:
             return ''
         return (
             f'the swarm uses format {in_force}, and this release knows formats up to '
-            f'{NEWEST_FORMAT}: bring this robot to the release of the others'
+            f'{NEWEST_FORMAT}: update this robot to the release of the others'
         )
 
     def allows(self, format_: int) -> bool:

@@ -1,4 +1,4 @@
-"""Three simulated robots add to the tally; prints the total of each."""
+"""Three simulated robots add to the tally."""
 
 from __future__ import annotations
 
@@ -8,29 +8,31 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.proposals import NOT_ALL_KNOW
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.tally.messages import TallyRequest, TallyResponse
-from swarm_consensus.features.tally.protocol import Tally
+from swarm_consensus.features.tally.protocol import TallyState
 
-swarm = Swarm(3, snapshot_entries=4, trailing_entries=0)
-swarm.elect()
-# The command is refused until all robots have announced its format.
-swarm.world.put('r1', TallyRequest(0, 1, 'early#1', SECOND))
-swarm.run(2.0)
-[refused] = swarm.outputs('r1', TallyResponse)
-assert (refused.status, refused.reason) == (Status.REFUSED, NOT_ALL_KNOW)
-key = 0
-for _ in range(4):
+
+def test_additions_are_replicated_once_and_survive_a_restart() -> None:
+    swarm = Swarm(3, snapshot_entries=4, trailing_entries=0)
+    swarm.elect()
+    # The command is refused until all robots have announced its format.
+    swarm.world.put('r1', TallyRequest(0, 1, 'early#1', SECOND))
+    swarm.run(2.0)
+    [refused] = swarm.outputs('r1', TallyResponse)
+    assert (refused.status, refused.reason) == (Status.REFUSED, NOT_ALL_KNOW)
+    key = 0
+    for _ in range(4):
+        for name in swarm.robots:
+            key += 1
+            # A repeated request counts once.
+            for _ in range(2):
+                swarm.world.put(name, TallyRequest(key, 1, f'{name}/{key}#1', SECOND))
+            swarm.run(0.5)
+            assert [each.key for each in swarm.outputs(name, TallyResponse)[-2:]] == [key, key]
+    # The robot restores the tally from a snapshot and the entries after it.
+    swarm.world.crash('r2')
+    swarm.world.start('r2')
+    swarm.run(5.0)
     for name in swarm.robots:
-        key += 1
-        # A repeated request counts once.
-        for _ in range(2):
-            swarm.world.put(name, TallyRequest(key, 1, f'{name}/{key}#1', SECOND))
-        swarm.run(0.5)
-        assert [each.key for each in swarm.outputs(name, TallyResponse)[-2:]] == [key, key]
-# The robot restores the tally from a snapshot and the entries after it.
-swarm.world.crash('r2')
-swarm.world.start('r2')
-swarm.run(5.0)
-for name in swarm.robots:
-    runtime = swarm.world.runtime(name)
-    assert runtime is not None and runtime._raft.status().first_index > 1
-    print(runtime._state.of(Tally).total)
+        runtime = swarm.world.runtime(name)
+        assert runtime is not None and runtime._raft.status().first_index > 1
+        assert runtime._state.of(TallyState).total == 12

@@ -11,7 +11,7 @@ from swarm_consensus.srv import SharedChange
 
 
 class TallyServices(NodePart):
-    """Node part for the tally. Every robot imports it; a large part belongs behind a `LazyPart`."""
+    """Every robot imports this part; a large one belongs behind a `LazyPart`."""
 
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)

@@ -49,7 +49,7 @@ class TallyImage:
     total: int
 
 
-class Tally(ReplicatedType):
+class TallyState(ReplicatedType):
     """The total of all additions in the log. Every robot applies them."""
 
     command = AddToTally

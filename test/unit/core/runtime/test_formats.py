@@ -9,8 +9,14 @@ import pytest
 from swarm_testing.virtual_swarm import Swarm
 
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.manifest import Manifest, MessageKind
 from swarm_consensus.core.membership.peer_tracker import Presence
-from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, SILENT_NS, KnownFormat
+from swarm_consensus.core.runtime.formats import (
+    NEWEST_FORMAT,
+    SILENT_NS,
+    KnownFormat,
+    newest_format,
+)
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Outdated
@@ -146,3 +152,13 @@ def test_unknown_message_kind_does_not_discard_its_batch() -> None:
     for broken in (batch[:-1], MESSAGES.join([b'\x92\x30\x92\xc2\x01', b'\x92\x3b\x91\x02'])):
         with pytest.raises(MalformedError):
             older.decode_batch(broken + b'\xc1')
+
+
+def test_two_new_features_cannot_share_a_format() -> None:
+    first, second = (
+        Manifest(name=name, messages=(MessageKind(number, 'protocol:News', format=1000),))
+        for name, number in (('first', 200), ('second', 201))
+    )
+    assert newest_format([first]) == 1000
+    with pytest.raises(ValueError, match=r'feature second: .* first has too.* the format 1001'):
+        newest_format([first, second])
