@@ -90,11 +90,11 @@ roles:
 # Other names and QoS. A value is a new name, relative to the namespace of each robot or absolute,
 # or a mapping: {name: ..., depth: 50, reliability: reliable}.
 topics:
-  # Topic. What the model of this robot sees, from inference_node or agent_node to consensus_node.
+  # Topic. Beliefs of the model of this robot, from inference_node or agent_node to consensus_node.
   #belief: belief
-  # Topic. Detections in the pictures of this robot.
+  # Topic. Detections in the images of this robot.
   #detections: detections
-  # Topic. The pictures with the boxes of the detections, while somebody subscribes.
+  # Topic. The images with the boxes of the detections, while there is a subscriber.
   #detections_image: detections_image
   # Topic. Decisions of the swarm, as this robot learns of them.
   #decision: decision
@@ -104,7 +104,7 @@ topics:
   #radio_status: radio_status
   # Topic. Why inference_node or agent_node publishes no beliefs.
   #inference_status: inference_status
-  # Topic. How many beliefs a second are useful while the byte budget is short.
+  # Topic. Belief rate limit while the byte budget is exhausted.
   #flow: flow
   # Topic. Changes of the key-value store, as this robot applies them.
   #key_events: key_events
@@ -126,7 +126,7 @@ topics:
   #cmd_vel: cmd_vel
   # Topic. Velocities of the controller, to velocity_gate.
   #cmd_vel_in: cmd_vel_in
-  # Topic. Says that this robot takes tasks, and where it is.
+  # Topic. Availability and position of this robot's worker.
   #worker: worker
   # Topic. Tasks that this robot has to do.
   #task_order: task_order
@@ -142,7 +142,7 @@ topics:
   #model_candidate: model_candidate
   # Topic. Results of these trials.
   #model_trial: model_trial
-  # Topic. Detections of this robot, with their places.
+  # Topic. Detections of this robot, with their positions.
   #detections_3d: detections_3d
   # Topic. The tracks of this robot, with lasting ids.
   #tracks: tracks
@@ -195,9 +195,9 @@ topics:
   #append_records: append_records
   # Service. Read records of a stream of this robot.
   #read_records: read_records
-  # Service. Have this robot remember something; with `memory`.
+  # Service. Store a memory on this robot. Needs `memory`.
   #remember: remember
-  # Service. Ask what the robots remember; with `memory`.
+  # Service. Search the memories of the robots. Needs `memory`.
   #recall: recall
   # Service. Change the shared state.
   #shared_change: shared_change
@@ -215,13 +215,13 @@ topics:
   #report_task: report_task
   # Service. Begin, signal, cancel and forget missions.
   #change_mission: change_mission
-  # Service. Ask the code of a mission a question.
+  # Service. Query a mission.
   #query_mission: query_mission
   # Service. List missions.
   #list_missions: list_missions
-  # Service. Hand in what this robot learnt of a shared model.
+  # Service. Submit this robot's trained parameters for a shared model.
   #contribute_model: contribute_model
-  # Service. Read the parameters in force of a shared model.
+  # Service. Read the current parameters of a shared model.
   #read_model: read_model
   # Service. Merge contributions, try the result and decide on it.
   #merge_model: merge_model
@@ -767,7 +767,7 @@ judges:
   # 8192 pixels.
   #picture_side_max: 1024
 
-# Who carries out the tasks of the robots; parameters of nav_worker.
+# The program that executes each robot's tasks; parameters of nav_worker.
 worker:
   # The program that executes tasks. `nav2`: `nav_worker`, which drives the robot with Nav2. `none`:
   # your own program. `worker: nav2` is short for `worker: {type: nav2}`. One of none, nav2.
@@ -815,7 +815,7 @@ worker:
   # 1000000000 m.
   #battery_range: 0.0
 
-# The gate that holds each robot while a stop holds.
+# The gate that holds each robot while a stop is active.
 velocity_gate:
   # Run `velocity_gate` between the controller and the base of each robot.
   #enabled: false
@@ -944,7 +944,7 @@ streams:
     # Speed of `play`, relative to the original. Between 0.01 and 1000000.
     #play_speed: 1.0
 
-# What may leave a robot of what it remembers, and when it is forgotten; for each kind.
+# Sharing and retention rules for each kind of memory.
 memories:
   #note:
     # Share memories of this kind with other robots.

@@ -96,16 +96,16 @@ def _counted(problems: int) -> str:
 
 
 def _summary(swarm: Swarm, specs: list[NodeSpec]) -> list[str]:
-    lines = [f'{swarm.file.name} is right: swarm {swarm.name}']
+    lines = [f'{swarm.file.name} is valid: swarm {swarm.name}']
     for robot in swarm.robots:
         nodes = [spec.name for spec in specs if spec.robot == robot.name]
         if nodes:
             lines.append(f'  {robot.namespace}: {", ".join(nodes)}')
     if swarm.network.discovery == 'subnet' and swarm.network.domain_id < 0:
         lines.append(
-            '  shares its DDS domain with all others on the network: where there may be robots of '
-            'the same names,\n    keep apart with `network: {domain_id: '
-            f'{domain_for(swarm.name)}}}`'
+            '  shares its DDS domain with all others on the network: if other robots may have the '
+            'same names,\n'
+            f'    separate them with `network: {{domain_id: {domain_for(swarm.name)}}}`'
         )
     if swarm.network.link != 'shared':
         where = swarm.network.graph_interface or 'loopback'

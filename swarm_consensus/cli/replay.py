@@ -57,19 +57,24 @@ def describe(found: Replayed, quiet: bool = False) -> list[str]:
         if found.extracted:
             from swarm_consensus.features.objects.cli.replay import last_map
 
-            lines += ['  its map of objects in the end:', *last_map(found.extracted)]
+            lines += ['  its final object map:', *last_map(found.extracted)]
     if found.other_release:
-        damage = [f'  DAMAGED behind that: {found.damage}'] if found.damage else []
-        return [*lines, *damage, '  READ, NOT RUN AGAIN: only the release that recorded it can']
+        damage = [f'  DAMAGED after that: {found.damage}'] if found.damage else []
+        return [
+            *lines,
+            *damage,
+            '  READ, NOT RUN AGAIN: only the release that recorded it can replay it',
+        ]
     if found.damage:
         return [
             *lines,
-            f'  DAMAGED {found.seconds:.3f} s after the beginning; the same again up to there:',
+            f'  DAMAGED {found.seconds:.3f} s after the beginning; the replay is identical up to '
+            'there:',
             f'    {found.damage}',
         ]
     other = found.divergence
     if other is None:
-        return [*lines, '  the same again, to the last frame']
+        return [*lines, '  the replay is identical, to the last frame']
     begin = len(os.path.commonprefix([other.recorded, other.replayed])) - CONTEXT_CHARACTERS
     shown = slice(max(0, begin), max(0, begin) + SHOWN_CHARACTERS_MAX)
     cut = '... ' if begin > 0 else ''

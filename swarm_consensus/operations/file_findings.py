@@ -75,8 +75,8 @@ def check_findings(
     if theirs != 'default' and theirs.removesuffix('_cpp') not in ours:
         yield Finding(
             'other-middleware',
-            f'robots use {theirs}, and take no requests of {ours}, as programs of this shell '
-            'have it',
+            f'robots use {theirs}, and do not accept requests from {ours}, which programs in this '
+            'shell use',
             f'`export RMW_IMPLEMENTATION={theirs}`',
         )
     yield from cyclone_findings(swarm.network, environ)
@@ -108,8 +108,8 @@ def buffer_findings(
     if needed > room and granted < SEND_BUFFER_BYTES:
         yield Finding(
             'send-buffer-small',
-            f'with {max(1, room // kept)} robots or more out of reach this machine would lose, for '
-            'seconds, what it sends to those in reach',
+            f'with {max(1, room // kept)} robots or more out of reach this machine would drop '
+            'packets to the reachable robots for several seconds',
             f'`sysctl -w net.core.wmem_max={-(-needed // 2)}` makes room for a swarm of {robots} '
             f'(now {granted})',
         )

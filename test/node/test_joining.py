@@ -105,7 +105,7 @@ def test_robots_join_a_running_swarm_under_load(processes: ProcessGroup) -> None
             typed = processes.start(command, 'members')
             code = await asyncio.to_thread(typed.wait, WAIT_S)
             # The previous attempt may have succeeded after its timeout.
-            if code == 0 or 'member already' in typed.output or 'is no learner' in typed.output:
+            if code == 0 or 'member already' in typed.output or 'is not a learner' in typed.output:
                 return
             assert 'Traceback' not in typed.output
 

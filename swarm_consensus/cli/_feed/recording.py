@@ -88,7 +88,9 @@ class Recording:
         except Exception as error:
             # The decompressors, SQLite and the CDR parser have no common error type.
             reason = str(error) or type(error).__name__
-            raise FeedError(f'{self._path} is damaged or no ROS 2 recording: {reason}') from error
+            raise FeedError(
+                f'{self._path} is damaged or not a ROS 2 recording: {reason}'
+            ) from error
 
 
 def _messages(bag: BagReader, topics: Sequence[Topic]) -> Iterator[tuple[str, int, Any]]:
@@ -98,7 +100,8 @@ def _messages(bag: BagReader, topics: Sequence[Topic]) -> Iterator[tuple[str, in
             message = deserialize_message(data, message_class(kind))
         except RuntimeError as error:
             raise ValueError(
-                f'the message on {name} at {(logged_ns - bag.start_ns) / SECOND:.1f} s is no {kind}'
+                f'the message on {name} at {(logged_ns - bag.start_ns) / SECOND:.1f} s is not a '
+                f'valid {kind}'
             ) from error
         yield name, logged_ns, message
 

@@ -150,7 +150,8 @@ def plan(
         routes.setdefault(topic, Route(stream, topic, stream.type))
     played = {route.stream.name for route in routes.values()}
     warnings += [
-        f'{stream.name} is not played, as no robot takes it; name a target: {stream.name}:=TOPIC'
+        f'{stream.name} is not played, as no robot subscribes to it; name a target: '
+        f'{stream.name}:=TOPIC'
         for stream in preferred
         if stream.name not in played
     ]

@@ -200,7 +200,7 @@ def _on_exit(
         if not misconfigured:
             return None
         return [
-            LogInfo(msg=f'{name} is not restarted: what it said must be set right first'),
+            LogInfo(msg=f'{name} is not restarted: fix the error that it reported first'),
             EmitEvent(event=ShutdownProcess(process_matcher=matches_action(process))),
         ]
 

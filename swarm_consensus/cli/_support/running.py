@@ -37,7 +37,7 @@ def already_running(swarm: Swarm, specs: Iterable[NodeSpec]) -> str:
     by = f', started by process {", ".join(map(str, starters))}' if starters else ''
     nodes = ', '.join(map(str, running.values()))
     return (
-        f'{robots} of swarm {swarm.name} {verb} here already{by} (consensus_node: {nodes}); end '
+        f'{robots} of swarm {swarm.name} {verb} here already{by} (consensus_node: {nodes}); stop '
         'that first, or start others with --robots'
     )
 

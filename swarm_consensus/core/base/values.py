@@ -87,7 +87,7 @@ def _body(cls: type) -> Iterator[tuple[str, Any]]:
                 yield name, each
             continue
         if not (each.compare and each.repr and each.init):
-            raise TypeError(f'{cls.__name__}.{name} is not to be compared, shown or given')
+            raise TypeError(f'{cls.__name__}.{name} must not disable compare, repr or init')
         if each.default_factory is not MISSING:
             yield name, msgspec.field(default_factory=each.default_factory)
         elif each.default is not MISSING:

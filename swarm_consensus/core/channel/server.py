@@ -232,7 +232,7 @@ class ChannelServer:
         try:
             units = client.reader.feed(data)
             if any(kind is not UnitKind.OPEN or len(x) < OPENING.size for _, kind, x in units):
-                raise MalformedError('a unit does not open a call')
+                raise MalformedError('the first message of a call is not a request')
         except MalformedError as error:
             self._remove(client, str(error))
             return

@@ -93,10 +93,10 @@ class UnitReader:
         for fragment in read_chunk(packet, self._chunks):
             if (size := len(fragment.data) + fragment.rest) > self._unit_bytes_max:
                 raise MalformedError(
-                    f'a unit has {size} bytes, and the limit is {self._unit_bytes_max}'
+                    f'a message has {size} bytes, and the limit is {self._unit_bytes_max}'
                 )
             if self._assembler.bytes and fragment.call != self._last_call:
-                raise MalformedError('a unit begins before the previous one is complete')
+                raise MalformedError('a message begins before the previous one is complete')
             self._last_call = fragment.call
             if (data := self._assembler.add(fragment)) is not None:
                 units.append((fragment.call, fragment.kind, data))

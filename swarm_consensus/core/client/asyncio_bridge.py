@@ -63,7 +63,7 @@ class Bridge:
         :raises RuntimeError: the thread is already running.
         """
         if self._thread is not None:
-            raise RuntimeError('this client is in use; make another one')
+            raise RuntimeError('this client is already in use; create another one')
         self._returns = _Returns(asyncio.get_running_loop())
         self._known.clear()
         opening = asyncio.get_running_loop().run_in_executor(

@@ -66,7 +66,7 @@ class ChannelSocket:
         :param gather: wait for the other calls of this iteration of the loop; only in its thread.
         """
         if len(payload) > self.offer.request_bytes_max:
-            reason = f'the robot takes at most {self.offer.request_bytes_max} bytes'
+            reason = f'the robot accepts at most {self.offer.request_bytes_max} bytes'
             self._ends.append((number, UnitKind.END, end_unit(CallStatus.REFUSED, reason)))
             self._in_loop(self._ready)
             return

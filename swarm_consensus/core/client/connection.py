@@ -279,7 +279,8 @@ class RobotConnection:
         if self.robots.several:
             names = ', '.join(self.robots.namespaces)
             raise ValueError(
-                f'this is about one robot, and the client is of {names}: make one for that robot'
+                f'this call needs a single robot, but the client is connected to {names}: create '
+                'a client for that robot'
             )
         fit(message)
         publisher = self._publishers.get(name)
@@ -407,7 +408,7 @@ class RobotConnection:
                 if not warned:
                     warned = True
                     self.node.get_logger().warning(
-                        f'{what} of {self.namespace} is passed over: {error}; is that robot of a '
+                        f'{what} of {self.namespace} is skipped: {error}; does that robot run a '
                         'newer version?'
                     )
                 return None
@@ -456,7 +457,7 @@ class RobotConnection:
             return RobotNotFoundError(f'consensus_node of {self.namespace} gives no answer: {why}')
         domain = self.node.context.get_domain_id()
         there = robots_there(self.node)
-        others = f'there are: {", ".join(there)}' if there else 'there is no other either'
+        others = f'there are: {", ".join(there)}' if there else 'no other robot was found either'
         if hint := loopback_hint():
             others += f'; {hint}'
         return RobotNotFoundError(

@@ -65,6 +65,6 @@ def foreign(node: Node, topic: str) -> str:
     if theirs is None or theirs[1] == ours:
         return ''
     return (
-        f'it speaks {theirs[0]}, which is heard here but takes no requests of {ours}: '
+        f'it uses {theirs[0]}, which is discovered here but does not accept requests from {ours}: '
         f'set RMW_IMPLEMENTATION={theirs[1]}'
     )

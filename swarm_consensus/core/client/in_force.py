@@ -285,7 +285,7 @@ def watch_chosen(
             why = connection.foreign()
             if why:
                 node.get_logger().warning(
-                    f'{connection.namespace} cannot be asked which decisions are in force: {why}'
+                    f'{connection.namespace} cannot be queried for its current decisions: {why}'
                 )
         if not chosen.waiting:
             # Cancel the timer only from its own callback; see calls.py.

@@ -34,7 +34,8 @@ def concerns(decision: Decision, subject: str) -> bool:
 def overrun() -> OverrunError:
     """Return the error for a consumer that is too slow."""
     return OverrunError(
-        f'more than {BACKLOG_MAX} values waited to be taken; read the log or the keys for the rest'
+        f'more than {BACKLOG_MAX} values were queued and not consumed; read the log or the keys '
+        'for the rest'
     )
 
 

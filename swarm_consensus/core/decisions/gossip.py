@@ -26,7 +26,7 @@ def gossip_problem(gossip: Gossip, level: Level, rule: str) -> str:
         return f'{said}, which trims log-likelihoods; write `fusion: {ROBUST_RULES[0]}`, not {rule}'
     if rule not in AVERAGED_RULES:
         known = ' or '.join(f'`fusion: {name}`' for name in AVERAGED_RULES)
-        return f'{said}, which adds up what robots believe, as {known} do; {rule} needs `exact`'
+        return f'{said}, which sums the beliefs of the robots, as {known} do; {rule} needs `exact`'
     return ''
 
 
@@ -45,6 +45,4 @@ def liars_problem(gossip: Gossip, liars: int, robots: int) -> str:
     wanted = least(max(liars, 1))
     if gossip is not Gossip.ROBUST or robots >= wanted:
         return ''
-    return (
-        f'is {liars or 1}, which takes {wanted} robots that all hear each other; there are {robots}'
-    )
+    return f'is {liars or 1}, which needs {wanted} fully connected robots; there are {robots}'

@@ -28,19 +28,19 @@ def faults_most(robots: int, lies: bool) -> int:
 def quorum_problem(robots: int, faults: int, lies: bool) -> str:
     """Return why this many faulty robots could break or block an agreement, or ''."""
     if robots < 1 or faults < 0:
-        return f'{robots} robots of which {faults} are faulty: no swarm'
+        return f'{robots} robots of which {faults} are faulty: invalid swarm size or fault count'
     most = faults_most(robots, lies)
     if faults <= most:
         return ''
     needed = (3 if lies else 2) * faults + 1
     why = (
-        f'{faults} {"liar" if faults == 1 else "liars"} among {robots} robots '
-        'could tell two halves of the others different things, and both would believe it'
+        f'{faults} {"liar" if faults == 1 else "liars"} among {robots} robots could send '
+        'conflicting values to two halves of the others, and both would accept them'
         if lies
-        else f'of {robots} robots {robots - faults} are no majority, so two '
-        'parts of the swarm could decide differently'
+        else f'of {robots} robots {robots - faults} are not a majority, so two parts of the swarm '
+        'could decide differently'
     )
-    return f'{why}; it takes {needed} robots to bear {faults}, and {robots} bear {most}'
+    return f'{why}; {needed} robots are needed to tolerate {faults}, and {robots} tolerate {most}'
 
 
 def tolerance(assumption: str, faults_max: int, robots: int, *, has_keys: bool) -> Tolerance:
@@ -63,7 +63,7 @@ def tolerance(assumption: str, faults_max: int, robots: int, *, has_keys: bool) 
     faults = faults_most(robots, lies)
     # A single robot has no peer to lie to. With more, tolerating 0 liars guarantees nothing.
     if lies and not faults and robots > 1:
-        said = '' if assumption == 'byzantine' else ', which is byzantine where there are keys'
+        said = '' if assumption == 'byzantine' else ', which means byzantine if the swarm has keys'
         raise ValueError(
             f'agreed_faults is {assumption}{said}, but {robots} robots cannot tolerate one that '
             'lies: with n = 3f robots or fewer, f liars can send conflicting values to the two '
@@ -87,4 +87,4 @@ def too_many(robots: int) -> str:
     """Return why a swarm is too large for the agreed level, or '' if it is not."""
     if robots <= ROBOTS_MAX:
         return ''
-    return f'the level agreed serves {ROBOTS_MAX} robots, and these are {robots}'
+    return f'the level agreed supports {ROBOTS_MAX} robots, but the swarm has {robots}'

@@ -87,7 +87,7 @@ class TransformBuffer:
         is_near = all(abs(each) <= TRANSLATION_MAX_M for each in translation)
         if not (is_near and abs(square - 1.0) <= LENGTH_TOLERANCE):
             raise _bad(
-                f'the transform {parent} -> {child} is none: translation {list(translation)}, '
+                f'the transform {parent} -> {child} is invalid: translation {list(translation)}, '
                 f'quaternion {list(rotation)}'
             )
         length = math.sqrt(square)
@@ -163,13 +163,13 @@ class TransformBuffer:
     def _check_parent(self, parent: str, child: str) -> None:
         """Check that a frame can be added to the tree or moved to another parent."""
         if not parent or not child:
-            raise _bad(f'a transform {parent!r} -> {child!r} without a name for each frame')
+            raise _bad(f'a transform {parent!r} -> {child!r} has an empty frame name')
         above = self.above(parent)
         if child in above:
             circle = [*reversed(above[: above.index(child) + 1]), child]
-            raise _bad(f'the transforms go in a circle: {" -> ".join(circle)}')
+            raise _bad(f'the transforms form a cycle: {" -> ".join(circle)}')
         if child not in self._links and len(self._links) >= FRAMES_MAX:
-            raise _bad(f'frame {child} is left out: there are {FRAMES_MAX} frames already')
+            raise _bad(f'frame {child} is ignored: the limit of {FRAMES_MAX} frames is reached')
 
     def _chain(self, frames: Sequence[str], stamp_ns: int, title: str) -> Transform:
         """Return the transform from the first frame to the parent of the last."""
@@ -226,7 +226,7 @@ class TransformBuffer:
         unknown = [chain[0] for chain in (up, down) if len(chain) == 1 and chain[0] not in parents]
         if unknown:
             hint = self.nearest_frames(unknown[0])
-            return f'nothing was heard of {" and ".join(unknown)} on {self.topics}{hint}'
+            return f'no transform was received for {" and ".join(unknown)} on {self.topics}{hint}'
         return (
             f'they are in two trees, below {up[-1]} and {down[-1]}, and no transform on '
             f'{self.topics} connects them'

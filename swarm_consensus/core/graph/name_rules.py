@@ -40,7 +40,7 @@ def name_problem(kind: NameKind, name: str, path: str) -> str:
     if re.fullmatch(pattern, name):
         return ''
     instead = _repaired(kind, name)
-    hint = f'; "{instead}" would do' if instead else ''
+    hint = f'; "{instead}" would be valid' if instead else ''
     return f'{path} is "{name}", but must be {rule}{hint}'
 
 

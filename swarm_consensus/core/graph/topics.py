@@ -27,7 +27,7 @@ _CORE = (
     topic(
         'belief',
         'Belief',
-        'What the model of this robot sees, from inference_node or agent_node to consensus_node.',
+        'Beliefs of the model of this robot, from inference_node or agent_node to consensus_node.',
         IN,
         rank=1,
         stations=newest(
@@ -69,7 +69,7 @@ _CORE = (
     topic(
         'flow',
         'FlowControl',
-        'How many beliefs a second are useful while the byte budget is short.',
+        'Belief rate limit while the byte budget is exhausted.',
         OUT,
         rank=8,
         stations=newest(READ_STATUS, latched=True),

@@ -24,7 +24,7 @@ def silent_node(node: str) -> Finding:
     return Finding(
         'node-silent',
         f'{node} reports nothing on /diagnostics',
-        'see in its log why it has ended or does not start',
+        'check its log for why it exited or does not start',
     )
 
 

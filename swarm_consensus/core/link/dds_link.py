@@ -179,7 +179,7 @@ class DdsLink:
                     reason = self._problem = ''
                     self._started.set()
         code = relay.returncode
-        how = f'was ended by signal {-code}' if code < 0 else f'has exited with code {code}'
+        how = f'was terminated by signal {-code}' if code < 0 else f'has exited with code {code}'
         return code, reason if reason and code > 0 else f'its process {how}'
 
 

@@ -28,9 +28,9 @@ from swarm_consensus.core.transport.guard import Receipt
 WISHES_MAX = 64
 
 _REASONS = {
-    TransferEnd.NO_TARGET: "'{target}' is no voter that is heard",
-    TransferEnd.REPLACED: 'leadership was wished elsewhere meanwhile',
-    TransferEnd.TIMEOUT: "'{target}' did not take over in time; the leader leads on",
+    TransferEnd.NO_TARGET: "'{target}' is not a reachable voter",
+    TransferEnd.REPLACED: 'a later transfer replaced this request',
+    TransferEnd.TIMEOUT: "'{target}' did not take over in time; the leader is unchanged",
     TransferEnd.OTHER_LEADER: "another robot than '{target}' was elected",
 }
 
@@ -70,7 +70,7 @@ class LeadershipTransfers(Feature):
         if request.timeout_ns <= 0:
             reason = 'the timeout must be greater than 0 s'
         elif len(self._wishes) >= WISHES_MAX:
-            reason = 'too many requests wait at this robot; try again later'
+            reason = 'too many requests are pending on this robot; try again later'
         if reason:
             outputs.append(TransferResponse(request.key, Status.REFUSED, reason, self._raft.leader))
             return

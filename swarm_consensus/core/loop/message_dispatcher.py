@@ -368,9 +368,8 @@ class MessageDispatcher:
     def _give_way(self, their_incarnation: int, outputs: list[Output]) -> None:
         self.ended = True
         reason = (
-            f"another robot named '{self._config.robot}' is in swarm '{self._config.swarm}' "
-            f'(its boot {their_incarnation}, ours {self._incarnation}); '
-            'give each robot its own name in swarm.yaml, or the swarm another name where that one '
-            'belongs to another team'
+            f"another robot named '{self._config.robot}' is in swarm '{self._config.swarm}' (its "
+            f'boot {their_incarnation}, ours {self._incarnation}); give each robot its own name '
+            'in swarm.yaml, or rename the swarm if that robot belongs to another team'
         )
         outputs.append(NameTaken(reason))

@@ -391,7 +391,7 @@ class RaftDriver:
         else:
             if in_force >= NEWEST_FORMAT or format_of(command) <= in_force:
                 return command
-            reason = f'{type(command).__name__} is of a format that is not in force'
+            reason = f'{type(command).__name__} needs a format that the swarm does not use yet'
         # A faulty leader wrote this entry; every robot skips it, regardless of release.
         outputs.append(Notice(f'log entry {entry.index} is unreadable: {reason}', warning=True))
         return None

@@ -157,7 +157,7 @@ class SubjectRequests(Feature):
 
     @property
     def _agreed(self) -> AgreedRequestHandler:
-        assert self._agreed_level is not None, 'no feature serves the level AGREED'
+        assert self._agreed_level is not None, 'no feature implements the level AGREED'
         return self._agreed_level.subjects
 
     def handle(self, request: SubjectInput, now_ns: int, outputs: list[Output]) -> None:
@@ -416,7 +416,7 @@ class SubjectRequests(Feature):
         if timeout_ns <= 0:
             return 'the timeout must be greater than 0 s'
         if self._requests.waiting + self._proposals.users(self._decisions) >= REQUESTS_MAX:
-            return 'too many requests wait at this robot; try again later'
+            return 'too many requests are pending on this robot; try again later'
         return ''
 
     def _ticks(self, duration_ns: int) -> int:

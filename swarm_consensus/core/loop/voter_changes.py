@@ -93,7 +93,7 @@ class VoterChanges(Feature):
         if request.timeout_ns <= 0:
             return 'the timeout must be greater than 0 s'
         if len(self._waiting) >= CHANGES_MAX:
-            return 'too many requests wait at this robot; try again later'
+            return 'too many requests are pending on this robot; try again later'
         named = request.voters + request.learners
         twice = [robot for robot in named if named.count(robot) > 1]
         if twice:
@@ -115,8 +115,8 @@ class VoterChanges(Feature):
         absent = [robot for robot in strangers if robot not in alive]
         if absent:
             return (
-                f"'{absent[0]}' is not there, and not among the robots of swarm.yaml ({robots}): "
-                f'start it first, as a guest: `swarm up FILE --guests {absent[0]}`'
+                f"'{absent[0]}' is not running, and not among the robots of swarm.yaml "
+                f'({robots}): start it first, as a guest: `swarm up FILE --guests {absent[0]}`'
             )
         if self._state.format < GUESTS_IN_LOG_FORMAT:
             return (

@@ -43,8 +43,8 @@ def difference(config: RuntimeConfig, status: RaftStatus) -> str:
     if status.outside:
         command = members_command(config, status.outside, add=(config.robot,))
         return (
-            f'swarm.yaml names {config.robot}, and the log of the swarm does not: it holds nothing '
-            f'of what was decided, and can decide nothing, until it is let in: {command}'
+            f'swarm.yaml lists {config.robot}, but it is not a member of the log: it receives no '
+            f'committed decisions and cannot commit any until it is added: {command}'
         )
     membership = status.membership
     if not status.last_index or membership.joint:
@@ -56,8 +56,8 @@ def difference(config: RuntimeConfig, status: RaftStatus) -> str:
     if len(left) < majority(len(membership.voters)):
         voters = ', '.join(robot for robot in membership.voters if robot in gone)
         return (
-            f'{voters} vote in the log and are not in swarm.yaml: there is no quorum without them. '
-            'Run them once more, all robots with a swarm.yaml that names them, and let them leave: '
+            f'{voters} are voters but are not in swarm.yaml, and there is no quorum without them. '
+            'Start them and all other robots with a swarm.yaml that lists them, then remove them: '
             f'{members_command(config, config.robot, remove=gone)}'
         )
     missing = [robot for robot in config.robots if robot not in membership.robots]
@@ -70,7 +70,7 @@ def difference(config: RuntimeConfig, status: RaftStatus) -> str:
     if gone:
         found.append(f'{_named(gone)} in the log and not in swarm.yaml')
     command = members_command(config, config.robot, add=missing, remove=gone)
-    return f'{"; ".join(found)}: to change the log, type {command}'
+    return f'{"; ".join(found)}: to change the members of the log, run {command}'
 
 
 def _named(robots: Sequence[str]) -> str:
@@ -161,8 +161,8 @@ class Admission:
         if not deaf and not guest and self._unanswered(status, alive, now_ns):
             others = [robot for robot in alive if robot != self._config.robot]
             problem = (
-                f'{", ".join(others[:NAMED_MAX])} can be heard, and nobody answers this robot: '
-                f'does the swarm.yaml of all of them name {self._config.robot}?'
+                f'{", ".join(others[:NAMED_MAX])} can be heard, but no robot answers this one: '
+                f'does each swarm.yaml list {self._config.robot}?'
             )
         if problem and problem != self._told:
             outputs.append(Notice(problem, warning=True))

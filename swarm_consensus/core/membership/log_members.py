@@ -72,7 +72,7 @@ class LogMembers:
         config = self._config
         return (
             f"this robot is a guest of swarm '{config.swarm}' and takes part at the level fused "
-            'only; ask one of the others, or let it into the log: '
+            'only; use another robot, or add this one to the log: '
             f'{members_command(config, config.robots[0], add=(config.robot,))}'
         )
 

@@ -85,7 +85,7 @@ def policy_from(name: str, given: SubjectSettings, robots: int) -> Policy:
     """
     place, labels = SUBJECT_PREFIX + name, given.labels
     if len(set(labels)) != len(labels):
-        raise ValueError(f'{place}.labels names a label twice: {", ".join(labels)}')
+        raise ValueError(f'{place}.labels has a duplicate label: {", ".join(labels)}')
     if len(labels) == 1:
         raise ValueError(f'{place}.labels has one label; there is nothing to decide')
     level = LEVELS.get(given.level)

@@ -108,7 +108,7 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
         if type(known) is not int:
             raise ValueError(f'{KNOWN_FORMAT} is not a number')
         if known > NEWEST_FORMAT:
-            raise OtherRelease(f'it knew format {known}')
+            raise OtherRelease(f'it supported format {known}')
         values['format_max'] = min(values['format_max'] or known, known)
         config, keys = robot_from(values)
         arguments: dict[str, Any] = {}

@@ -93,7 +93,7 @@ class NodeThread:
             if self._stopping.is_set():
                 return
             if code == 0:
-                self._report('ended by itself; not restarted', ProcessEventKind.ENDED)
+                self._report('exited by itself; not restarted', ProcessEventKind.ENDED)
                 return
             if code == EXIT_CONFIGURATION:
                 text = f'not restarted, fix its configuration: {reason}'

@@ -157,7 +157,7 @@ class ForkServer:
             self._socket.close()
             raise
         if not reply:
-            raise ConnectionError('the fork server is gone, or cannot fork')
+            raise ConnectionError('the fork server has exited, or cannot fork')
         return int(reply)
 
 

@@ -14,8 +14,8 @@ class NoLogFolderError(Exception):
 
     def __init__(self, reason: str) -> None:
         super().__init__(
-            f'ROS has no folder for its logs; set ROS_LOG_DIR to one that this user may write to: '
-            f'{reason}'
+            'ROS has no directory for its logs; set ROS_LOG_DIR to one that this user may write '
+            f'to: {reason}'
         )
 
 

@@ -414,7 +414,7 @@ class Supervisor:
             self._say(ProcessEventKind.ENDED, slot, f'ended ({words})')
         elif code == 0:
             slot.phase = Phase.ENDED
-            self._say(ProcessEventKind.ENDED, slot, 'ended by itself; not restarted')
+            self._say(ProcessEventKind.ENDED, slot, 'exited by itself; not restarted')
         elif code == EXIT_CONFIGURATION:
             slot.phase = Phase.FAILED
             reason = _reason(slot.last_lines)

@@ -133,7 +133,7 @@ class RaftConfig:
         if not 1 <= self.heartbeat_ticks < self.election_ticks:
             raise ConfigError(
                 f'heartbeat_ticks ({self.heartbeat_ticks}) must be at least 1 and smaller than '
-                f'election_ticks ({self.election_ticks}); 5 to 10 times smaller serves well'
+                f'election_ticks ({self.election_ticks}); 5 to 10 times smaller is recommended'
             )
         if self.entry_bytes_max + ENTRY_OVERHEAD_BYTES > self.append_bytes_max:
             raise ConfigError(
@@ -171,8 +171,8 @@ class RaftConfig:
     def _check_care(self) -> None:
         if self.voters_max and (self.voters_max < 1 or self.voters_max % 2 == 0):
             raise ConfigError(
-                f'voters_max ({self.voters_max}) must be odd, or 0: one voter more than an odd '
-                'number survives no more failures'
+                f'voters_max ({self.voters_max}) must be odd, or 0: an even number of voters '
+                'tolerates no additional failure'
             )
         if self.replace_ticks and self.replace_ticks <= self.election_ticks:
             raise ConfigError(
@@ -180,7 +180,9 @@ class RaftConfig:
                 f'({self.election_ticks}), or 0'
             )
         if not -1 <= self.clock_drift_percent < 100:
-            raise ConfigError(f'clock_drift_percent ({self.clock_drift_percent}) is not -1..99')
+            raise ConfigError(
+                f'clock_drift_percent ({self.clock_drift_percent}) must be from -1 to 99'
+            )
         if self.clock_drift_percent >= 0 and self.lease_ticks <= self.heartbeat_ticks:
             raise ConfigError(
                 f'a lease would last {self.lease_ticks} ticks, no longer than heartbeat_ticks '

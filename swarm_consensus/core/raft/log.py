@@ -67,7 +67,7 @@ class RaftLog:
         self.last_index = self.base_index + len(self._entries)
         if restored.applied > self.last_index:
             raise InvariantError(
-                'more is applied than the log holds',
+                'the applied index is beyond the end of the log',
                 applied=restored.applied,
                 last_index=self.last_index,
             )
@@ -82,16 +82,18 @@ class RaftLog:
     def _check(self, restored: Restored) -> None:
         index, term = self.base_index, self._base_term
         if restored.snapshot is not None and (index < 0 or (index > 0) != (term > 0)):
-            raise InvariantError('a snapshot stands at an entry', mark=restored.snapshot.mark)
+            raise InvariantError(
+                'a snapshot must refer to a log entry', mark=restored.snapshot.mark
+            )
         for entry in restored.entries:
             if entry.index != index + 1 or entry.term < max(term, 1):
                 raise InvariantError(
-                    'restored entries do not follow', after=(index, term), entry=entry
+                    'restored entries are not consecutive', after=(index, term), entry=entry
                 )
             index, term = entry.index, entry.term
         if term > restored.hard_state.term:
             raise InvariantError(
-                'restored log is of a later term than the vote',
+                'the restored log has a later term than the stored vote',
                 log_term=term,
                 hard_state=restored.hard_state,
             )
@@ -226,7 +228,8 @@ class RaftLog:
         fits = self.snapshot_index < mark.index <= self.handed
         if not fits or self.term(mark.index) != mark.term:
             raise InvariantError(
-                'a snapshot must be at an entry that was handed out, after the previous snapshot',
+                'a snapshot must be at an entry that was delivered for applying, after the '
+                'previous snapshot',
                 mark=(mark.index, mark.term),
                 handed=self.handed,
                 snapshot_index=self.snapshot_index,
@@ -249,7 +252,7 @@ class RaftLog:
         mark = snapshot.mark
         if mark.index <= self.commit or self.term(mark.index) == mark.term:
             raise InvariantError(
-                'a snapshot is installed where the log does not reach it',
+                'a snapshot may be installed only if the log does not contain its entry',
                 mark=(mark.index, mark.term),
                 commit=self.commit,
             )
@@ -278,7 +281,7 @@ class RaftLog:
         before = self.commit
         if not before < index <= self.last_index:
             raise InvariantError(
-                'the commit index moves forward within the log',
+                'the commit index must not decrease or pass the end of the log',
                 commit=before,
                 to=index,
                 last_index=self.last_index,

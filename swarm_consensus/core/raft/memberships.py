@@ -45,7 +45,9 @@ class Memberships:
         """
         if index <= self.latest_index:
             raise InvariantError(
-                'a membership is set behind the one before it', at=index, latest=self.latest_index
+                'a membership must have a higher index than the previous one',
+                at=index,
+                latest=self.latest_index,
             )
         self._history.append((index, membership))
 
@@ -58,7 +60,7 @@ class Memberships:
         place = bisect_right(self._history, index, key=_index_of)
         if not place:
             raise InvariantError(
-                'the membership there is forgotten', index=index, first=self._history[0][0]
+                'the membership at this index was compacted', index=index, first=self._history[0][0]
             )
         return self._history[place - 1][1]
 
@@ -77,7 +79,7 @@ class Memberships:
         place = bisect_right(self._history, first - 1, key=_index_of)
         if not place:
             raise InvariantError(
-                'the first membership is never cut off', cut=first, first=self._history[0][0]
+                'the first membership must not be truncated', cut=first, first=self._history[0][0]
             )
         changed = place < len(self._history)
         del self._history[place:]

@@ -65,7 +65,9 @@ class SnapshotSender:
         self.check_size(len(data))
         if index > log.handed:
             raise InvariantError(
-                'a snapshot must be at an entry that was handed out', index=index, handed=log.handed
+                'a snapshot must be at an entry that was delivered for applying',
+                index=index,
+                handed=log.handed,
             )
         if index == log.snapshot_index:
             return
@@ -74,7 +76,7 @@ class SnapshotSender:
                 # A leader's newer snapshot is installed but has not reached the caller yet.
                 return
             raise InvariantError(
-                'a snapshot is not older than the one before',
+                'a snapshot must not be older than the previous one',
                 index=index,
                 snapshot_index=log.snapshot_index,
             )

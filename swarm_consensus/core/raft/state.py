@@ -116,7 +116,7 @@ class RaftState:
     def _restore_membership(self, entry: Entry) -> None:
         membership = decode_membership(entry.data)
         if membership is None:
-            raise InvariantError('a restored membership makes no sense', entry=entry)
+            raise InvariantError('a restored membership is invalid', entry=entry)
         self.memberships.append(entry.index, membership)
         self.known |= frozenset(membership.robots)
 
@@ -125,7 +125,7 @@ class RaftState:
     def enter(self, term: int, role: Role, leader: str = '') -> None:
         """Assume a role in a term, clearing the vote if the term is new."""
         if term < self.term:
-            raise InvariantError('the term never falls', term=self.term, to=term)
+            raise InvariantError('the term must not decrease', term=self.term, to=term)
         _notify(self.on_role_ending)
         if term > self.term:
             self.term = term

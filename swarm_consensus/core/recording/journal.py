@@ -158,17 +158,17 @@ def read_journal(path: Path) -> Iterator[Any]:
                 elif isinstance(record, Message):
                     count += 1
                     if record.channel_id not in ours or record.sequence != count:
-                        raise ValueError(f'message {count} is not there')
+                        raise ValueError(f'message {count} is missing')
                     data = _unpacked(record.data)
             except JournalError:
                 raise
             except (msgspec.MsgspecError, struct.error, ValueError, RecursionError) as error:
                 if not ours:
                     reason = str(error) if path.stat().st_size else 'it is empty'
-                    raise JournalError(f'{path}: no recording: {reason}') from None
+                    raise JournalError(f'{path}: not a recording: {reason}') from None
                 if _was_cut_off(file):
                     return
-                raise JournalDamaged(path, at, str(error) or 'a record is cut off') from None
+                raise JournalDamaged(path, at, str(error) or 'a record is truncated') from None
             if record is None:
                 return
             if isinstance(record, Message):
@@ -192,7 +192,7 @@ def _unpacked(message: bytes) -> Any:
         raise ValueError('a message does not belong to a recording')
     packed = message[_HEAD.size + offset :]
     if offset and _CHECKSUM.unpack_from(message, _HEAD.size) != (zlib.crc32(packed),):
-        raise ValueError('a message has another checksum')
+        raise ValueError('a message has a wrong checksum')
     return msgspec.msgpack.decode(packed)
 
 

@@ -29,7 +29,7 @@ def mend(path: Path) -> Path | None:
             for _ in reader.records(validate_crcs=True):
                 whole = reader.tell()
         if not whole:
-            raise ValueError(f'{path}: no recording, or nothing in it can be read')
+            raise ValueError(f'{path}: not a recording, or it has no readable data')
         rest = path.with_name(f'{path.name}.rest')
         with open(rest, 'xb') as behind:
             file.seek(whole)

@@ -167,13 +167,13 @@ class _World:
         """Verify that the call consumed all recorded clock readings."""
         left = sum(1 for _ in self._times)
         if left:
-            raise _Other('looks at the clock', f'{left} times more', 'no more')
+            raise _Other('reads the clock', f'{left} times more', 'no more')
 
     def now_ns(self) -> int:
         try:
             return next(self._times)
         except StopIteration:
-            raise _Other('looks at the clock', 'no more', 'once more') from None
+            raise _Other('reads the clock', 'no more', 'once more') from None
 
     def send(self, frames: Sequence[Frame]) -> None:
         self.sent += [sent(frame) for frame in frames]

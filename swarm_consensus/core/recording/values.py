@@ -64,7 +64,7 @@ class Values:
         if cls is frozenset:
             return {_TYPE: _SET, _FIELDS: [self.plain(each) for each in sorted(value)]}
         if self.types.get(cls.__name__) is not cls:
-            raise ValueFormError(f'{cls.__name__} has no form in a recording')
+            raise ValueFormError(f'{cls.__name__} cannot be serialized in a recording')
         if isinstance(value, Enum):
             return {_TYPE: cls.__name__, _FIELDS: value.value}
         return {
@@ -83,7 +83,7 @@ class Values:
         if not isinstance(data, dict):
             return data
         if data.keys() != {_TYPE, _FIELDS}:
-            raise ValueFormError(f'the fields {sorted(map(str, data))} are those of no value')
+            raise ValueFormError(f'the fields {sorted(map(str, data))} match no known type')
         name, content = data[_TYPE], data[_FIELDS]
         if name == _SET:
             return frozenset(self.value(content))

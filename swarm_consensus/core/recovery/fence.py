@@ -1,5 +1,5 @@
 """
-Tells robots of other generations about this one, and acts on such news (docs/recovery.md).
+Tells robots of other generations about this one, and acts on such news (docs/backup.md).
 
 Safety does not depend on this module: the guard drops every frame of another generation. The news
 only makes a robot of a replaced generation follow the new one, or stop serving. Either is written
@@ -231,7 +231,7 @@ class Fence(Feature):
             Finding(
                 'recovery-unconfirmed',
                 f'{robot} reports a recovery of the swarm (generation {new.number}), but this '
-                f'swarm needs the word of {self._liars + 1} robots',
+                f'swarm needs confirmation from {self._liars + 1} robots',
                 f'if it is true, stop this robot and run '
                 f'{join_command(self._config.robot, new.number)} on it',
             )

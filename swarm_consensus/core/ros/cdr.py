@@ -57,7 +57,7 @@ class CdrReader:
         """Read numbers of one type, given its `struct` code and size."""
         self.at += -(self.at - ORIGIN) % size
         if count * size > len(self._data) - self.at:
-            raise ValueError('the message ends in a number')
+            raise ValueError('the message is truncated within a number')
         values = struct.unpack_from(f'{self._order}{count}{code}', self._data, self.at)
         self.at += count * size
         return values
@@ -67,7 +67,7 @@ class CdrReader:
         if count:
             self.at += -(self.at - ORIGIN) % size + count * size
         if self.at > len(self._data):
-            raise ValueError('the message ends in a number')
+            raise ValueError('the message is truncated within a number')
 
     def length(self) -> int:
         """Read a length prefix."""
@@ -87,14 +87,14 @@ class CdrReader:
         """Return a sequence of strings."""
         count = self.length()
         if count * _STRING_BYTES_MIN > len(self._data) - self.at:
-            raise ValueError('the message ends in a sequence')
+            raise ValueError('the message is truncated within a sequence')
         return [self.text() for _ in range(count)]
 
     def octets(self) -> memoryview:
         """Return a sequence of uint8, without copying it."""
         size = self.length()
         if size > len(self._data) - self.at:
-            raise ValueError('the message ends in a sequence')
+            raise ValueError('the message is truncated within a sequence')
         self.at += size
         return memoryview(self._data)[self.at - size : self.at]
 
@@ -107,7 +107,7 @@ class CdrReader:
         """Read `count` consecutive float64 values."""
         self.at += -(self.at - ORIGIN) % DOUBLE_BYTES
         if count * DOUBLE_BYTES > len(self._data) - self.at:
-            raise ValueError('the message ends in a number')
+            raise ValueError('the message is truncated within a number')
         values = np.frombuffer(self._data, _DOUBLES[self._order], count, self.at)
         self.at += count * DOUBLE_BYTES
         return values
@@ -122,14 +122,14 @@ class CdrReader:
     def end(self) -> None:
         """Check that the message ends here."""
         if not self.at <= len(self._data) <= self.at + TRAILING_MAX:
-            raise ValueError('the message goes on')
+            raise ValueError('the message has trailing bytes')
 
 
 def open_reader(data: bytes) -> CdrReader:
     """Return a reader for a serialized message; raise PerceptionError if it is not CDR."""
     order = ORDERS.get(data[:2])
     if order is None:
-        raise PerceptionError('unreadable', 'a message in another form than CDR')
+        raise PerceptionError('unreadable', 'the message is not encoded as CDR')
     return CdrReader(data, order)
 
 

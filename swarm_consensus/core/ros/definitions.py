@@ -69,7 +69,7 @@ def message_type(kind: str) -> type:
     except (ImportError, TypeError):  # TypeError if the name starts with a dot
         found = None
     if not isinstance(found, type) or not hasattr(found, 'get_fields_and_field_types'):
-        raise ValueError(f"the type of messages '{kind}' is not installed here")
+        raise ValueError(f"the message type '{kind}' is not installed here")
     return found
 
 

@@ -51,7 +51,7 @@ class ExitDeadline:
             time.CLOCK_MONOTONIC, ctypes.byref(call), ctypes.byref(timer)
         ) or library.timer_settime(timer, 0, once, None):
             reason = os.strerror(ctypes.get_errno())
-            print(f'ending without a time limit: {reason}', file=sys.stderr)
+            print(f'shutting down without a timeout: {reason}', file=sys.stderr)
             return
         self._timer = timer
         faulthandler.dump_traceback_later(DEADLINE_S, file=_STDERR)

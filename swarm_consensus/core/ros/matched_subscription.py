@@ -93,7 +93,7 @@ class MatchedSubscription:
         except rclpy_implementation.RCLError as error:
             # Fast DDS allows one type per topic, and EventsExecutor holds the old subscription
             # until its next iteration. The next poll retries.
-            text = f'{self.name} cannot be taken as {name} yet: {error}'
+            text = f'{self.name} cannot be subscribed to as {name} yet: {error}'
             self._problems.add(PerceptionError('bad_topic', text))
             return
         self._terms = terms

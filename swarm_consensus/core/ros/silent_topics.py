@@ -50,12 +50,17 @@ class SilentTopics:
             return Finding(
                 'topic-silent',
                 f'{topic}: has a publisher, but no message arrives',
-                'check that the driver is active and sends; large messages need a reliable one',
+                'check that the driver is active and sends; large messages need a reliable '
+                'publisher',
             )
         candidates = nearest_topics(topic, node.get_topic_names_and_types(), node.get_namespace())
         published = (text for name, text in candidates if node.count_publishers(name))
         nearest = ', '.join(islice(published, NAMES_SHOWN))
-        hint = f'the nearest topics are {nearest}' if nearest else 'no similar topic has one'
+        hint = (
+            f'the most similar topics are {nearest}'
+            if nearest
+            else 'no similar topic has a publisher'
+        )
         return Finding(
             'topic-no-publisher',
             f'{topic}: has no publisher; {hint}',

@@ -64,7 +64,7 @@ def steps_from_serialized(data: bytes) -> list[StampedTransform]:
             steps.append(StampedTransform(parent, child, stamp_ns, (x, y, z), tuple(rotation)))  # type: ignore[arg-type]
         reader.end()
     except (struct.error, ValueError):
-        raise PerceptionError('bad_transforms', 'a message on /tf is no TFMessage') from None
+        raise PerceptionError('bad_transforms', 'a message on /tf is not a TFMessage') from None
     return steps
 
 

@@ -35,7 +35,7 @@ NOT_ALL_KNOW = (
     'not all robots have said that they know this: some have only just started, or are of an older '
     'release'
 )
-TOO_MANY_WAIT = 'too many requests wait at this robot; try again later'
+TOO_MANY_WAIT = 'too many requests are pending on this robot; try again later'
 
 # Called once with the outcome of an internal command; None if it failed or the outcome is unknown.
 Ended = Callable[[Outcome | None], None]

@@ -61,16 +61,16 @@ class RuntimeConfig(ConsensusSettings):
                 f'probe_period ({self.probe_period_ns * 1e-9:g} s)'
             )
         if len(set(self.robots)) != len(self.robots):
-            raise ValueError(f'`robots` names a robot twice: {", ".join(self.robots)}')
+            raise ValueError(f'`robots` has a duplicate robot: {", ".join(self.robots)}')
         if self.heartbeat_ticks >= self.election_ticks:
             raise ValueError(
                 f'heartbeat_ticks ({self.heartbeat_ticks}) must be smaller than election_ticks '
-                f'({self.election_ticks}); 5 to 10 times smaller serves well'
+                f'({self.election_ticks}); 5 to 10 times smaller is recommended'
             )
         if self.value_bytes_max + 10_000 > self.frame_bytes_max:
             raise ValueError(
                 f'value_bytes_max ({self.value_bytes_max}) must leave 10000 bytes of '
-                f'frame_bytes_max ({self.frame_bytes_max}) for what goes with a value'
+                f'frame_bytes_max ({self.frame_bytes_max}) for headers and metadata'
             )
         if len(self.weights) not in (0, len(self.robots)):
             raise ValueError(
@@ -156,7 +156,7 @@ class RuntimeConfig(ConsensusSettings):
             )
         if not self.bytes_per_second:
             if self.burst_bytes:
-                raise ValueError('burst_bytes means nothing without bytes_per_second')
+                raise ValueError('burst_bytes has no effect without bytes_per_second')
             return
         if self.bytes_per_second < self._least_rate:
             raise ValueError(
@@ -168,7 +168,7 @@ class RuntimeConfig(ConsensusSettings):
             raise ValueError(
                 f'burst_bytes is {self.burst_bytes}, must be 0 or at least {self._least_burst} '
                 f'with frame_bytes_max {self.frame_bytes_max} and bytes_per_second '
-                f'{self.bytes_per_second}, or the largest frame could never leave'
+                f'{self.bytes_per_second}, or the largest frame could never be sent'
             )
 
 

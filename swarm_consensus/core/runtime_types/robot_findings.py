@@ -56,7 +56,7 @@ def _of_log(status: RobotStatus) -> Iterator[Finding]:
     if status.lost:
         yield Finding(
             'log-lost',
-            'the log of this robot was lost; it does not count until it is let in again',
+            'the log of this robot was lost; it does not count until it is readmitted',
             'keep it in reach of a quorum; if the others have none, see `swarm recover`',
         )
     if status.accused:
@@ -84,8 +84,8 @@ def _of_radio(status: RobotStatus) -> Iterator[Finding]:
         budgets += ['radio_bytes_per_second'] if radio and radio.bytes_per_second else []
         yield Finding(
             'budget-exceeded',
-            f'{" or ".join(budgets) or "bytes_per_second"} is too little: '
-            f'{", ".join(thinned)} thinned out',
+            f'{" or ".join(budgets) or "bytes_per_second"} is too low: {", ".join(thinned)} '
+            'throttled',
             'raise it, or lower the rate of beliefs and writes',
         )
 

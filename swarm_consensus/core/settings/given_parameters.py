@@ -24,7 +24,7 @@ _ODD = re.compile(f'[{INVISIBLE}{SPACES}]')
 _SAID = re.compile(r"'--params-file (.+?)'\. Error: (.+?)(?: (?:at|near) line (\d+))?(?:, at /|$)")
 _CURES = {
     'No value': '; write one, or delete the line',
-    'Cannot have a value before': '; parameters stand below `ros__parameters:`',
+    'Cannot have a value before': '; parameters belong under `ros__parameters:`',
 }
 # Integers that ROS parses as octal.
 _OCTAL = re.compile(r'[-+]?0[0-7]+')
@@ -117,7 +117,7 @@ class GivenParameters:
 def _named(character: str) -> str:
     what = 'an invisible character'
     if character in SPACES:
-        what = 'a space that YAML takes for a letter'
+        what = 'a Unicode space that YAML does not treat as whitespace'
     return f'{what} (U+{ord(character):04X})'
 
 

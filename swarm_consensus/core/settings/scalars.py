@@ -70,8 +70,8 @@ def _typed(parameter: Parameter, given: Text) -> object:
     if number is None:
         if _MARKED.fullmatch(given.text.strip()):
             raise ValueError(
-                f'{parameter.name} is "{given.text}"; write numbers without marks for thousands, '
-                'and fractions with a point'
+                f'{parameter.name} is "{given.text}"; write numbers without thousands separators, '
+                'and with a decimal point'
             )
         return given.text
     if wanted is float:

@@ -200,7 +200,7 @@ def _timers_fit(draft: SwarmDraft) -> Iterator[Problem]:
             sections()['consensus'],
             'presence_period',
             'peer_timeout',
-            'signs of life must come more often than robots count as gone',
+            'heartbeats must be more frequent than the peer timeout',
         )
 
 
@@ -308,7 +308,7 @@ def _network_agrees(draft: SwarmDraft) -> Iterator[Problem]:
     if peers is not None:
         for peer in texts(peers):
             if not peer or any(mark in peer for mark in '; \t'):
-                message = f'"{peer}" is no address; write a host name or an IP address'
+                message = f'"{peer}" is not a valid address; write a host name or an IP address'
                 yield Problem(peers.line, f'{peers.path}: {message}')
     if interface is not None and interface.value:
         reach = 'localhost' if discovery is None else discovery.value

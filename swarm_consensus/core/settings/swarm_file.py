@@ -111,7 +111,7 @@ def _guest_problems(draft: SwarmDraft, guests: Sequence[str]) -> list[Problem]:
     membership = draft.common.consensus.get('membership')
     if guests and (membership is None or text(membership) != 'open'):
         line = 0 if membership is None else membership.line
-        message = 'consensus.membership must be "open" where guests are to join'
+        message = 'consensus.membership must be "open" for guests to join'
         found.append(Problem(line, message))
     for name in guests:
         problem = name_problem(NameKind.ROBOT, name, 'guest')
@@ -119,7 +119,7 @@ def _guest_problems(draft: SwarmDraft, guests: Sequence[str]) -> list[Problem]:
             found.append(Problem(0, problem))
         for robot in draft.robots:
             if text(robot.name) == name:
-                message = f'"{name}" is a robot of the swarm, and no guest'
+                message = f'"{name}" is a robot of the swarm, not a guest'
                 found.append(Problem(robot.name.line, message))
     return found
 

@@ -93,7 +93,7 @@ def _missing(path: Path) -> str:
     if path.is_file():
         return '' if os.access(path, os.R_OK) else f'{path} cannot be read'
     if path.is_dir():
-        return f'{path} is a folder, but must be a file'
+        return f'{path} is a directory, but must be a file'
     near: list[str] = []
     if path.parent.is_dir():
         names = [entry.name for entry in path.parent.iterdir() if entry.is_file()]

@@ -65,7 +65,9 @@ class SwarmReader(ReadingState):
     def _swarm_name(self, tree: Fields) -> str:
         field = tree.get('swarm')
         if field is None:
-            message = 'swarm: missing; name the swarm, so that others on the network stay apart'
+            message = (
+                'swarm: missing; name the swarm, to separate it from other swarms on the network'
+            )
             self.note(tree.line, message)
             return ''
         setting = self._name(field, NameKind.SWARM, 'swarm')
@@ -114,7 +116,7 @@ class SwarmReader(ReadingState):
             if problem := name_problem(NameKind.PATH, text(renamed), renamed.path):
                 self.note(renamed.line, problem)
             elif declared.shared and not text(renamed).startswith('/'):
-                problem = 'but all robots meet there; begin it with `/`'
+                problem = 'but all robots share this topic; begin it with `/`'
                 self.note(renamed.line, f'{renamed.path} is "{text(renamed)}", {problem}')
         if not declared.overridable and settings.keys() - {'name'}:
             self.note(entry.line, f'{path}: has no QoS to set; only its `name` can change')
@@ -241,7 +243,7 @@ class SwarmReader(ReadingState):
                 if field.key in besides:
                     continue
                 if name in found:  # such as `a: {b: 1}` together with `a.b: 1`
-                    self.note(field.line, f'{place}: stands in line {found[name].line} already')
+                    self.note(field.line, f'{place}: already set in line {found[name].line}')
                 elif name in writable:
                     if setting := self._value(writable[name], field.value, place, field.line):
                         found[name] = setting

@@ -17,14 +17,20 @@ _SLIPS = tuple(
     (re.compile(pattern), said)
     for pattern, said in (
         (r'^\s*<[!/]?[a-zA-Z]', 'the file is a web page, or a part of one; save it as plain text'),
-        (r'^\s*(```|~~~)', 'a mark of code from a web page or a chat; delete the line'),
-        (r'^(<{7}|={7}|>{7}|\|{7})', '`{0}` is a conflict that git left; settle it'),
+        (r'^\s*(```|~~~)', 'a Markdown code fence from a web page or a chat; delete the line'),
+        (r'^(<{7}|={7}|>{7}|\|{7})', '`{0}` is a git conflict marker; resolve the conflict'),
         (r'^\s*([•‣◦·–—−*])\s', 'begins with "{0}"; an item of a list begins with "- "'),
-        (r'^[^#"\']*(：)', '"{0}" is a letter to YAML; write ": "'),
-        (r'^[^#"\']*(\u3000)', 'has a wide space, a letter to YAML; type an ordinary one'),
-        (_KEY + r'(\s*=)\s', 'has "{0}" behind a key; write ": "'),
-        (_KEY + r'(:)[^\s:/\\]', 'has no space behind "{0}"; write `key: value`'),
-        (r'[^\s,;]([,;])\s*(?:#.*)?$', 'ends with "{0}"; lines of YAML end without'),
+        (r'^[^#"\']*(：)', '"{0}" is not a separator in YAML; write ": "'),
+        (
+            r'^[^#"\']*(\u3000)',
+            'has a wide space, which is not whitespace in YAML; type an ordinary space',
+        ),
+        (_KEY + r'(\s*=)\s', 'has "{0}" after a key; write ": "'),
+        (_KEY + r'(:)[^\s:/\\]', 'has no space after "{0}"; write `key: value`'),
+        (
+            r'[^\s,;]([,;])\s*(?:#.*)?$',
+            'ends with "{0}"; remove it, as YAML has no line terminator',
+        ),
     )
 )
 # Curly quotes from word processors. The closing single quote is omitted, as it is also an
@@ -49,11 +55,11 @@ def mistyped(words: str, listed: bool) -> str:
     :param listed: whether it is an item of a bracketed list, where commas are separators.
     """
     if straight(words) != words:
-        return f'{words} has curly quotes, which are letters to YAML; write "{straight(words)}"'
+        return f'{words} has curly quotes, which are not quotes in YAML; write "{straight(words)}"'
     if listed and (comma := _WIDE_COMMAS.search(words)):
         return (
-            f'{words} has "{comma[0]}", which is a letter to YAML; write ", ", or "{words}" in '
-            'quotes if it is one item'
+            f'{words} has "{comma[0]}", which is not a separator in YAML; write ", ", or '
+            f'"{words}" in quotes if it is one item'
         )
     return ''
 

@@ -100,12 +100,12 @@ def read_text(path: Path, shown: str, kind: str = 'swarm.yaml') -> str:
     except FileNotFoundError:
         raise SwarmFileError(shown, [Problem(0, 'no such file')]) from None
     except IsADirectoryError:
-        message = f'is a folder; name the {kind} in it'
+        message = f'is a directory; name the {kind} in it'
         raise SwarmFileError(shown, [Problem(0, message)]) from None
     except OSError as error:
         raise SwarmFileError(shown, [Problem(0, f'cannot be read: {error.strerror}')]) from None
     if len(data) > FILE_BYTES_MAX:
-        message = f'larger than {FILE_BYTES_MAX} bytes; this is no {kind}'
+        message = f'larger than {FILE_BYTES_MAX} bytes; this is not a {kind}'
         raise SwarmFileError(shown, [Problem(0, message)])
     try:
         return decoded(data)
@@ -187,7 +187,7 @@ def _syntax_problem(error: yaml.MarkedYAMLError, text: str, kind: str) -> Proble
         if 0 < number <= len(lines):
             stripped = lines[number - 1].lstrip(' ')
             if stripped.startswith('\t'):
-                return Problem(number, 'indented with a tab; YAML wants spaces')
+                return Problem(number, 'indented with a tab; YAML requires spaces')
     if (error.context or '').startswith('expected a single document'):
         return Problem(line, f'a second document (`---`); a {kind} has one')
     # Indentation does not matter inside brackets.
@@ -232,7 +232,7 @@ class _Walk:
             )
         assert isinstance(node, yaml.ScalarNode)
         if any('\ud800' <= character <= '\udfff' for character in node.value):
-            self.problems.append(Problem(line, 'half of a surrogate pair is no character'))
+            self.problems.append(Problem(line, 'an unpaired surrogate is not a valid character'))
         quoted = bool(node.style)
         return Text(self._words(node, listed), quoted, node.tag == _NULL and not quoted, line)
 
@@ -260,7 +260,7 @@ class _Walk:
                     merged.setdefault(field.key, field)
             elif key in fields:
                 first = fields[key].line
-                message = f'key "{key}" again; it stands in line {first} already'
+                message = f'duplicate key "{key}"; first used in line {first}'
                 self.problems.append(Problem(key_line, message))
             else:
                 fields[key] = YamlField(key, value, key_line)
@@ -272,7 +272,9 @@ class _Walk:
             if isinstance(source, Fields):
                 yield from source
             else:
-                self.problems.append(Problem(line, '`<<` merges mappings; this is none'))
+                self.problems.append(
+                    Problem(line, '`<<` merges mappings, but this is not a mapping')
+                )
 
 
 def _short(tag: str) -> str:

@@ -252,7 +252,7 @@ class Sessions(Generic[OutcomeT]):
             if not used < used_index <= index or base_index > given_up_index or floor < 1:
                 raise ImageError(f'session {name!r} contradicts the others')
             if name in self._sessions:
-                raise ImageError(f'session {name!r} stands twice')
+                raise ImageError(f'duplicate session {name!r}')
             used = used_index
             self._sessions[name] = _Session(floor, base_index, used_index)
         sessions = list(self._sessions.values())

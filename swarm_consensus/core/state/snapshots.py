@@ -135,7 +135,7 @@ def _restore(state: ReplicatedState, image: AnyImage) -> None:
     try:
         state.restore(image)
     except ImageError as error:
-        raise SnapshotError(f'the snapshot is whole but not of a valid state: {error}') from error
+        raise SnapshotError(f'the snapshot is intact, but its state is invalid: {error}') from error
 
 
 def continues(data: bytes, index: int, state: ReplicatedState) -> bool:
@@ -188,7 +188,7 @@ def _opened(
         if row.number not in types:
             raise NewerSnapshotError(
                 f'the snapshot has state of a type {row.number} that this release does not know; '
-                'bring this robot to the release of the others'
+                'update this robot to the release of the others'
             )
         decode = _codec_of(types[row.number]).decode
         outcomes: list[tuple[int, int, OperationOutcome]] = [
@@ -201,23 +201,23 @@ def _opened(
 
 def _image(data: bytes, types: Mapping[int, type[ReplicatedType]]) -> AnyImage:
     if len(data) < _HEADER_BYTES or data[: len(_MAGIC)] != _MAGIC:
-        raise SnapshotError(f'{len(data)} bytes that are no snapshot of the replicated state')
+        raise SnapshotError(f'{len(data)} bytes that are not a snapshot of the replicated state')
     version = data[len(_MAGIC)]
     if version not in (_VERSION_WITHOUT_CLIENT_IDS, VERSION):
         raise NewerSnapshotError(
-            f'a snapshot of version {version}, this robot reads version {VERSION}; bring it to '
+            f'a snapshot of version {version}, this robot reads version {VERSION}; update it to '
             'the version of the other robots'
         )
     body = memoryview(data)[_HEADER_BYTES:]
     if _check(body) != data[len(_MAGIC) + 1 : _HEADER_BYTES]:
-        raise SnapshotError(f'the snapshot of {len(data)} bytes is damaged: its check is wrong')
+        raise SnapshotError(f'the snapshot of {len(data)} bytes is damaged: its checksum is wrong')
     try:
         if version == _VERSION_WITHOUT_CLIENT_IDS:
             return _opened(_IMAGES.decode(body), types)
         whole = _WITH_CLIENT_IDS.decode(body)
         return StateImageWithClientIds(_opened(_IMAGES.decode(whole.image), types), whole.clients)
     except MalformedError as error:
-        raise SnapshotError(f'the snapshot is whole but not of a valid state: {error}') from error
+        raise SnapshotError(f'the snapshot is intact, but its state is invalid: {error}') from error
 
 
 def _check(body: bytes | memoryview) -> bytes:

@@ -185,9 +185,7 @@ def check_identity(connection: sqlite3.Connection, path: Path, swarm: str, robot
         raise StorageDamaged(path, 'offset 0', 'the file is empty')
     content = _content_version(connection) if 'identity' in tables else 0
     if content in _VERSIONS and (application, version) != (APPLICATION_ID, content):
-        raise StorageDamaged(
-            path, 'offset 60', 'the header does not name the program of its content'
-        )
+        raise StorageDamaged(path, 'offset 60', 'the header has a wrong application id or version')
     if application != APPLICATION_ID:
         raise StorageForeign(
             path, 'another program made this file; specify another storage directory'
@@ -249,7 +247,7 @@ def _typed(path: Path, error: sqlite3.Error) -> StorageError:
     # An error without a code means that the sqlite3 module could not parse a value it read.
     code = getattr(error, 'sqlite_errorcode', sqlite3.SQLITE_CORRUPT) & 0xFF
     if code == sqlite3.SQLITE_FULL:
-        return StorageFull(path, 'no room on the disk; nothing was written')
+        return StorageFull(path, 'no space left on the disk; nothing was written')
     if code in _WORLD_CODES:
         name = getattr(error, 'sqlite_errorname', '')
         return StorageError(path, f'the disk failed: {error} ({name})')

@@ -38,7 +38,7 @@ class StorageDamaged(StorageError):
         self.finding = f'{path}: damaged at {where}: {text}'
         super().__init__(
             path,
-            f'damaged at {where}: {text}; this robot must not vote with it. Restore the folder '
+            f'damaged at {where}: {text}; this robot must not vote with it. Restore the directory '
             'from this disk, or let the robot come back without its log (storage: {on_damage: '
             'rejoin})',
         )

@@ -36,8 +36,8 @@ def validate_name(what: str, name: str) -> str:
     """
     if not is_valid_name(name):
         raise ValueError(
-            f"{what} name {name[:120]!r}: use 1 to 100 letters, digits, '_', '-' or '.', with a "
-            'letter or a digit in front'
+            f"{what} name {name[:120]!r}: use 1 to 100 letters, digits, '_', '-' or '.', "
+            'beginning with a letter or a digit'
         )
     return name
 
@@ -182,7 +182,9 @@ class FolderLock:
             raise _locked(folder, holder) from None
         except OSError as error:
             os.close(self._descriptor)
-            raise storage_error(self.path, error, 'this file system cannot lock') from error
+            raise storage_error(
+                self.path, error, 'this file system does not support locks'
+            ) from error
         try:
             note = json.dumps({'pid': os.getpid(), 'robot': robot}).encode() + b'\n'
             os.ftruncate(self._descriptor, 0)
@@ -240,5 +242,5 @@ def _locked(folder: Path, note: bytes) -> StorageLocked:
     return StorageLocked(
         folder,
         pid,
-        f'{who} uses this folder; end it first, or give each robot its own name or folder',
+        f'{who} uses this directory; stop it first, or give each robot its own name or directory',
     )

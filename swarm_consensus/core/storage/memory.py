@@ -375,7 +375,7 @@ class MemoryDisk:
     def _commit(self, write: _Write) -> None:
         self._pass(DurabilityPoint.BEFORE_WRITE, write)
         if self.full:
-            raise StorageFull(PLACE, 'no room; switched on by the simulation')
+            raise StorageFull(PLACE, 'no space left; injected by the simulation')
         self._pass(DurabilityPoint.MID_WRITE, write)
         self._current.apply(write)
         self._unsynced.append(write)
@@ -421,7 +421,7 @@ class MemoryStorage:
         image = self._disk.current(self)
         for place in (self._disk.damaged, *sorted(image.rotten)):
             if place:
-                raise StorageDamaged(PLACE, place, 'switched on by the simulation')
+                raise StorageDamaged(PLACE, place, 'injected by the simulation')
         records = image.records
         return Recovered(
             image.incarnation,

@@ -45,7 +45,9 @@ def require_joined(
         else:
             stays = mark.index >= first_index and term_at(mark.index) == mark.term
         if mark.index < first_index - 1 or (mark.index == first_index - 1 and not stays):
-            raise InvariantError('snapshots never go back', mark=mark, stored=stored_mark)
+            raise InvariantError(
+                'the snapshot index must not decrease', mark=mark, stored=stored_mark
+            )
         first_index = mark.index + 1
         last_index = last_index if stays else mark.index
     if persist.entries:
@@ -57,11 +59,11 @@ def _require_no_gap(entries: Sequence[Entry], first_index: int, last_index: int)
     first = entries[0].index
     if not first_index <= first <= last_index + 1:
         raise InvariantError(
-            'entries join the stored log', first=first, stored=(first_index, last_index)
+            'entries must continue the stored log', first=first, stored=(first_index, last_index)
         )
     for place, entry in enumerate(entries, first):
         if entry.index != place:
-            raise InvariantError('entries have no gap', index=entry.index, expected=place)
+            raise InvariantError('entries must be consecutive', index=entry.index, expected=place)
 
 
 @value

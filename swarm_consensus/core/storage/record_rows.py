@@ -124,7 +124,7 @@ def read_records(rows: Sequence[Row], checksum: int) -> tuple[RecordRows, list[R
         except (struct.error, AttributeError, TypeError, UnicodeError):
             intact = False
         if not intact:
-            raise RowError(f'the checksum of row {slot!r}, key {key!r}, is not that of its content')
+            raise RowError(f'the checksum of row {slot!r}, key {key!r}, does not match its content')
         assert isinstance(slot, int) and isinstance(key, str) and isinstance(data, bytes)
         assert isinstance(stored, int)
         slots[key] = slot
@@ -134,7 +134,7 @@ def read_records(rows: Sequence[Row], checksum: int) -> tuple[RecordRows, list[R
     for slot, stored in checksums.items():
         _CHECKSUM.pack_into(found, 4 * slot, stored)
     if _table_checksum(len(rows), found) != checksum:
-        raise RowError('its rows are whole, but not those that were written last')
+        raise RowError('its rows are intact, but not those that were written last')
     free = [slot for slot in range(len(found) // 4) if slot not in checksums]
     return RecordRows(slots, free, found), sorted(records, key=lambda record: record.key)
 

@@ -235,9 +235,9 @@ def read_snapshot(rows: Sequence[Row], state: StateRow) -> Snapshot | None:
     except (struct.error, ValueError, TypeError, AttributeError) as error:
         raise RowError('its content is unreadable') from error
     if not intact:
-        raise RowError('its checksum is not that of its content')
+        raise RowError('its checksum does not match its content')
     if (index, checksum) != (state.mark_index, state.snapshot):
-        raise RowError('it is whole, but not the one that was written last')
+        raise RowError('it is intact, but not the one that was written last')
     return snapshot
 
 

@@ -133,7 +133,10 @@ def describe_damaged(folder: Path) -> str:
     """Return a description of the number and size of the damaged copies in a directory."""
     kept = [path for _, path in _numbered(folder, _DAMAGED)]
     used = sum(file.stat().st_size for path in kept for file in path.iterdir())
-    return f'{len(kept)} such in all, {used / 1e6:.1f} MB; delete them when they are of no more use'
+    return (
+        f'{len(kept)} in total, {used / 1000000.0:.1f} MB; delete them when they are no longer '
+        'needed'
+    )
 
 
 def _numbered(folder: Path, prefix: str) -> list[tuple[int, Path]]:

@@ -363,7 +363,7 @@ class SqliteStorage:
             raise StorageDamaged(self._path, f'log entry {index}', str(error)) from error
         if chain != stored:
             raise StorageDamaged(
-                self._path, f'log entry {index}', 'its checksum is not that of its content'
+                self._path, f'log entry {index}', 'its checksum does not match its content'
             )
         return entry, chain
 

@@ -58,7 +58,7 @@ class LogTail:
         :raises StorageDamaged: synced entries are lost, or the journal belongs to another log.
         """
         if not self.path.exists() or self.path.stat().st_size != ENTRIES_MAX * BLOCK_BYTES:
-            raise StorageDamaged(self.path, 'its end', 'the file is cut off or gone')
+            raise StorageDamaged(self.path, 'its end', 'the file is truncated or missing')
         found = read_journal(self.path)
         if found.generation > generation:
             raise StorageDamaged(self.path, 'offset 0', 'it is newer than the database')

@@ -59,7 +59,9 @@ def check_wal(database: Path) -> None:
     if not data.strip(b'\0'):
         return
     if not database.exists() or not database.stat().st_size:
-        raise StorageDamaged(database, 'offset 0', f'the file is empty or gone, {path} is not')
+        raise StorageDamaged(
+            database, 'offset 0', f'the file is empty or missing, but {path} is not'
+        )
     if len(data) < HEADER_BYTES or not _header_intact(data):
         raise StorageDamaged(path, 'offset 0', 'the header of the write-ahead log is unreadable')
     bad: _Frame | None = None

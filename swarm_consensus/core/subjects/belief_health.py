@@ -152,8 +152,8 @@ def trouble_of(belief: BeliefSeen, policy: Policy | None) -> BeliefProblem | Non
     if not all(map(math.isfinite, belief.log_likelihood)):
         return BeliefProblem(
             'values',
-            f"beliefs about '{policy.name}' that are no numbers",
-            'they are refused; see what the model gives out',
+            f"beliefs about '{policy.name}' with invalid numbers",
+            'they are refused; check the output of the model',
         )
     limit_ns, limit = age_limit(policy)
     if not limit_ns or belief.age_ns <= limit_ns:
@@ -186,7 +186,7 @@ def age_limit(policy: Policy) -> tuple[int, str]:
 _UNREADABLE = BeliefProblem(
     'unreadable',
     'messages on `belief` that cannot be read',
-    'they are no swarm_consensus/msg/Belief of this release; build what publishes them again',
+    'they do not match swarm_consensus/msg/Belief of this release; rebuild their publisher',
 )
 _GUEST = BeliefProblem(
     'guest',
@@ -379,7 +379,7 @@ class BeliefHealth:
             return BeliefProblem(
                 'silent',
                 f"the model for '{name}' is silent",
-                'its node no longer publishes on inference_status; see in its log why it ended',
+                'its node no longer publishes on inference_status; check its log for the cause',
             )
         if own is None:
             if told is not None or others is None or now_ns - others.since_ns < GRACE_NS:

@@ -79,7 +79,7 @@ def read_chunk(chunk: bytes, number: int) -> list[UnitFragment]:
     fragments, start = [], _NUMBER.size
     while start < len(chunk):
         if start + _HEAD.size > len(chunk):
-            raise MalformedError('a chunk ends within the head of a fragment')
+            raise MalformedError('a chunk ends within the header of a fragment')
         call, kind, rest, length = _HEAD.unpack_from(chunk, start)
         start += _HEAD.size + length
         if start > len(chunk) or kind >= len(_KINDS) or (kind == UnitKind.END and rest):
@@ -206,7 +206,7 @@ class UnitAssembler:
             self.bytes += rest
         data, size = self._units[fragment.call]
         if len(data) + rest != size:
-            raise MalformedError('the fragments of a unit disagree about its size')
+            raise MalformedError('the fragments of a message disagree about its size')
         data += fragment.data
         if fragment.rest:
             return None

@@ -83,7 +83,9 @@ class Expander:
             frame = zstandard.get_frame_parameters(batch)
             size = frame.content_size
             if size == zstandard.CONTENTSIZE_UNKNOWN or frame.dict_id:
-                raise MalformedError('a compressed batch must say its size, and use no dictionary')
+                raise MalformedError(
+                    'a compressed batch must declare its size, and use no dictionary'
+                )
             if size > self._bytes_max or frame.window_size > WINDOW_BYTES_MAX:
                 raise OversizeError(
                     f'a compressed batch of {size} bytes, and {self._bytes_max} are allowed'

@@ -66,7 +66,7 @@ def hash_to_point(tag: bytes, name: bytes) -> bytes:
             continue
         if is_point(found):
             return found
-    raise AssertionError(f'{_TRIES_MAX} hashes in a row are no points')
+    raise AssertionError(f'{_TRIES_MAX} consecutive hashes are not valid curve points')
 
 
 def is_point(data: bytes) -> bool:
@@ -83,7 +83,7 @@ def base_times(scalar: int) -> bytes:
     try:
         return bindings.crypto_scalarmult_ed25519_base_noclamp(scalar_bytes(scalar))
     except CryptoError as error:
-        raise NotAPoint('the base point times 0') from error
+        raise NotAPoint('the scalar is 0') from error
 
 
 def times(point: bytes, scalar: int) -> bytes:
@@ -95,7 +95,7 @@ def times(point: bytes, scalar: int) -> bytes:
     try:
         return bindings.crypto_scalarmult_ed25519_noclamp(scalar_bytes(scalar), point)
     except CryptoError as error:
-        raise NotAPoint('no point of the group, or times 0') from error
+        raise NotAPoint('the point is not in the group, or the scalar is 0') from error
 
 
 def add(one: bytes, other: bytes) -> bytes:
@@ -107,7 +107,7 @@ def add(one: bytes, other: bytes) -> bytes:
     try:
         return bindings.crypto_core_ed25519_add(one, other)
     except CryptoError as error:
-        raise NotAPoint('no point of the curve') from error
+        raise NotAPoint('the point is not on the curve') from error
 
 
 def subtract(one: bytes, other: bytes) -> bytes:
@@ -119,7 +119,7 @@ def subtract(one: bytes, other: bytes) -> bytes:
     try:
         return bindings.crypto_core_ed25519_sub(one, other)
     except CryptoError as error:
-        raise NotAPoint('no point of the curve') from error
+        raise NotAPoint('the point is not on the curve') from error
 
 
 def polynomial(coefficients: Sequence[int], at: int) -> int:

@@ -32,7 +32,7 @@ def deal(
     """
     names = list(robots)
     if len(set(names)) != len(names):
-        raise ValueError(f'a robot is named twice: {", ".join(names)}')
+        raise ValueError(f'duplicate robot name: {", ".join(names)}')
     if not 0 <= faults_max < len(names):
         raise ValueError(
             f'faults_max is {faults_max}; with {len(names)} robots it must be in '

@@ -54,7 +54,7 @@ def key_file(robot: str) -> str:
     :raises ValueError: the robot name is not a valid file name.
     """
     if not robot or robot.startswith('.') or '/' in robot or '\0' in robot:
-        raise ValueError(f'robot name {robot[:100]!r} cannot be that of a file')
+        raise ValueError(f'robot name {robot[:100]!r} is not a valid file name')
     return robot + KEY_SUFFIX
 
 
@@ -234,8 +234,9 @@ def load_public(folder: Path, swarm: str, robots: Iterable[str]) -> PublicKeys:
         raise KeysError(
             path,
             f'has no key of {", ".join(missing)}; the robots of the swarm have changed since the '
-            f'keys were dealt. Run `swarm keys FILE --own {missing[0]}` on that robot, and add the '
-            'line that it prints to `members` in every swarm.yaml; all other keys stay valid',
+            f'keys were generated. Run `swarm keys FILE --own {missing[0]}` on that robot, and '
+            'add the line that it prints to `members` in every swarm.yaml; all other keys stay '
+            'valid',
             fields.line('robots'),
         )
     coin = fields.fields('coin', _COIN_FIELDS)
@@ -251,7 +252,7 @@ def load_public(folder: Path, swarm: str, robots: Iterable[str]) -> PublicKeys:
 
 
 def _again(path: Path) -> str:
-    return f'the file is damaged or was changed: copy {path.name} again from where it was dealt'
+    return f'the file is damaged or was changed: copy {path.name} again from where it was generated'
 
 
 def _read(path: Path, secret: bool = False) -> str:
@@ -274,8 +275,9 @@ def _read(path: Path, secret: bool = False) -> str:
     if secret and stat.S_IMODE(mode) & 0o077:
         raise KeysError(
             path,
-            f'is open to others (mode {stat.S_IMODE(mode):04o}), who may have read the secrets in '
-            f'it; close it with: chmod 600 {path} (and generate new keys if it may have been read)',
+            f'is accessible to other users (mode {stat.S_IMODE(mode):04o}), who may have read its '
+            f'secrets; restrict it with: chmod 600 {path} (and generate new keys if it may have '
+            'been read)',
         )
     if len(data) > _FILE_BYTES_MAX:
         raise KeysError(path, f'is larger than {_FILE_BYTES_MAX} bytes; {_DEAL} has not written it')
@@ -357,8 +359,8 @@ class _Fields:
         if found != VERSION:
             raise KeysError(
                 self._path,
-                f"version is '{found[:20]}', and this program knows {VERSION}; deal the keys with "
-                'the version of it that the robots run',
+                f"version is '{found[:20]}', and this program knows {VERSION}; generate the keys "
+                'with the version that the robots run',
                 line,
             )
 
@@ -447,10 +449,10 @@ def write_keys(folder: Path, dealt: Mapping[str, Keys], *, replace: bool = False
             shown = ', '.join(there[:5]) + (', ...' if len(there) > 5 else '')
             raise KeysError(
                 folder,
-                f'holds keys already ({shown}). Robots that have them do not understand robots '
-                'with new ones: to replace the keys of all, add --force; to keep these, specify '
-                'another directory with --out. A new robot needs neither: run '
-                '`swarm keys FILE --own NAME` on it',
+                f'holds keys already ({shown}). Robots with these keys reject robots with new '
+                'ones: to replace the keys of all, add --force; to keep these, specify another '
+                'directory with --out. A new robot needs neither: run `swarm keys FILE --own '
+                'NAME` on it',
             )
         _make_folder(folder)
         for name, text in texts.items():

@@ -123,11 +123,11 @@ class Keys:
         if self.public is None or (own := self.public.robots.get(self.robot)) is None:
             raise ValueError(f"there is no public key of robot '{self.robot}'")
         if len(self.signing_key) != PUBLIC_KEY_BYTES or Signer(self.signing_key).public_key != own:
-            raise ValueError(f"the signing key is not that of robot '{self.robot}'")
+            raise ValueError(f"the signing key does not belong to robot '{self.robot}'")
         if not 0 < self.coin_share < curve.ORDER or (
             curve.base_times(self.coin_share) != self.public.share_points[self.robot]
         ):
-            raise ValueError(f"the share of the coin is not that of robot '{self.robot}'")
+            raise ValueError(f"the threshold coin share does not belong to robot '{self.robot}'")
 
     @cached_property
     def public_key(self) -> bytes:

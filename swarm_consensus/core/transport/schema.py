@@ -170,14 +170,14 @@ class SchemaBuilder:
         if hint is bytes:
             return Annotated[bytes, _length(bounds, limits.bytes_max)]
         raise TypeError(
-            f'{path}: {hint!r} has no form on the wire; use bool, int, float, str, bytes, an Enum, '
-            'a tuple, a frozen dataclass, or one of these or None'
+            f'{path}: {hint!r} cannot be serialized; use bool, int, float, str, bytes, an Enum, a '
+            'tuple, a frozen dataclass, or one of these or None'
         )
 
     def _optional(self, hint: Any, path: str, bounds: Bounds) -> _Column:
         inner = [arm for arm in get_args(hint) if arm is not NoneType]
         if len(inner) != 1 or len(get_args(hint)) != 2:
-            raise TypeError(f'{path}: of unions only `something | None` has a form on the wire')
+            raise TypeError(f'{path}: the only union that can be serialized is `something | None`')
         column = self._field(inner[0], path, bounds)
         return _Column(
             column.wire | None,
@@ -213,7 +213,7 @@ class SchemaBuilder:
             try:
                 number, fields_of = flatten[type(value)]
             except KeyError:
-                raise TypeError(f'{path}: {type(value).__name__} is none of its kinds') from None
+                raise TypeError(f'{path}: {type(value).__name__} is not one of its kinds') from None
             return (number, *fields_of(value))
 
         return _Column(

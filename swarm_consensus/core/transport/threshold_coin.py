@@ -92,12 +92,12 @@ class ThresholdCoin:
         """
         if len(shares) < self.threshold:
             raise ValueError(
-                f'{len(shares)} shares of the coin {name.hex()}; it takes {self.threshold}'
+                f'{len(shares)} shares of the coin {name.hex()}; {self.threshold} are needed'
             )
         robots = sorted(shares)[: self.threshold]
         unknown = [robot for robot in robots if robot not in self._places]
         if unknown:
-            raise ValueError(f'{", ".join(unknown)}: no robot of this swarm; use `valid` first')
+            raise ValueError(f'{", ".join(unknown)}: not a robot of this swarm; use `valid` first')
         weights = curve.lagrange_at_zero([self._places[robot] for robot in robots])
         parts = [
             curve.times(shares[robot][: curve.POINT_BYTES], weight)

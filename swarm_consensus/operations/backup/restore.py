@@ -52,7 +52,7 @@ class RestoredSwarm:
 def left_out(archive: Archive, swarm: Swarm) -> dict[str, str]:
     """Return, by robot, why data of the old swarm will not be in the new one."""
     named = {robot.name for robot in swarm.robots}
-    lost = dict.fromkeys(archive.index.missing, 'the archive lacks all its data')
+    lost = dict.fromkeys(archive.index.missing, 'the archive has no data of this robot')
     for robot in archive.robots:
         if robot not in named and (files := sorted(archive.files(robot))):
             lost[robot] = f'{swarm.file} does not name it, so its {", ".join(files)} are left out'

@@ -145,7 +145,7 @@ def _unexplained(
     # A robot that stands still delivers its latched status, and nothing after it.
     once = {row.robot for row in view.robots if row.age_s >= 0 and not row.heard} - explained
     if stopped := tuple(sorted(once & set(absent))):
-        fix = 'see its log; with use_sim_time, a robot stands still unless /clock runs'
+        fix = 'see its log; with use_sim_time, a robot makes no progress unless /clock is published'
         yield Finding('robot-absent', 'has stopped reporting', fix, severity, stopped)
     alive = {row.robot for row in view.robots if row.state == 'alive'} - explained - once
     if running := tuple(robot for robot in absent if robot in alive):

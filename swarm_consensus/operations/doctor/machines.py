@@ -76,7 +76,7 @@ def examine_machines(
         'the kernel buffers of {}: the system hides their limits': [
             robot for robot, report in reports.items() if buffered and report.kernel is None
         ],
-        'whether the storage of {} lasts: swarm.yaml is temporary too, as in a trial': [
+        'whether the storage of {} is persistent: swarm.yaml is temporary too, as in a trial': [
             robot for robot, report in reports.items() if trial and report.temporary
         ],
     }
@@ -109,7 +109,7 @@ def _temporary(report: MachineReport) -> Finding:
     return Finding(
         'disk-temporary',
         f'the storage directory {report.temporary}',
-        'set `storage: {folder: ...}` to a directory that lasts, and move the data there while '
+        'set `storage: {folder: ...}` to a persistent directory, and move the data there while '
         f'the robot is stopped (now {report.directory})',
     )
 

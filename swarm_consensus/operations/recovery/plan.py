@@ -18,8 +18,9 @@ from swarm_consensus.operations.recovery.survivors import (
 
 LOSSES = (
     'Writes that only the missing robots held are lost, even if they were acknowledged.',
-    'Locks and leases are back at this point and last for their remaining time. Log indexes, and '
-    'so fencing tokens, jump ahead; key versions and decision revisions may be given out again.',
+    'Locks and leases are rolled back to this point and last for their remaining time. Log '
+    'indexes, and so fencing tokens, jump ahead; key versions and decision revisions may be given '
+    'out again.',
     'Tasks and mission steps that ended later will run again.',
     'Stops that no survivor heard are lost, and stops that were released later may hold again.',
     'Until a missing voter hears the recovered swarm, it can go on with other missing voters.',
@@ -51,7 +52,8 @@ class RecoveryPlan:
         """Return what the operator must know before agreeing."""
         source, last = self.source, self.generation.last_index
         lines = [
-            f'The swarm goes on from entry {last} of {source.robot}, which becomes its only voter.',
+            f'The swarm continues from entry {last} of {source.robot}, which becomes its only '
+            'voter.',
             f'Missing voters, fenced if they return: {", ".join(self.missing) or "none"}.',
         ]
         if last > source.committed:

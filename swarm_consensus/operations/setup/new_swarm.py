@@ -132,8 +132,8 @@ def _model(new: NewSwarm) -> list[str]:
         'subjects:',
         f'  {_scalar(new.subject)}:',
         *([labels] if new.labels else []),
-        _line('    confidence: 0.9', 'how sure the robots must be together'),
-        _line('    quorum: majority', 'how many of them must have seen something'),
+        _line('    confidence: 0.9', 'required confidence of the fused result'),
+        _line('    quorum: majority', 'number of robots that must contribute evidence'),
         _line('    revise: on_change', 'decide again when they see something else'),
     ]
 

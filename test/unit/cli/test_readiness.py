@@ -10,7 +10,7 @@ TOPICS = {name: f'/{name}/swarm_status' for name in ('a', 'b', 'c')}
 
 def test_readiness_names_leaderless_robots_when_others_have_a_leader() -> None:
     """
-    A robot added to the file but not yet admitted is not reported as `the others run elsewhere`.
+    A robot added to the file but not yet admitted is not reported as running on another machine.
     """
     heard = {name: SwarmStatus(leader='a') for name in TOPICS}
     assert standing_of(TOPICS, heard, ()).complete

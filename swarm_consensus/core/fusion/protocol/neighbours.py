@@ -65,7 +65,7 @@ class Neighbours:
 
     def __init__(self, robot: str, robots: Sequence[str], near_ticks: int, far_ticks: int) -> None:
         if len(robots) > ROBOTS_MAX:
-            raise ValueError(f'{len(robots)} robots; evidence travels among {ROBOTS_MAX} at most')
+            raise ValueError(f'{len(robots)} robots; evidence gossip supports at most {ROBOTS_MAX}')
         self.robot = robot
         self.robots = tuple(sorted(robots))
         self.places = {name: place for place, name in enumerate(self.robots)}

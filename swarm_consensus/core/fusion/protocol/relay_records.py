@@ -46,7 +46,9 @@ class RelayConfig:
     def __post_init__(self) -> None:
         times = (self.tick_us, self.hello_ticks, self.idle_ticks, self.near_ticks, self.far_ticks)
         if min(times) < 1 or min(self.spread_ticks, self.relay_ticks) < 0:
-            raise ValueError(f'times must be above 0, and spread and relay not below: {self}')
+            raise ValueError(
+                f'times must be above 0, and spread and relay must not be negative: {self}'
+            )
 
 
 @dataclass(slots=True)

@@ -57,7 +57,9 @@ class RobustConfig:
 
     def __post_init__(self) -> None:
         if self.labels < 1 or self.liars < 0 or min(self.round_ticks, self.stale_ticks) < 1:
-            raise ValueError(f'labels and times must be above 0, liars not below: {self}')
+            raise ValueError(
+                f'labels and times must be above 0, and liars must not be negative: {self}'
+            )
 
 
 @dataclass(slots=True)

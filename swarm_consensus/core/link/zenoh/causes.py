@@ -71,7 +71,7 @@ def _meaning(settings: LinkSettings, cause: str) -> str:
         if re.search('Expired|certificate expired|not valid yet', cause) and not closed:
             return "has a certificate that is not valid at the time of this host's clock"
         if 'invalid peer certificate' in cause and not closed:
-            return f'has a certificate that {files.authority} does not vouch for'
+            return f'has a certificate that {files.authority} has not signed'
         if closed:
             reason = date_problem(files) or 'it may trust another authority, or not use TLS'
             return f'refuses the certificate {files.certificate}: {reason}'

@@ -91,25 +91,27 @@ class SwimConfig:
 
     def __post_init__(self) -> None:
         if not self.robot or '' in self.named:
-            raise SwimConfigError('a robot without a name; give each one its name')
+            raise SwimConfigError('a robot name is empty; give each robot a name')
         for name in _FROM_1:
             if getattr(self, name) < 1:
-                raise SwimConfigError(f'{name} is {getattr(self, name)}; the least is 1')
+                raise SwimConfigError(f'{name} is {getattr(self, name)}; the minimum is 1')
         if min(self.fresh_ticks, self.helpers, self.confirmations, self.incarnation) < 0:
             raise SwimConfigError('fresh_ticks, helpers and confirmations must not be negative')
         if 2 * self.probe_timeout_ticks >= self.probe_ticks:
             raise SwimConfigError(
                 f'probe_timeout_ticks ({self.probe_timeout_ticks}) must be less than half of '
-                f'probe_ticks ({self.probe_ticks}): who is asked for help waits as long again'
+                f'probe_ticks ({self.probe_ticks}): an indirect probe needs the same time again'
             )
         if self.targets_max > TARGETS_MAX:
-            raise SwimConfigError(f'targets_max is {self.targets_max}; the most is {TARGETS_MAX}')
+            raise SwimConfigError(
+                f'targets_max is {self.targets_max}; the maximum is {TARGETS_MAX}'
+            )
         if len({*self.named, self.robot}) > self.members_max:
             raise SwimConfigError(
                 f'members_max ({self.members_max}) is less than the {len(self.named)} robots named'
             )
         if self.admitted is not None and any(each not in self.admitted for each in self.named):
-            raise SwimConfigError('a robot is named and not admitted')
+            raise SwimConfigError('a configured robot is not admitted')
 
     def copies(self, members: int) -> int:
         """Return how often an update is sent for a swarm size (SWIM, 4.1: lambda log n)."""

@@ -31,7 +31,7 @@ from swarm_consensus.features.agreed.runtime.subject import AgreedSubject, Propo
 WAITING_MAX = 4096
 # Maximum number of responses cached for retries; a later retry is refused as expired.
 ANSWERS_MAX = 1024
-TOO_MANY = 'too many requests wait at this robot; try again later'
+TOO_MANY = 'too many requests are pending on this robot; try again later'
 
 
 class AgreedRequests:
@@ -150,8 +150,7 @@ class AgreedRequests:
         found = in_force(subject, outcome)
         if found is None or not _is_its_decision(agreed.proposals[request_id].ballot, found):
             reason = (
-                'the epoch that it was in has ended without this robot; read the subject to see '
-                'what was decided'
+                'this robot missed the end of its epoch; read the subject to see what was decided'
             )
             found = no_answer(subject, Level.AGREED, Status.UNKNOWN, reason)
         self._end(agreed, request_id, found, now_ns, outputs)
@@ -240,7 +239,7 @@ class AgreedRequests:
                     self._forget(agreed, request_id)
         if not agreed.reads:
             return
-        status, reason = Status.UNKNOWN, 'no epoch ended in time that confirms it'
+        status, reason = Status.UNKNOWN, 'timed out waiting for an epoch to confirm the read'
         if lacking:
             status, reason = Status.NO_QUORUM, lacking
         waiting, agreed.reads = agreed.reads, []
@@ -277,7 +276,7 @@ def _objection(request: ProposeRequest) -> str:
     if len(request.request_id.encode()) > REQUEST_ID_BYTES_MAX:
         return f'the request id has more than {REQUEST_ID_BYTES_MAX} bytes'
     if not request.choice and not request.value:
-        return 'there is neither a choice nor a value in it'
+        return 'the proposal has neither a choice nor a value'
     try:
         BALLOTS.encode(_ballot(request))
     except EncodeError as error:
@@ -293,7 +292,7 @@ def _too_late(proposal: Proposal, lacking: str) -> Decision:
         return no_answer('', Level.AGREED, Status.UNKNOWN, f'{why}; {MAY_BE_DECIDED}')
     if lacking:
         return no_answer('', Level.AGREED, Status.NO_QUORUM, lacking)
-    reason = proposal.reason or 'the deadline passed before it was the turn of this proposal'
+    reason = proposal.reason or 'the deadline passed while the proposal was still queued'
     return no_answer('', Level.AGREED, Status.UNDECIDED, reason)
 
 

@@ -228,7 +228,7 @@ class SharedFeature(Feature):
         elif self._held is not None:
             reason = 'the disk of this robot is full'
         elif len(self._early) + len(self._waiting) >= WAITING_MAX:
-            reason = 'too many requests wait at this robot; try again later'
+            reason = 'too many requests are pending on this robot; try again later'
         if reason:
             outputs.append(SharedResponse(request.key, Status.REFUSED, reason))
         elif self._early or not self.replica.ready:
@@ -268,7 +268,7 @@ class SharedFeature(Feature):
             return
         while self._early and self._early[0][1] <= now_ns:
             request, _ = self._early.popleft()
-            reason = 'this robot has not heard yet how the shared state stands'
+            reason = 'this robot has not synchronized the shared state yet'
             outputs.append(SharedResponse(request.key, Status.REFUSED, reason))
         late = [key for key, (deadline_ns, _) in self._waiting.items() if deadline_ns <= now_ns]
         for key in late:

@@ -49,11 +49,11 @@ def examine_network(scope: Scope) -> Examination:
         found = [] if reported else [_without_file(survey, channel_of(network))]
     elif absent and survey.seconds < SURVEY_S_MIN:
         found = []
-        unexamined.append('why robots are not heard: it takes a longer --timeout')
+        unexamined.append('why robots are not heard: this check needs a longer --timeout')
     else:
         found = _merged(findings_of_hosts(swarm, survey, absent))
         if not network.routers and (unnamed := [x.name for x in swarm.robots if not x.host]):
-            unexamined.append(f'the way to {listed(unnamed)}: swarm.yaml names no `host`')
+            unexamined.append(f'the route to {listed(unnamed)}: swarm.yaml names no `host`')
     if not any(row.heard for row in view.robots):
         if view.other_swarms:
             # The names of these swarms are the better clue, which `causes` gives.

@@ -248,7 +248,9 @@ def test_message_stamps_set_playback_timing_across_a_clock_jump(tmp_path):
 
 def test_corrupt_message_error_names_topic_and_time(tmp_path):
     messages = [('/scan', LOGGED_NS, LaserScan()), ('/scan', LOGGED_NS + 2 * SECOND, b'\0\1\0\0x')]
-    with pytest.raises(FeedError, match='the message on /scan at 2.0 s is no .*/LaserScan'):
+    with pytest.raises(
+        FeedError, match='the message on /scan at 2.0 s is not a valid .*/LaserScan'
+    ):
         played(write_bag(tmp_path / 'bag', messages))
 
 

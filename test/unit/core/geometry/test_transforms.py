@@ -119,7 +119,7 @@ def test_lookup_ignores_transforms_above_common_ancestor(robot):
 
 
 def test_lookup_error_names_missing_frames(robot):
-    with pytest.raises(NoTransformError, match='heard of lidar on /tf and /tf_static'):
+    with pytest.raises(NoTransformError, match='received for lidar on /tf and /tf_static'):
         robot.lookup('map', 'lidar', 11 * S)
     robot.add('mast', 'lidar', 0, ahead(0), STILL, static=True)
     with pytest.raises(NoTransformError, match='two trees, below mast and map'):
@@ -234,9 +234,9 @@ def test_a_fast_odometry_is_kept_for_30_seconds_in_bounded_memory():
 
 
 def test_frame_cycle_is_rejected_and_named(robot):
-    with pytest.raises(PerceptionError, match='circle: map -> odom -> base_link -> map'):
+    with pytest.raises(PerceptionError, match='cycle: map -> odom -> base_link -> map'):
         robot.add('base_link', 'map', 12 * S, ahead(1), STILL)
-    with pytest.raises(PerceptionError, match='circle: mast -> mast'):
+    with pytest.raises(PerceptionError, match='cycle: mast -> mast'):
         robot.add('mast', 'mast', 12 * S, ahead(1), STILL)
 
 
@@ -292,5 +292,5 @@ def test_the_number_of_frames_is_bounded():
     buffer = TransformBuffer()
     for number in range(FRAMES_MAX):
         buffer.add('map', f'f{number}', 0, ahead(1), STILL, static=True)
-    with pytest.raises(PerceptionError, match='one_more is left out'):
+    with pytest.raises(PerceptionError, match='one_more is ignored'):
         buffer.add('map', 'one_more', 0, ahead(1), STILL, static=True)

@@ -154,11 +154,7 @@ def test_peers_with_tls_have_only_encrypted_connections(member, tls):
 
 @pytest.mark.parametrize(
     ('certificates', 'cause'),
-    [
-        ('none', 'only that peer uses TLS'),
-        ('other', 'is not signed by'),
-        ('trusting', 'refuses the'),
-    ],
+    [('none', 'only that peer uses TLS'), ('other', 'has not signed'), ('trusting', 'refuses the')],
 )
 def test_peer_with_invalid_certificate_is_refused_with_reason(member, tls, certificates, cause):
     inside = member('robot_1', certificates=tls['own'])
@@ -190,7 +186,7 @@ def test_members_fail_over_to_next_router_and_report_if_none_is_reachable(member
     ('certificates', 'host', 'cause'),
     [
         ('none', '127.0.0.1', 'if it requires TLS, set network.certificates'),
-        ('other', '127.0.0.1', 'is not signed by .*ca.pem'),
+        ('other', '127.0.0.1', 'ca.pem has not signed'),
         ('trusting', '127.0.0.1', 'refuses the certificate'),
         ('expired', '127.0.0.1', 'is valid from 2000-01-01'),
         ('own', 'localhost', 'has a certificate for another name'),

@@ -163,7 +163,7 @@ def test_admission_is_refused_for_absent_robot_or_closed_swarm() -> None:
     swarm = open_swarm()
     answer = change(swarm, 'r1', swarm.robots, ('g9',))
     assert answer.status is Status.REFUSED
-    assert "'g9' is not there" in answer.reason and '--guests g9' in answer.reason
+    assert "'g9' is not running" in answer.reason and '--guests g9' in answer.reason
     closed = Swarm(3)
     closed.elect()
     answer = change(closed, 'r1', closed.robots, GUESTS)

@@ -163,7 +163,7 @@ def test_corrupt_snapshot_is_rejected_and_state_is_unchanged(snapshot: bytes) ->
 def test_newer_snapshot_version_error_suggests_upgrade(snapshot: bytes) -> None:
     """The error distinguishes a newer snapshot from data that is not a snapshot."""
     state = ReplicatedState()
-    with pytest.raises(SnapshotError, match='version 4, this robot reads version 3; bring it'):
+    with pytest.raises(SnapshotError, match='version 4, this robot reads version 3; update it'):
         restore_state(state, snapshot[:4] + b'\4' + snapshot[5:])
     with pytest.raises(SnapshotError, match='not a snapshot'):
         restore_state(state, b'')

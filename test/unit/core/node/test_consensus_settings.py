@@ -55,7 +55,10 @@ def test_agreed_level_policy_is_built_from_parameters() -> None:
         ),
         ({'gossip': 'averaging', 'level': 'committed', 'fusion': 'linear'}, 'only `level: fused`'),
         ({'gossip': 'averaging', 'level': 'fused', 'fusion': 'median'}, 'median needs `exact`'),
-        ({'gossip': 'robust', 'level': 'fused'}, 'liars is 1, which needs 5 robots'),
+        (
+            {'gossip': 'robust', 'level': 'fused'},
+            'liars is 1, which needs 5 fully connected robots',
+        ),
         ({'gossip': 'rumour'}, r"gossip is 'rumour', must be one of exact, averaging, robust"),
         ({'gossip': 'robust', 'level': 'fused', 'fusion': 'linear'}, 'write `fusion: log_linear`'),
         (
@@ -109,8 +112,20 @@ def test_fault_settings_resolve_to_tolerated_fault_count(
 @pytest.mark.parametrize(
     ('robots', 'kind', 'most', 'has_keys', 'message'),
     [
-        (3, 'auto', 1, True, r'^agreed_faults_max is 1, but 1 liar among 3 robots .* takes 4'),
-        (6, 'byzantine', 2, False, r'bear 2, and 6 bear 1: add robots, or lower agreed_faults_max'),
+        (
+            3,
+            'auto',
+            1,
+            True,
+            r'^agreed_faults_max is 1, but 1 liar among 3 robots .* 4 robots are needed',
+        ),
+        (
+            6,
+            'byzantine',
+            2,
+            False,
+            r'tolerate 2, and 6 tolerate 1: add robots, or lower agreed_faults_max',
+        ),
         (2, 'crash', 1, False, r'^agreed_faults_max is 1, but of 2 robots 1 are not a majority'),
         (3, 'byzantine', -1, False, r'^agreed_faults is byzantine, but 3 robots cannot tolerate'),
         (
@@ -118,7 +133,8 @@ def test_fault_settings_resolve_to_tolerated_fault_count(
             'auto',
             -1,
             True,
-            r'^agreed_faults is auto, which means byzantine if the swarm has keys, but 3 robots cannot',
+            r'^agreed_faults is auto, which means byzantine if the swarm has keys, but 3 robots '
+            'cannot',
         ),
         (257, 'auto', -1, False, r'^the level agreed supports 256 robots, but the swarm has 257'),
     ],
@@ -162,8 +178,8 @@ def test_agreed_level_settings_reach_runtime() -> None:
 @pytest.mark.parametrize(
     ('changes', 'message'),
     [
-        ({'agreed_lies': True, 'agreed_faults': 1}, 'bear 1, and 3 bear 0'),
-        ({'agreed_faults': 2}, 'bear 2, and 3 bear 1'),
+        ({'agreed_lies': True, 'agreed_faults': 1}, 'tolerate 1, and 3 tolerate 0'),
+        ({'agreed_faults': 2}, 'tolerate 2, and 3 tolerate 1'),
         ({'agreed_faults': -1}, 'invalid swarm size'),
         ({'weights': (1.0,)}, '1 numbers for 3 robots; give one for each'),
         ({'weights': (1.0, 0.0, 1.0)}, 'must be above 0 and at most 1000'),

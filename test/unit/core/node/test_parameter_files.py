@@ -79,17 +79,27 @@ def test_valid_parameter_file_is_parsed(read, save) -> None:
     [
         ('yard', '\u200byard', 'robot.yaml:3: swarm has an invisible character (U+200B); type the '
                                'line again'),
-        ('yard', '\u00a0yard', 'robot.yaml:3: swarm has a Unicode space that YAML does not treat as whitespace ' '(U+00A0); type the line again'),
-        ('yard', '\u201cyard\u201d', 'robot.yaml:3: swarm: “yard” has curly quotes, which are not quotes in YAML; write ' '"yard"'),
+        ('yard', '\u00a0yard',
+         'robot.yaml:3: swarm has a Unicode space that YAML does not treat as whitespace '
+         '(U+00A0); type the line again'),
+        ('yard', '\u201cyard\u201d',
+         'robot.yaml:3: swarm: \u201cyard\u201d has curly quotes, which are not quotes in YAML; '
+         'write "yard"'),
         ('500', '0500', 'robot.yaml:4: depth is 0500, which ROS reads as 320; write 500'),
         ('500', '5_00', "robot.yaml:4: depth is '5_00', but must be a whole number. How many."),
         ('0.5', '0,5', "robot.yaml:5: weight is '0,5', but must be a number. How much."),
-        ('stop, ', 'stop\uff0cgo, ', 'robot.yaml:6: labels: stop，go has "，", which is not a separator in YAML; write ", ", ' 'or "stop，go" in quotes if it is one item'),
+        ('stop, ', 'stop\uff0cgo, ',
+         'robot.yaml:6: labels: stop\uff0cgo has "\uff0c", which is not a separator in YAML; '
+         'write ", ", or "stop\uff0cgo" in quotes if it is one item'),
         ('    depth', '\tdepth', 'robot.yaml:4: indented with a tab; YAML requires spaces'),
-        ('  ros__', '\u00a0\u00a0ros__', 'robot.yaml:2: has a Unicode space that YAML does not treat as whitespace (U+00A0); ' 'type the line again'),
+        ('  ros__', '\u00a0\u00a0ros__',
+         'robot.yaml:2: has a Unicode space that YAML does not treat as whitespace (U+00A0); '
+         'type the line again'),
         ('way"]', '', 'robot.yaml:7: not YAML: found unexpected end of stream (while scanning a '
                       'quoted scalar, line 6)'),
-        ('  ros__parameters:\n', '', 'robot.yaml:2: ROS cannot read it: Cannot have a value before ros__parameters; ' 'parameters belong under `ros__parameters:`'),
+        ('  ros__parameters:\n', '',
+         'robot.yaml:2: ROS cannot read it: Cannot have a value before ros__parameters; '
+         'parameters belong under `ros__parameters:`'),
         (' yard', '', 'robot.yaml:3: ROS cannot read it: No value; write one, or delete the line'),
         ('/**', '/carrier/camera', NOTHING),
         (GOOD, '', NOTHING),

@@ -194,7 +194,7 @@ def test_modified_public_file_is_rejected(
     found = failure(folder)
     if said is not None:
         assert said in found
-    assert 'copy' in found or 'deal' in found
+    assert 'copy' in found or 'generate' in found
 
 
 def test_invalid_public_keys_are_rejected(folder: Path) -> None:

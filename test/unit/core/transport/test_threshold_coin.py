@@ -77,7 +77,7 @@ def test_share_is_invalid_for_other_coin_name() -> None:
 def test_too_few_shares_cannot_determine_coin() -> None:
     few = dict(list(SHARES.items())[:FAULTS])
     for shares in ({}, few):
-        with pytest.raises(ValueError, match='it takes 3'):
+        with pytest.raises(ValueError, match='; 3 are needed'):
             COINS['r1'].value(NAME, shares)
 
 
@@ -187,7 +187,7 @@ def test_invalid_share_and_unknown_robot_raise_value_error() -> None:
     three = {robot: SHARES[robot] for robot in ROBOTS[:3]}
     with pytest.raises(ValueError):
         COINS['r1'].value(NAME, {**three, 'r1': b'\xff' * SHARE_BYTES})
-    with pytest.raises(ValueError, match='nobody: no robot of this swarm'):
+    with pytest.raises(ValueError, match='nobody: not a robot of this swarm'):
         COINS['r1'].value(NAME, {**dict(list(three.items())[:2]), 'nobody': SHARES['r4']})
 
 
