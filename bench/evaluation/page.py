@@ -6,40 +6,35 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 import textwrap
 
-from bench.evaluation.results import ABSOLUTE, GOALS, LATENCIES, PARTS, RATES, Figure, Results, Row
+from bench.evaluation.results import ABSOLUTE, BESIDE_PEERS, PARTS, RELATIVE, Results, Row
 
-# The page is written by hand from this heading on.
-BY_HAND = '## Longer benchmarks\n'
+# The page is written by hand between these headings.
+BY_HAND, GOALS = '## Longer benchmarks\n', '## Goals\n'
 MISSING = '**not measured**'
 WIDTH = 120
-# How the figures of the goals are measured.
+# How the figures of ABSOLUTE are measured.
 METHODS = (
-    """**Key-value store.** An asyncio program asks the leader of three robots, or of three etcd
-    members; median of three rounds. aetcd is an ordinary client library. The hand-built client
-    costs almost nothing, and shows what the server can do.""",
-    """**Append.** Two robots have the 100 bytes on disk. Redis Streams has a replica, syncs each
-    write, and is asked with `WAIT`. Median of three rounds.""",
-    """**Decision.** Each robot gets a belief, and all publish the `committed` decision; median of
-    three rounds. The ping-pong is a round trip between two rclpy processes.""",
-    """**Demo.** 200 signs; median of three seeds. An unclear sign misses the policy's confidence,
-    and waits for its deadline of 0.5 s whether or not a robot has died.""",
-    """**Object.** Detections arrive at 10 Hz, without the model's time. Median of three
-    rounds, each with 147 objects.""",
-    """**Memory.** A whole robot is `swarm up` with a small classifier. The figure is the
-    proportional set size that it would have alone on its computer. Median of three rounds.""",
-    """**Disk.** The kernel counts the pages that the process dirties for decisions, puts and tasks.
-    That omits the journal of the file system and the write amplification of the device. Median of
-    three rounds of 90 s.""",
+    """**Decision.** Each robot gets a belief, and all publish the `committed` decision.""",
+    """**Demo.** Each seed has 200 signs. An unclear sign misses the policy's confidence, and always
+    waits for the 0.5 s deadline.""",
+    """**Object.** The time runs from the confirming image, without inference, until all robots have
+    the object. A round has 147 objects, detected at 10 Hz.""",
+    """**Memory.** The proportional set size that `swarm up` with a small classifier would have
+    alone on its computer.""",
+    """**Disk.** The pages dirtied in 90 s of decisions, puts and tasks, without the file system's
+    journal and the device's write amplification.""",
 )
 
 
 def rewritten(page: str, results: Results) -> str:
-    """Return the page with its generated part replaced."""
-    if BY_HAND not in page:
-        raise ValueError(f'the page lacks the heading {BY_HAND.strip()!r}')
-    sections = (_head, _goals, _peers, _fleet, _levels, _recovery, _accuracy)
-    blocks = [block for section in sections for block in section(results) if block]
-    return '\n\n'.join([*blocks, page[page.index(BY_HAND) :]])
+    """Return the page with its generated parts replaced."""
+    for heading in (BY_HAND, GOALS):
+        if heading not in page:
+            raise ValueError(f'the page lacks the heading {heading.strip()!r}')
+    sections = (_head, _peers, _cost, _fleet, _levels, _recovery, _accuracy)
+    blocks = [block for section in sections for block in section(results)]
+    blocks += [page[page.index(BY_HAND) : page.index(GOALS)].rstrip(), *_goals(results)]
+    return '\n\n'.join(block for block in blocks if block) + '\n'
 
 
 def number(value: float) -> str:
@@ -59,84 +54,116 @@ def _text(text: str, indent: str = '') -> str:
     )
 
 
+def _list(items: Iterable[str]) -> str:
+    return '\n'.join(_text(f'- {each}', indent='  ') for each in items)
+
+
 def _table(head: Sequence[str], lines: Iterable[Sequence[str]]) -> str:
     return '\n'.join(f'| {" | ".join(line)} |' for line in (head, ['---'] * len(head), *lines))
 
 
-def _sources(results: Results, parts: Iterable[str]) -> str:
+def _sources(results: Results) -> str:
     """Return when and where the parts were measured, with links to their data."""
     groups = defaultdict(list)
-    for part in dict.fromkeys(parts):
+    for part in PARTS:
         if circumstances := results.circumstances(part):
-            caveats = ''.join(f', **{each}**' for each in results.caveats(part))
-            groups[circumstances + caveats].append(f'[{part}](performance/{part}.json)')
+            groups[circumstances].append(f'[{part}](performance/{part}.json)')
     return _text(' '.join(f'Data of {", ".join(links)}: {text}.' for text, links in groups.items()))
+
+
+def _caveats(results: Results, parts: Iterable[str]) -> str:
+    """Return a warning for each part whose times are unreliable."""
+    return '\n'.join(
+        f'**The times of `{part}` are unreliable: {", ".join(caveats)}.**'
+        for part in dict.fromkeys(parts)
+        if (caveats := results.caveats(part))
+    )
 
 
 def _head(results: Results) -> Iterator[str]:
     yield '# Performance'
     yield _text("""
-        [`make evaluation`](development.md#benchmarks) writes this page, down to
-        [Longer benchmarks](#longer-benchmarks). All robots and all compared programs share one
-        machine, and talk over loopback or a simulated radio. Nothing was measured on Wi-Fi or on a
-        robot's own computer. A `+` after a commit means that files differed from it.""")
-    if doubtful := [part for part in PARTS if results.caveats(part)]:
-        yield _text(f"""
-            **{len(doubtful)} of {len(PARTS)} parts had a short run or a busy machine, so their
-            times are unreliable.** They are marked below. A short run has one round, and so fewer
-            samples than its method says.""")
+        [`make evaluation`](development.md#benchmarks) measures these figures. All robots and
+        compared programs share one machine, and use loopback or a simulated radio. Nothing was
+        measured on Wi-Fi or on a robot's own computer.""")
     if problems := results.problems():
         yield '**This evaluation is incomplete:**'
         yield '\n'.join(f'- `{part}` {problem}.' for part, problem in problems.items())
 
 
 def _value(row: Row | None) -> str:
-    if row is None:
-        return MISSING
-    text = _amount(row['value'], row['unit'])
-    if 'peer' in row:
-        peer = _amount(row['peer_value'], row['unit'])
-        text += f', {number(row["ratio"])} times the {peer} of {row["peer"]}'
-    return text
+    return MISSING if row is None else _amount(row['value'], row['unit'])
 
 
-def _judged(results: Results, figure: Figure) -> list[str]:
-    row = results.row(figure)
-    if row is None or row['goal'] is None:
-        return [figure.text, _value(row), '', '']
-    bound = 'at most' if row['better'] == 'lower' else 'at least'
-    goal = f'{bound} {_amount(row["goal"], row["unit"])}'
-    return [figure.text, _value(row), goal, 'yes' if row['holds'] else '**no**']
-
-
-def _judged_table(results: Results, figures: Iterable[Figure]) -> str:
-    head = ('figure', 'measured', 'goal', 'holds')
-    return _table(head, (_judged(results, each) for each in figures))
-
-
-def _goals(results: Results) -> Iterator[str]:
-    yield '## Goals'
-    yield _judged_table(results, GOALS)
-    yield 'Absolute values of the same runs:'
-    yield _judged_table(results, ABSOLUTE)
-    yield 'All robots are real processes. Both sides of a ratio are measured in the same run.'
-    yield '\n'.join(_text(f'- {each}', indent='  ') for each in METHODS)
-    yield _sources(results, (each.part for each in GOALS))
+def _peer(row: Row | None) -> str:
+    if row is None or 'peer' not in row:
+        return ''
+    return f'{row["peer"]}: {_amount(row["peer_value"], row["unit"])}'
 
 
 def _peers(results: Results) -> Iterator[str]:
+    rows = {each.text: results.row(each) for each in BESIDE_PEERS}
     yield '## Beside etcd and PySyncObj'
+    yield _table(
+        ('figure', 'this package', 'peer'),
+        ((text, _value(row), _peer(row)) for text, row in rows.items()),
+    )
     yield '![Latency and throughput beside etcd and PySyncObj](performance/peers.png)'
-    figures = (*LATENCIES, *RATES)
-    yield _judged_table(results, figures)
     yield _text("""
-        Each cluster has three real processes, and values have 100 bytes. Latencies are p50, and
-        each figure is the median of three rounds. The goals of the "log" rows are multiples of the
-        peer's value. A "program" uses `SwarmClient` or aetcd. The "log" rows favour this package
-        over etcd: its load starts inside the leader's process, while etcd is called over gRPC by
-        the hand-built client. The load of PySyncObj starts inside its leader too, and the better
-        of its two batching modes counts.""")
-    yield _sources(results, (each.part for each in figures))
+        Values have 100 bytes, and latencies are p50. Each figure is the median of three rounds,
+        with the peer in the same run. Program and log use three real processes.""")
+    methods = (
+        """A **program** asks the leader from asyncio, with `SwarmClient` or the library aetcd.
+        etcd is [faster](#goals) with a hand-built gRPC client, which costs almost nothing.""",
+        """The **log** rows favour this package over etcd: its load starts inside the leader, while
+        etcd is called by the hand-built client. PySyncObj is also loaded inside its leader, in its
+        better batching mode.""",
+        """An **append** is on two robots' disks. Redis has a replica, syncs each write, and is
+        asked with `WAIT`.""",
+    )
+    yield _list(methods)
+    yield _caveats(results, (each.part for each in BESIDE_PEERS))
+
+
+def _cost(results: Results) -> Iterator[str]:
+    def cell(row: Row | None) -> str:
+        return f'{_value(row)} ({peer})' if (peer := _peer(row)) else _value(row)
+
+    yield '## Latency and cost'
+    yield _table(('figure', 'measured'), ((x.text, cell(results.row(x))) for x in ABSOLUTE))
+    yield 'Robots are real processes, and figures are medians of three rounds or seeds.'
+    yield _list(METHODS)
+    yield _caveats(results, (each.part for each in ABSOLUTE))
+
+
+def _verdict(row: Row | None) -> tuple[str, str]:
+    """Return the goal of a row, and whether it holds."""
+    if row is None:
+        return '', MISSING
+    bound = 'at most' if row['better'] == 'lower' else 'at least'
+    return f'{bound} {_amount(row["goal"], row["unit"])}', 'yes' if row['holds'] else '**no**'
+
+
+def _goals(results: Results) -> Iterator[str]:
+    above = {each.text: results.row(each) for each in (*BESIDE_PEERS, *ABSOLUTE)}
+    ratios = {each.text: results.row(each) for each in RELATIVE}
+    yield GOALS.strip()
+    yield _text("""
+        These are the project's own targets for the figures above. Those of the "log" rows are
+        multiples of the peer's value, and that of `consensus_node` is 1.25 times a bare node.""")
+    yield _table(
+        ('figure', 'goal', 'holds'),
+        ((text, *_verdict(x)) for text, x in above.items() if x is None or x['goal'] is not None),
+    )
+    yield _text("""
+        Ratios to etcd are medians of per-round ratios. The ping-pong is a round trip between two
+        rclpy processes.""")
+    yield _table(
+        ('ratio', 'measured', 'goal', 'holds'),
+        ((text, _value(row), *_verdict(row)) for text, row in ratios.items()),
+    )
+    yield _caveats(results, (each.part for each in RELATIVE))
+    yield _sources(results)
 
 
 def _curve_lines(results: Results, part: str, series: Sequence[str]) -> dict[float, list[str]]:
@@ -159,13 +186,12 @@ def _fleet(results: Results) -> Iterator[str]:
         ),
     )
     yield _text("""
-        A program puts 100 bytes at the leader ten times a second, for 12 s. At most five robots
-        vote. **Real** robots are processes of `swarm up` that share the cores and the disk. The
-        kernel counts their packets with headers, including DDS discovery and the program's own.
-        **Simulated** robots run the same protocols in one process, on a shared radio of 20 Mbit/s
-        with a delay of 0.25 to 1 ms. Their latency omits all computing and the disk, and their
-        traffic and CPU time omit DDS.""")
-    yield _sources(results, ('fleet', 'fleet_simulated'))
+        A program puts 100 bytes at the leader at 10 Hz for 12 s. At most five robots vote. **Real**
+        robots are `swarm up` processes; the kernel counts their traffic with headers, DDS discovery
+        and the program's packets. **Simulated** robots run the same protocols in one process, on a
+        shared 20 Mbit/s radio with 0.25 to 1 ms delay. Their figures omit DDS, and their latency
+        omits computing and the disk.""")
+    yield _caveats(results, ('fleet', 'fleet_simulated'))
 
 
 def _levels(results: Results) -> Iterator[str]:
@@ -181,12 +207,11 @@ def _levels(results: Results) -> Iterator[str]:
         ([f'{loss} %', *(', '.join(each[loss]) for each in cells)] for loss in cells[0]),
     )
     yield _text("""
-        Five **simulated** robots on the same radio each get one belief about a new subject, four
-        times a second; 60 subjects for each of three seeds. The policy is the default, without
-        keys. A subject is answered if all five robots have an answer within 5 s. The times are
-        those of the answered subjects, until the last robot's first answer. The levels
+        Five **simulated** robots on that radio each get a belief about a new subject at 4 Hz, for
+        60 subjects and three seeds, with the default policy and no keys. A subject is answered, and
+        timed, when all five have an answer within 5 s. The levels
         [promise different things](choosing.md#levels).""")
-    yield _sources(results, ('levels',))
+    yield _caveats(results, ('levels',))
 
 
 def _recovery(results: Results) -> Iterator[str]:
@@ -201,11 +226,11 @@ def _recovery(results: Results) -> Iterator[str]:
         ),
     )
     yield _text("""
-        Five robots have default settings. From the event on, a follower gets a new write every
-        50 ms, and the time runs until one succeeds. Real robots are under a load of up to 50
-        proposals a second, of which no acknowledged one may be lost. Their starts include Python's
-        imports and DDS discovery. Simulated splits and outages last 10 s.""")
-    yield _sources(results, ('recovery', 'recovery_simulated'))
+        After the event, a follower among five default robots gets a write every 50 ms until one
+        succeeds. Real robots also handle up to 50 proposals a second, and must lose no acknowledged
+        one. Their starts include Python's imports and DDS discovery. Simulated splits and outages
+        last 10 s.""")
+    yield _caveats(results, ('recovery', 'recovery_simulated'))
 
 
 def _accuracy(results: Results) -> Iterator[str]:
@@ -222,4 +247,4 @@ def _accuracy(results: Results) -> Iterator[str]:
         The scenario of `make demo`: five real robots read held-out handwritten digits, each
         through a different simulated poor camera. The leader is killed half-way, and misses the
         signs until it is back. The central computer fuses the beliefs of all running robots.""")
-    yield _sources(results, ('accuracy',))
+    yield _caveats(results, ('accuracy',))

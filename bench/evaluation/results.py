@@ -46,52 +46,48 @@ _AETCD, _HAND_BUILT = 'etcd with aetcd', 'etcd with a hand-built client'
 _DECISION = 'belief to committed decision on all of {} robots, p50, in DDS ping-pongs'
 _MEMORY = 'whole robot under swarm up, proportional set size against 84d5733, '
 _DISK = 'written to disk per robot at 7 entries a second'
-GOALS = (
+# Goals that are ratios to a peer in the same run.
+RELATIVE = (
     *(
         Figure(f'{text} {peer}', 'client', f'client, {name} {peer}')
         for text, name in (
-            ('`put` one at a time, p50, against', 'put one at a time, p50, against'),
-            ('500 `put`s at once, rate, against', '500 puts at once, against'),
-            ('linearizable `get`, p50, against a `put` of',
+            ('one put, against', 'put one at a time, p50, against'),
+            ('500 puts at once, against', '500 puts at once, against'),
+            ('one get, against a put of',
              'linearizable get, p50, against a put of'),
         )
         for peer in (_AETCD, _HAND_BUILT)
     ),
-    Figure('one append with 2 copies, p50, against Redis with fsync', 'appends',
+    Figure('one append, against Redis Streams', 'appends',
            'one append with 2 copies, p50, against Redis with fsync'),
     *(
-        Figure(f'belief to decision on all of {robots} robots, p50, against a DDS ping-pong',
+        Figure(f'decision on {robots} robots, against a DDS ping-pong',
                'decision', _DECISION.format(robots))
         for robots in (3, 5)
     ),
-    Figure('`make demo`: decisions over 100 ms after the leader is killed', 'demo',
-           'make demo: decisions over 100 ms after the leader is killed'),
-    Figure('confirming image to the object on all of 5 robots, p99', 'objects_latency',
-           'confirming image to the object on all 5 robots, p99'),
-    Figure('idle `consensus_node`, resident; the goal is 1.25 times a bare node', 'robot_cost',
-           'idle robot of 5, resident size of consensus_node'),
     *(
-        Figure(f'memory of a whole robot against commit 84d5733, {mode}', 'robot_memory',
+        Figure(f'memory of a whole robot against 0.2.0, {mode}', 'robot_memory',
                _MEMORY + mode)
         for mode in ('one process', 'separate processes')
     ),
-    Figure('written to disk per robot at 7 entries a second', 'disk_writes', _DISK),
-    Figure('the same with memories', 'disk_writes', f'{_DISK}, with memories'),
 )  # fmt: skip
-# The absolute values behind the ratios of GOALS.
 ABSOLUTE = (
-    Figure('one append with 2 copies, p50', 'appends',
-           '100 B records on 2 robots over DDS, one at a time, p50'),
     *(
-        Figure(f'belief to decision on all of {robots} robots, {rank}', 'decision',
+        Figure(f'decision on {robots} robots, {rank}', 'decision',
                f'belief to committed decision on all of {robots} robots, {rank}')
         for robots in (3, 5)
         for rank in ('p50', 'p99')
     ),
-    Figure('`make demo`: slow decisions after the kill, without unclear signs', 'demo',
-           'make demo: the same without unclear signs'),
-    Figure('confirming image to the object on all of 5 robots, p50', 'objects_latency',
-           'confirming image to the object on all 5 robots, p50'),
+    Figure('`make demo`: decisions over 100 ms after the leader is killed', 'demo',
+           'make demo: decisions over 100 ms after the leader is killed'),
+    Figure('the same without unclear signs', 'demo', 'make demo: the same without unclear signs'),
+    *(
+        Figure(f'image to object on 5 robots, {rank}', 'objects_latency',
+               f'confirming image to the object on all 5 robots, {rank}')
+        for rank in ('p50', 'p99')
+    ),
+    Figure('idle `consensus_node`, resident', 'robot_cost',
+           'idle robot of 5, resident size of consensus_node'),
     Figure('CPU of both nodes of an idle robot, among 5', 'robot_cost',
            'idle robot of 5, CPU of both nodes, median'),
     *(
@@ -99,6 +95,8 @@ ABSOLUTE = (
                f'whole robot under swarm up, proportional set size, {mode}')
         for mode in ('one process', 'separate processes')
     ),
+    Figure('disk writes per robot at 7 entries/s', 'disk_writes', _DISK),
+    Figure('disk writes with memories', 'disk_writes', f'{_DISK}, with memories'),
 )  # fmt: skip
 _ON_DISK, _IN_MEMORY = 'commit on 3 robots on disk', 'commit on 3 robots over DDS'
 # Rows that have the value of a peer.
@@ -107,6 +105,9 @@ LATENCIES = (
     Figure('program: one linearizable get', 'client', 'client, linearizable get, p50'),
     Figure('log on disk: one commit', 'raft_disk', f'{_ON_DISK}, sequential, p50'),
     Figure('log in memory: one commit', 'raft_dds', f'{_IN_MEMORY}, sequential, p50'),
+)
+APPEND = Figure(
+    'stream: one append', 'appends', '100 B records on 2 robots over DDS, one at a time, p50'
 )
 RATES = (
     Figure('program: 500 puts at once', 'client', 'client, 500 puts at once'),
@@ -119,6 +120,7 @@ RATES = (
         for count in (64, 4_000)
     ),
 )
+BESIDE_PEERS = (*LATENCIES, APPEND, *RATES)
 
 
 class Results:
@@ -163,7 +165,7 @@ class Results:
         found = {}
         for part in PARTS:
             result = self.of(part)
-            figures = (*GOALS, *ABSOLUTE, *LATENCIES, *RATES)
+            figures = (*RELATIVE, *ABSOLUTE, *BESIDE_PEERS)
             absent = [each.name for each in figures if each.part == part and not self.row(each)]
             if 'failed' in result:
                 earlier = '; its figures are from an earlier run' if 'rows' in result else ''
@@ -175,12 +177,12 @@ class Results:
         return found
 
     def circumstances(self, part: str) -> str:
-        """Return the date, commit and machine of a part's rows, or '' if it has none."""
+        """Return the date and machine of a part's rows, or '' if it has none."""
         result = self.of(part)
         if 'rows' not in result:
             return ''
         return (
-            f'{result["time"][:10]}, commit {result["commit"] or "unknown"}, '
+            f'{result["time"][:10]}, '
             f'{result["cores"]} cores of {result["cpu"] or "an unknown CPU"}, '
             f'Python {result["python"]}'
         )
@@ -189,7 +191,7 @@ class Results:
         """Return the reasons to distrust the rows of a part."""
         result = self.of(part)
         reasons = {
-            'short run': result.get('short'),
+            'short run of one round': result.get('short'),
             'busy machine': result.get('busy_share', 0) > BUSY_SHARE,
         }
         return [reason for reason, applies in reasons.items() if applies]

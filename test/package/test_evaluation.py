@@ -37,10 +37,20 @@ def test_performance_page_marks_a_missed_goal_and_a_short_run(bench):
     result = bench.results.of('decision')
     for row in result['rows']:
         row |= {'value': 777, 'goal': 16, 'holds': False}
-    bench.results.save('decision', result | {'short': True, 'commit': 'changed'})
-    page = ' '.join(bench.page().split())
-    assert '| 777 times | at most 16 times | **no** |' in page
-    assert '**short run**' in page.partition('commit changed')[2].partition('Data of')[0]
+    bench.results.save('decision', result | {'short': True})
+    figures, _, goals = bench.page().partition('## Goals')
+    assert '| 777 times | at most 16 times | **no** |' in goals
+    assert '| decision on 3 robots, p50 | at most 16 ms | **no** |' in goals
+    warning = '**The times of `decision` are unreliable: short run of one round.**'
+    assert warning in figures and warning in goals
+
+
+def test_the_peers_come_first_and_the_goals_last(bench):
+    page = bench.page()
+    headings = [line for line in page.splitlines() if line.startswith('## ')]
+    assert (headings[0], headings[-1]) == ('## Beside etcd and PySyncObj', '## Goals')
+    assert '**no**' not in page.partition('## Goals')[0]
+    assert bench.results.of('client')['commit'] not in page
 
 
 def test_failed_benchmarks_are_reported_and_keep_earlier_data(bench, monkeypatch):

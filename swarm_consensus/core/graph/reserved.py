@@ -1,4 +1,4 @@
-"""Names that a feature uses internally, and the right that changing them needs (docs/roles.md)."""
+"""Names that a feature uses internally, and the right that changing them needs (docs/keys.md)."""
 
 from __future__ import annotations
 

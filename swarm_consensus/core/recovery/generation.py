@@ -1,5 +1,5 @@
 """
-The generation of a swarm, and the record in which a robot keeps it (docs/recovery.md).
+The generation of a swarm, and the record in which a robot keeps it (docs/backup.md).
 
 A recovery or a restore starts a new generation, as `etcd --force-new-cluster` starts a cluster with
 a new id. The number of the generation is part of every frame's header, so robots of different

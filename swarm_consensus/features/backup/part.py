@@ -22,7 +22,7 @@ class PartSummary:
     """
     Description of a part; it travels and is stored as JSON.
 
-    :param generation: number of the robot's generation (docs/recovery.md).
+    :param generation: number of the robot's generation (docs/backup.md).
     :param robots: see `BackupResponse`.
     :param size: size of the part in bytes.
     """

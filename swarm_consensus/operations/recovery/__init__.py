@@ -1,1 +1,1 @@
-"""`swarm recover`: restarts a swarm whose majority is gone for good (docs/recovery.md)."""
+"""`swarm recover`: restarts a swarm whose majority is gone for good (docs/backup.md)."""
