@@ -77,12 +77,12 @@ async def _merge(swarm: AsyncioSwarmClient, model: str, robots: int) -> None:
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run the program."""
     parser = argparse.ArgumentParser(description='adapt a model together with the other robots')
-    parser.add_argument('robot', help='name of the robot that this one is')
+    parser.add_argument('robot', help='name of this robot')
     parser.add_argument('model', help='name of the model in the exchange')
     parser.add_argument('data', help='.npz of inputs and labels')
-    parser.add_argument('--rounds', type=int, default=20, help='versions to take part in')
-    parser.add_argument('--steps', type=int, default=5, help='of training in each round')
-    parser.add_argument('--rate', type=float, default=0.5, help='of learning')
+    parser.add_argument('--rounds', type=int, default=20, help='number of merge rounds')
+    parser.add_argument('--steps', type=int, default=5, help='training steps in each round')
+    parser.add_argument('--rate', type=float, default=0.5, help='learning rate')
     parser.add_argument('--merge', type=int, default=0, help='merge once so many have contributed')
     given = parser.parse_args(arguments)
     try:

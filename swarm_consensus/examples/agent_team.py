@@ -144,7 +144,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser = argparse.ArgumentParser(description='a team of agents')
     parser.add_argument('robots', nargs='+', help='robots to ask; the next one when one is gone')
     parser.add_argument('goal', help='what to do')
-    parser.add_argument('--mission', default='team', help='its name: a goal is pursued once')
+    parser.add_argument(
+        '--mission', default='team', help='name of the mission; each name runs only once'
+    )
     given = parser.parse_args(arguments)
     return asyncio.run(ask(given.robots, given.mission, given.goal))
 

@@ -263,12 +263,14 @@ def main(arguments: Sequence[str] | None = None) -> int:
     verbs = parser.add_subparsers(dest='verb', required=True)
     watch = verbs.add_parser('watch', help='show beliefs and decisions of all robots')
     watch.add_argument('--seconds', type=float, default=3600.0)
-    propose = verbs.add_parser('propose', help='have a value committed')
+    propose = verbs.add_parser('propose', help='commit a value')
     propose.add_argument('robot', help='namespace of the robot to ask, such as /robot_1')
     propose.add_argument('subject')
     propose.add_argument('choice')
-    propose.add_argument('--value', default='', help='further text that goes with it')
-    propose.add_argument('--request-id', default='', help='applied once, however often it is used')
+    propose.add_argument('--value', default='', help='additional text for the proposal')
+    propose.add_argument(
+        '--request-id', default='', help='request id; a repeated request is applied only once'
+    )
     propose.add_argument('--timeout', type=float, default=20.0, metavar='SECONDS')
     given = parser.parse_args(arguments)
     member = DdsMember()

@@ -96,12 +96,12 @@ async def ask(robot: str, mission: str, order: dict[str, Any]) -> str:
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Start the mission, wait for it to finish and return the exit code."""
-    parser = argparse.ArgumentParser(description='Have something fetched.')
+    parser = argparse.ArgumentParser(description='Start a mission that fetches an item.')
     parser.add_argument('--robot', required=True, help='the robot to ask; any one will do')
     parser.add_argument('--mission', default='fetch', help='name of the mission in the swarm')
     parser.add_argument('--item', default='box', help='what to fetch')
-    parser.add_argument('--shelf', type=float, default=4.0, help='where it is, m')
-    parser.add_argument('--dock', type=float, default=1.0, help='where it is to be, m')
+    parser.add_argument('--shelf', type=float, default=4.0, help='pickup position in m')
+    parser.add_argument('--dock', type=float, default=1.0, help='destination in m')
     given = parser.parse_args(arguments)
     order = {'item': given.item, 'shelf': given.shelf, 'dock': given.dock}
     print(asyncio.run(ask(given.robot, given.mission, order)))

@@ -107,8 +107,8 @@ def main(arguments: Sequence[str] | None = None) -> None:
     parser = argparse.ArgumentParser(description='a warehouse')
     parser.add_argument('what', choices=['order', 'follow'])
     parser.add_argument('robots', nargs='+', help='robots to ask; the next one when one is gone')
-    parser.add_argument('--orders', type=int, default=1, help='how many')
-    parser.add_argument('--first', type=int, default=1, help='number of the first')
+    parser.add_argument('--orders', type=int, default=1, help='number of orders')
+    parser.add_argument('--first', type=int, default=1, help='number of the first order')
     given = parser.parse_args(arguments)
     try:
         asyncio.run(run(given.what, given.robots, given.first, given.orders))

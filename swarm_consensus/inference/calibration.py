@@ -119,19 +119,20 @@ def _derivatives(
 
 def _check(logits: NDArray[np.float64], labels: NDArray[np.integer]) -> None:
     if logits.ndim != 2 or logits.shape[1] < 2:
-        raise ValueError(f'logits have shape {logits.shape}: (examples, labels) is wanted')
+        raise ValueError(f'logits have shape {logits.shape}: expected (examples, labels)')
     if labels.shape != (logits.shape[0],):
         raise ValueError(
-            f'labels have shape {labels.shape} for {logits.shape[0]} examples: one each is wanted'
+            f'labels have shape {labels.shape} for {logits.shape[0]} examples: expected one for '
+            'each'
         )
     if len(labels) == 0:
         raise ValueError('no examples to fit to')
     if not np.isfinite(logits).all():
         raise ValueError('logits have nan or infinity')
     if not np.issubdtype(labels.dtype, np.integer):
-        raise ValueError(f'labels are {labels.dtype}: indices are wanted')
+        raise ValueError(f'labels are {labels.dtype}: expected indices')
     if labels.min() < 0 or labels.max() >= logits.shape[1]:
         raise ValueError(
-            f'labels reach from {labels.min()} to {labels.max()}, but there are '
+            f'labels range from {labels.min()} to {labels.max()}, but there are '
             f'{logits.shape[1]} of them'
         )

@@ -41,7 +41,9 @@ def decode_message(data: Buffer, format_: str, pixels_max: int) -> Pixels:
     :raises FrameError: see `decode`.
     """
     if 'compressedDepth' in format_:
-        raise FrameError('the format is compressedDepth, which is a depth image and no JPEG or PNG')
+        raise FrameError(
+            'the format is compressedDepth, which is a depth image and not JPEG or PNG'
+        )
     pixels = decode(data, pixels_max)
     _, stored = _encodings(format_)
     shape = pixels.geometry
@@ -89,7 +91,7 @@ def _decode(data: Buffer, pixels_max: int, formats: tuple[str, ...], upright: bo
             width, height = image.size
             if width * height > pixels_max:
                 raise FrameError(
-                    f'a picture of {width} x {height} pixels is more than image_pixels_max '
+                    f'an image of {width} x {height} pixels is more than image_pixels_max '
                     f'{pixels_max}'
                 )
             if upright:

@@ -87,8 +87,8 @@ def with_files_beside(metadata: Metadata, model: Path, task: ModelTask) -> Metad
             return _from_transformers(metadata, _read(path), task)
     except (ArithmeticError, AttributeError, KeyError, TypeError, ValueError):
         raise ModelError(
-            f'{path} does not say how the model {model.name} beside it is fed: copy it again from '
-            'where the model comes from, or remove it and set input_width, input_height, mean and '
+            f'{path} does not describe the preprocessing of the model {model.name}: copy it again '
+            "from the model's source, or remove it and set input_width, input_height, mean and "
             'std'
         ) from None
     return metadata

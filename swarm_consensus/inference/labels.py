@@ -29,11 +29,13 @@ def read_label_file(path: Path) -> list[str]:
     if problem := missing(path):
         raise ValueError(problem)
     if path.stat().st_size > FILE_BYTES_MAX:
-        raise ValueError(f'{path} has more than {FILE_BYTES_MAX} bytes, which is no list of labels')
+        raise ValueError(
+            f'{path} has more than {FILE_BYTES_MAX} bytes, too many for a list of labels'
+        )
     try:
         text = plain(decoded(path.read_bytes()))
     except UnicodeDecodeError:
-        raise ValueError(f'{path} is no text in UTF-8; it must have one label a line') from None
+        raise ValueError(f'{path} is not valid UTF-8; it must have one label a line') from None
     if path.suffix.lower() == '.json':
         return _json_labels(path, text)
     labels = [line.strip() for line in text.rstrip().splitlines()]

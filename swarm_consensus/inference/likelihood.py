@@ -85,7 +85,7 @@ def _log_odds(scores: NDArray[np.float64]) -> NDArray[np.float64]:
     lowest, highest = float(scores.min()), float(scores.max())
     if lowest < 0.0 or highest > 1.0:
         raise InvalidOutputError(
-            f'the answer is not scores: they reach from {lowest:.4g} to {highest:.4g}, and scores '
+            f'the answer is not scores: they range from {lowest:.4g} to {highest:.4g}, and scores '
             "are between 0 and 1; set output_kind to what the model gives (perhaps 'logits')"
         )
     bounded = np.clip(scores, SCORE_MARGIN, 1.0 - SCORE_MARGIN)

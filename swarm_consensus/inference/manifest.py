@@ -33,14 +33,14 @@ MANIFEST = Manifest(
         topic(
             'detections',
             'vision_msgs/msg/Detection2DArray',
-            'Detections in the pictures of this robot.',
+            'Detections in the images of this robot.',
             rank=2,
             stations=newest(READ_OBJECTS),
         ),
         topic(
             'detections_image',
             'sensor_msgs/msg/Image',
-            'The pictures with the boxes of the detections, while somebody subscribes.',
+            'The images with the boxes of the detections, while there is a subscriber.',
             rank=3,
             stations=newest(LOOK),
         ),

@@ -108,7 +108,7 @@ class LoadedModel:
                 output = self.run()
             except Exception as error:
                 raise ModelError(
-                    f'model {self.spec.model} does not run on zeros of shape '
+                    f'model {self.spec.model} fails on an all-zero test input of shape '
                     f'{list(self.preprocessor.buffer.shape)}: {describe_error(error)}'
                 ) from error
             quickest = float(np.fmin(quickest, time.perf_counter() - begun))
@@ -160,7 +160,7 @@ def _choose_output(spec: Spec, path: Path, outputs: Sequence[Any]) -> Any:
         )
     if chosen[0].type not in OUTPUT_TYPES:
         raise ModelError(
-            f'output {chosen[0].name!r} of model {path} is {chosen[0].type}, and no number for '
+            f'output {chosen[0].name!r} of model {path} is {chosen[0].type}, not one number for '
             f'each label: set output to another one of {listed}'
         )
     return chosen[0]

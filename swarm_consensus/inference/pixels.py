@@ -230,15 +230,15 @@ def view_pixels(
     else:
         raise FrameError(
             f'encoding {encoding[:NAME_CHARACTERS_MAX]!r} is not supported: have the driver '
-            'publish another, such as rgb8 or mono8, or convert the picture before; supported are '
+            'publish another, such as rgb8 or mono8, or convert the image first; supported are '
             f'{", ".join((*ENCODINGS, *RAW_ENCODINGS))}'
         )
     itemsize = int(kind[1])
     if height < 1 or width < 1:
-        raise FrameError(f'a picture of {width} x {height} pixels')
+        raise FrameError(f'an image of {width} x {height} pixels')
     if height * width > pixels_max:
         raise FrameError(
-            f'a picture of {width} x {height} pixels is more than image_pixels_max {pixels_max}'
+            f'an image of {width} x {height} pixels is more than image_pixels_max {pixels_max}'
         )
     row_bytes = width * pixel * itemsize
     if step < row_bytes:

@@ -95,7 +95,7 @@ class ImagePreprocessor:
     @property
     def placement(self) -> Placement:
         """Return the placement of the last image."""
-        assert self._last is not None, 'no picture was written'
+        assert self._last is not None, 'no image was written'
         return self._last.placement
 
     def _set_size(self, height: int, width: int) -> None:
@@ -240,8 +240,8 @@ class ScanPreprocessor:
         range_max = self.spec.scan_range_max or range_max
         if not (math.isfinite(range_min) and math.isfinite(range_max) and range_min < range_max):
             raise FrameError(
-                f'range_min {range_min:g} and range_max {range_max:g} are no limits to clip to: '
-                'set scan_range_max, or have the driver publish them'
+                f'range_min {range_min:g} and range_max {range_max:g} are not valid clipping '
+                'limits: set scan_range_max, or have the driver publish them'
             )
         if ranges.size == 0:
             raise FrameError('a scan without ranges')

@@ -45,9 +45,9 @@ INPUT_TYPES: dict[str, type] = {
 SIZE_INPUT, MASK_INPUT = 'orig_target_sizes', 'pixel_mask'
 # Magic bytes of formats that are often mistaken for ONNX.
 _OTHER_FORMATS = {
-    b'PK\x03\x04': 'it is of PyTorch or Keras, or a zip file: export it with torch.onnx.export',
-    b'\x89HDF': 'it is of Keras: convert it with tf2onnx',
-    b'version https://git-lfs': 'it only stands for the file, which is in Git LFS: `git lfs pull`',
+    b'PK\x03\x04': 'it is a PyTorch, Keras or zip file: export it with torch.onnx.export',
+    b'\x89HDF': 'it is a Keras file: convert it with tf2onnx',
+    b'version https://git-lfs': 'it is a Git LFS pointer: run `git lfs pull`',
 }
 # onnxruntime log level for errors only; this package writes its own warnings.
 LOG_ERRORS = 3
@@ -174,7 +174,7 @@ class OpenedModel:
                 if names == [CPU]:
                     what = _format_of(self.path) if content is None else f'{len(content)} bytes'
                     raise ModelError(
-                        f'model {self.path} is no ONNX model that onnxruntime '
+                        f'model {self.path} is not an ONNX model that onnxruntime '
                         f'{onnxruntime.__version__} can load ({what}): {describe_error(error)}'
                     ) from error
                 failed = next(name for name in names if name != CPU)
@@ -201,10 +201,12 @@ def hash_file(path: Path) -> str:
     except OSError as error:
         raise ModelError(_unreadable(path, error)) from error
     if stat.S_ISDIR(mode):
-        raise ModelError(f'model {path} is a folder: set model to the ONNX file in it')
+        raise ModelError(f'model {path} is a directory: set model to the ONNX file in it')
     if not stat.S_ISREG(mode):
         # Reading from a pipe would block forever.
-        raise ModelError(f'model {path} is no regular file: set model to the path of an ONNX file')
+        raise ModelError(
+            f'model {path} is not a regular file: set model to the path of an ONNX file'
+        )
     try:
         with path.open('rb') as file:
             digest = hashlib.file_digest(file, 'sha256')
@@ -239,7 +241,7 @@ def _format_of(path: Path) -> str:
         if head.startswith(begin):
             return what
     if head[4:8] == b'TFL3':
-        return 'it is of TensorFlow Lite: convert it with tf2onnx'
+        return 'it is a TensorFlow Lite file: convert it with tf2onnx'
     return (
         f'{path.stat().st_size} bytes; truncated, of another format, or with operators that it '
         'does not know: export it to ONNX again'

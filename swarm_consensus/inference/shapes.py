@@ -86,15 +86,15 @@ def _output_advice(spec: Spec, known: list[int], count: int) -> str:
         return f'give {known[0]} labels, in the order of the classes that it was trained on'
     if len(known) == 2 and known[1] == count:
         return (
-            f'a batch of {known[0]}: one frame is looked at at a time, so export the model with a '
-            'batch of 1 or a free batch axis'
+            f'a batch of {known[0]}: frames are processed one at a time, so export the model with '
+            'a batch of 1 or a free batch axis'
         )
     if not known:
         return f'export the model with one number for each label (batch 1, {count} numbers)'
     if not spec.output:
         # The model has only this output.
         return (
-            'that is no classifier, and rather a detector with its boxes. Take a model that '
+            'this looks like a detector, not a classifier. Take a model that '
             f'answers with {count} numbers, one for each label, or run this one in a node of your '
             'own that publishes swarm_consensus/msg/Belief on `belief`'
         )
@@ -110,7 +110,7 @@ def _picture_shape(spec: Spec, name: str, declared: Sequence[Axis]) -> tuple[int
     if spec.layout is Layout.FLAT:
         if not (spec.input_width and spec.input_height):
             raise ModelError(
-                f'layout flat does not say how large the picture is, and {stated}: set '
+                f'layout flat does not say how large the image is, and {stated}: set '
                 'input_width and input_height'
             )
         return _flat(
@@ -122,7 +122,7 @@ def _picture_shape(spec: Spec, name: str, declared: Sequence[Axis]) -> tuple[int
         )
     rank = len(declared)
     if rank not in (3, 4):
-        advice = 'set layout to flat' if rank < 3 else 'it takes no single picture'
+        advice = 'set layout to flat' if rank < 3 else 'the model does not take a single image'
         raise ModelError(
             f'{stated}, but layout {spec.layout.value} has 4 axes (or 3 without batch): {advice}'
         )
@@ -146,7 +146,7 @@ def _picture_shape(spec: Spec, name: str, declared: Sequence[Axis]) -> tuple[int
             body[axis] = wanted
         else:
             raise ModelError(
-                f'{stated}, which leaves the size of the picture open: set '
+                f'{stated}, which leaves the size of the image open: set '
                 'input_width and input_height'
             )
     return _no_batch(batch, stated) + tuple(int(axis or 0) for axis in body)
@@ -168,7 +168,7 @@ def _channel_advice(spec: Spec, body: Sequence[Axis], at: int) -> str:
     if body[other] in (1, 3):
         color = "'gray'" if body[other] == 1 else "'rgb' or 'bgr'"
         return f'{said}: set layout to {other_layout.value} and color to {color}'
-    return f'{said}: a picture has 1 or 3 channels, so this model takes something else'
+    return f'{said}: an image has 1 or 3 channels, so this model takes something else'
 
 
 def _vector_shape(spec: Spec, name: str, declared: Sequence[Axis]) -> tuple[int, ...]:
@@ -189,13 +189,13 @@ def _vector_shape(spec: Spec, name: str, declared: Sequence[Axis]) -> tuple[int,
             raise ModelError(f'{stated}, which leaves the length open: set input_length')
         if spec.input_length % fixed:
             raise ModelError(
-                f'{stated}, but input_length {spec.input_length} is no multiple of {fixed}'
+                f'{stated}, but input_length {spec.input_length} is not a multiple of {fixed}'
             )
         shape[free[0]] = spec.input_length // fixed
     result = tuple(int(axis or 0) for axis in shape)
     length = math.prod(result)
     if length < 1:
-        raise ModelError(f'{stated}: there is nothing to fill')
+        raise ModelError(f'{stated}: the input is empty')
     if spec.input_length and spec.input_length != length:
         raise ModelError(
             f'input_length is {spec.input_length}, but {stated}: set it to {length}, '
@@ -219,7 +219,7 @@ def _no_batch(batch: list[Axis], stated: str) -> tuple[int, ...]:
     for axis in batch:
         if isinstance(axis, int) and axis != 1:
             raise ModelError(
-                f'{stated}, a batch of {axis}: one frame is looked at at a time, so export the '
+                f'{stated}, a batch of {axis}: frames are processed one at a time, so export the '
                 'model with a batch of 1 or a free batch axis'
             )
     return (1,) * len(batch)

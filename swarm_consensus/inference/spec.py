@@ -191,7 +191,7 @@ class Spec:
                     raise ModelError(f'{name} is for detectors: remove it, or set task: detection')
         elif not self.input.is_picture:
             raise ModelError(
-                f'input is {self.input.value!r}, but a detector looks at pictures: set it to '
+                f'input is {self.input.value!r}, but a detector needs images: set it to '
                 "'image' or 'compressed_image'"
             )
         if self.model_hash and not _is_sha256(self.model_hash):
@@ -217,7 +217,7 @@ class Spec:
                         f'{self.input.value} has no channels'
                     )
         if not all(math.isfinite(s) and s > 0 for s in self.std):
-            raise ModelError('std has a value that is not above 0: it is divided by')
+            raise ModelError('std has a value that is not above 0: the input is divided by std')
         if not self.providers:
             raise ModelError("providers is empty: give at least 'CPUExecutionProvider'")
 
@@ -234,7 +234,7 @@ class Spec:
             if len(self.crop) != 4:
                 raise ModelError(
                     f'crop has {len(self.crop)} values: give left, top, right, bottom as '
-                    'fractions of the picture, or leave it empty'
+                    'fractions of the image, or leave it empty'
                 )
             left, top, right, bottom = self.crop
             if not (0 <= left < right <= 1 and 0 <= top < bottom <= 1):

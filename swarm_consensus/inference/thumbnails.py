@@ -50,4 +50,4 @@ def thumbnail(image: Image.Image, bytes_max: int) -> bytes:
         small.save(file, 'JPEG')
         if file.tell() <= bytes_max:
             return file.getvalue()
-    raise ValueError(f'the picture does not fit into {bytes_max} bytes')
+    raise ValueError(f'the image does not fit into {bytes_max} bytes')

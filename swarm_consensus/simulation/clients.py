@@ -375,7 +375,9 @@ class Clients:
 
     def _hold_well(self, operation: _Operation, answer: object) -> None:
         if self._must:
-            raise InvariantBroken('convergence', f'all is healed, and {operation} ends as {answer}')
+            raise InvariantBroken(
+                'convergence', f'all faults are healed, but {operation} ends as {answer}'
+            )
 
     def _unread(self, operation: _Operation) -> None:
         self._count('not read')

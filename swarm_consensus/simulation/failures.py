@@ -31,8 +31,8 @@ def failure_text(
     :param command: command that replays the seed.
     """
     _, again, trace = run_seed(seed, lines_max)
-    lines = [f'seed {seed}: the last of what happened', *trace.lines]
+    lines = [f'seed {seed}: the last events', *trace.lines]
     if repr(again) != repr(error):
-        lines.append(f'and the second run ended otherwise: {again!r}')
+        lines.append(f'and the second run ended differently: {again!r}')
     lines += [f'seed {seed}: {type(error).__name__}: {error}', f'replay: {command}']
     return '\n'.join(lines)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from swarm_consensus.simulation import failures
 from swarm_consensus.simulation.storm import StormReport, run_seed
 
-BEYOND_HELP = 'too many voters lost their logs, so that nobody may lead\n'
+BEYOND_HELP = 'too many voters lost their logs, so no leader can be elected\n'
 
 
 def command(seed: int) -> str:

@@ -156,7 +156,7 @@ class Storm:
 
     def _hear(self, now_ns: int, robot: str, output: Output) -> None:
         if isinstance(output, NameTaken):
-            raise InvariantBroken('names', f'{robot} gives way, and nobody has its name')
+            raise InvariantBroken('names', f'{robot} gave up its name, but no other robot uses it')
         self._clients.hear(robot, output)
         self._sharers.hear(robot, output)
 
@@ -215,7 +215,7 @@ class Storm:
             # A current member may be leaving and will have to be added again.
             return 'the membership is changing'
         if out := [name for name in facts if name not in members]:
-            return f'{out} have no place in the log'
+            return f'{out} are neither voters nor learners'
         stand = {
             name: (robot.applied, '' if robot.probe is None else robot.probe.digest)
             for name, robot in facts.items()
@@ -230,7 +230,7 @@ class Storm:
             return f'the robots have settled different epochs: {standings}'
         for name, robot in facts.items():
             if robot.probe is not None and name not in robot.probe.membership.robots:
-                return f'{name} has not been let into the log again'
+                return f'{name} has not been readmitted to the log'
         if any(robot.probe is not None and robot.probe.stands_still for robot in facts.values()):
             return 'a robot has not noticed yet that there is room on its disk'
         if self._clients.open:

@@ -94,7 +94,7 @@ class SyntheticBeliefs:
     ) -> None:
         self._policies = tuple(policy for policy in policies if policy.labels)
         if not self._policies:
-            raise ValueError('no subject has labels, so there is nothing that robots could see')
+            raise ValueError('no subject has labels, so no beliefs can be simulated')
         self._swarm = swarm
         self._random = Random(f'{seed}/witnesses')
         self._period_ns = round(period_s * SECOND)

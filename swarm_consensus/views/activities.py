@@ -143,7 +143,7 @@ def _idle(view: SwarmView, row: RobotRow, duty: DutyRow, any_open: bool) -> _Wor
             for subject in view.subjects
             for belief in subject.beliefs
         ) or any(each.robot == row.robot and each.rate_hz for each in view.detectors)
-        reason = 'no worker, such as nav_worker, is heard that offers it for tasks'
+        reason = 'no worker, such as nav_worker, reports for this robot'
         return ActivityKind.IDLE, 'observing' if observes else 'no worker', reason
     if view.work.problem or not view.work.robot:
         reason = f'the tasks are not known: {view.work.problem or "no robot has listed them yet"}'

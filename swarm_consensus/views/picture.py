@@ -194,7 +194,7 @@ class Picture:
         together, out_of_reach = parts(there, hears, quiet)
         legacy = {name for each in heard.values() if each.radio for name in each.radio.legacy}
         findings = swarm_findings(heard, reported, of_nodes or {}, detectors)
-        odd = [f'{self._odd_beliefs} beliefs were none'] if self._odd_beliefs else []
+        odd = [f'{self._odd_beliefs} beliefs were invalid'] if self._odd_beliefs else []
         newest = max(
             (heard or self._statuses()).values(),
             key=lambda status: (status.term, bool(status.leader), status.has_quorum),

@@ -41,7 +41,7 @@ def headline(snapshot: SwarmView) -> str:
     words = [
         f'swarm {snapshot.swarm}',
         f'term {snapshot.term}',
-        f'{snapshot.leader} leads' if snapshot.leader else 'nobody leads',
+        f'{snapshot.leader} leads' if snapshot.leader else 'no leader',
         f'quorum of {snapshot.quorum_size}' if snapshot.has_quorum else 'NO QUORUM',
         f'{heard} of {len(snapshot.robots)} robots heard',
     ]
@@ -77,7 +77,7 @@ def sight(row: RobotRow) -> Text:
     if row.blind:
         return styled(row.sees, 'red')
     if row.apart:
-        return styled(f'not as most: {", ".join(row.apart)}', 'yellow')
+        return styled(f'disagrees: {", ".join(row.apart)}', 'yellow')
     return styled(row.sees, 'green' if row.sees == COMES else 'dim')
 
 

@@ -107,7 +107,7 @@ async def _run(robots: Sequence[str], arena: Arena) -> None:
     async with SwarmClient.connect(robots, timeout=DISCOVERY_S) as swarm:
         while not await tour.step(swarm):
             await asyncio.sleep(LOOK_S)
-    print(f'all is looked at: {len(tour.objects)} objects', flush=True)
+    print(f'search complete: {len(tour.objects)} objects', flush=True)
     for each in tour.objects:
         print(f'{described(each)}, seen by {", ".join(each.voters)}', flush=True)
 

@@ -52,7 +52,7 @@ def rows(outcome: DemoOutcome) -> list[tuple[str, str, str]]:
 
 def table(outcome: DemoOutcome) -> Table:
     """Return the summary table."""
-    result = Table(title='What came of it', title_justify='left')
+    result = Table(title='Results', title_justify='left')
     for name, justify in (('', 'left'), ('', 'right'), ('', 'left')):
         result.add_column(name, justify=justify)  # type: ignore[arg-type]
     result.show_header = False

@@ -347,7 +347,7 @@ class _Course:
             self._outcome.faults.append(f'{subject} was not decided within {DECISION_S:g} s at '
                                         f'{silent}')  # fmt: skip
         if len({d.choice for d in decisions.values()}) > 1:
-            self._outcome.faults.append(f'robots say different things of {subject}: {decisions}')
+            self._outcome.faults.append(f'robots disagree on {subject}: {decisions}')
         if self._outcome.killed is not None and number - self._outcome.killed[0] < 3:
             self._outcome.failover = max(self._outcome.failover, latency)
         self._outcome.score.signs.append(

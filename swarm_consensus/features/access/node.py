@@ -42,7 +42,9 @@ class KeyServices(NodePart):
         try:
             change = CHANGES.decode(bytes(request.value))
         except MalformedError as error:
-            answer = KeyChangeResponse(0, Status.REFUSED, f'value is no change of keys: {error}')
+            answer = KeyChangeResponse(
+                0, Status.REFUSED, f'value is not a valid key change: {error}'
+            )
         else:
             timeout_ns = duration_ns(request.timeout)
             answer = await self._requests.change(

@@ -52,12 +52,12 @@ RANGE_VALUE_BYTES_MAX = 1_000_000
 FORMAT_PROPOSAL = -2
 
 REASONS = {
-    ResultStatus.CONFLICT: 'the key does not stand as expected',
+    ResultStatus.CONFLICT: 'precondition failed: the version, index or value of the key differs',
     ResultStatus.NOT_FOUND: 'there is no such key',
-    ResultStatus.LEASE_NOT_FOUND: 'there is no such lease: it has ended, or never was',
-    ResultStatus.LEASE_EXISTS: 'there is a lease of this id',
+    ResultStatus.LEASE_NOT_FOUND: 'there is no such lease: it has ended or never existed',
+    ResultStatus.LEASE_EXISTS: 'a lease with this id already exists',
     ResultStatus.FULL: 'the key-value store is full',
-    ResultStatus.INVALID: 'the key, the value or the ttl is out of its bounds',
+    ResultStatus.INVALID: 'the key, the value or the ttl is out of range',
     ResultStatus.SESSION_EXPIRED: EXPIRED,
 }
 
@@ -93,7 +93,10 @@ TRANSACTION = OperationKind(
     KeyValueResponse,
     Result,
     ResultStatus.DONE,
-    {**REASONS, ResultStatus.CONFLICT: 'a key does not stand as expected'},
+    {
+        **REASONS,
+        ResultStatus.CONFLICT: 'precondition failed: the version, index or value of a key differs',
+    },
 )
 
 
@@ -156,7 +159,7 @@ class KeyValueRequests(Feature):
             and isinstance(operation, (Put, Delete))
             and operation.key.startswith(RESERVED_PREFIX)
         ):
-            return f"the keys that begin with '{RESERVED_PREFIX}' are the package's own"
+            return f"the keys that begin with '{RESERVED_PREFIX}' are reserved"
         return ''
 
     def _range(self, request: RangeRequest, now_ns: int, outputs: list[Output]) -> None:

@@ -115,16 +115,20 @@ class RobotMetrics:
             'build_info', 'Always 1.', ('version', 'revision', 'newest_format'), {self._build: 1}
         )
         yield _gauge('active', 'Whether the lifecycle node is active.', vitals.active)
-        yield _gauge('live', 'Whether nothing hangs, as /livez says.', not vitals.stuck())
-        yield _gauge('healthy', 'Whether it can work, as /healthz says.', not vitals.unhealthy())
-        yield _counter('leader_changes_total', 'Leaders seen elected.', vitals.leader_changes)
+        yield _gauge('live', 'Whether the liveness check /livez passes.', not vitals.stuck())
+        yield _gauge('healthy', 'Whether the health check /healthz passes.', not vitals.unhealthy())
+        yield _counter(
+            'leader_changes_total',
+            'Leader elections that this robot has seen.',
+            vitals.leader_changes,
+        )
         yield _counter(
             'quorum_losses_total', 'Losses of quorum, except handovers.', vitals.quorum_losses
         )
         if (age_s := vitals.age_s) is not None:
             yield _gauge('status_age_seconds', 'Time since the last status of the loop.', age_s)
         if (sample := vitals.fresh()) is not None:
-            yield _gauge('stops', 'Fleet stops that hold on this robot.', self._stops)
+            yield _gauge('stops', 'Fleet stops that are active on this robot.', self._stops)
             yield from _of_sample(sample)
 
 

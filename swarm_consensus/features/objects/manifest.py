@@ -46,7 +46,7 @@ MANIFEST = Manifest(
         topic(
             'detections_3d',
             'vision_msgs/msg/Detection3DArray',
-            'Detections of this robot, with their places.',
+            'Detections of this robot, with their positions.',
             IN,
             rank=27,
             stations=offer(publish=(_DETECT,)),

@@ -16,7 +16,7 @@ BUILT_IN_KINDS = ('note', 'object', 'decision', 'task', 'mission')
 
 MEMORY = NamedSection(
     'memories',
-    'What may leave a robot of what it remembers, and when it is forgotten; for each kind.',
+    'Sharing and retention rules for each kind of memory.',
     MEMORY_KIND_PARAMETERS,
     listed_in='memory_kinds',
     parameter_name=memory_parameter_name,

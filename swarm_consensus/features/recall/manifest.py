@@ -62,14 +62,14 @@ MANIFEST = Manifest(
         service(
             'remember',
             'Remember',
-            'Have this robot remember something; with `memory`.',
+            'Store a memory on this robot. Needs `memory`.',
             rank=12,
             stations=offer(_REMEMBER),
         ),
         service(
             'recall',
             'Recall',
-            'Ask what the robots remember; with `memory`.',
+            'Search the memories of the robots. Needs `memory`.',
             rank=13,
             stations=offer(Right('recall', Use.PRIVATE, 'Search memories, with their thumbnails.')),
             channel=ChannelValues('RecallRequest', 'RecallResponse'),

@@ -12,7 +12,7 @@ from swarm_consensus.features.stop.settings import GATE_ENABLED, VELOCITY_GATE_P
 
 GATE = RobotSection(
     'velocity_gate',
-    'The gate that holds each robot while a stop holds.',
+    'The gate that holds each robot while a stop is active.',
     (GATE_ENABLED, *VELOCITY_GATE_PARAMETERS),
     executable=VELOCITY_GATE,
     switch=(GATE_ENABLED.name, True),

@@ -12,7 +12,7 @@ from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS
 
 WORKER = RobotSection(
     'worker',
-    'Who carries out the tasks of the robots; parameters of nav_worker.',
+    "The program that executes each robot's tasks; parameters of nav_worker.",
     (WORKER_TYPE, *NAV_WORKER_PARAMETERS),
     {'robot': 'robots'},
     NAV_WORKER,

@@ -88,7 +88,7 @@ MANIFEST = Manifest(
         topic(
             'worker',
             'WorkerState',
-            'Says that this robot takes tasks, and where it is.',
+            "Availability and position of this robot's worker.",
             IN,
             rank=19,
             stations=newest(_READ, publish=(_WORK,)),

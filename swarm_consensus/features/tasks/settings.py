@@ -79,12 +79,13 @@ class TaskSettings(FeatureSettings):
         if not 0 <= self.drift_percent < 50:
             raise ValueError(f'drift_percent is {self.drift_percent}, give 0..49')
         if self.duty_ns // MILLISECOND > TTL_MS_MAX:
-            raise ValueError(f'duty is {self.duty_ns * 1e-9:g} s, an hour is the most')
+            raise ValueError(f'duty is {self.duty_ns * 1e-9:g} s, the maximum is one hour')
         least_ns = 2 * self.renew_ns + self.stop_ns
         if self.sure_ns < least_ns:
             raise ValueError(
-                f'duty ({self.duty_ns * 1e-9:g} s) must be longer: less {self.drift_percent} % for '
-                f'the clocks it has to hold two times renew and stop ({least_ns * 1e-9:g} s)'
+                f'duty ({self.duty_ns * 1e-9:g} s) must be longer: after subtracting '
+                f'{self.drift_percent} % for clock drift, it must cover two times renew and stop '
+                f'({least_ns * 1e-9:g} s)'
             )
 
     @property

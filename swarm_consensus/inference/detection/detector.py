@@ -160,7 +160,7 @@ class Detector:
         if self._sides is not None:
             parts.append('input size follows the aspect ratio of the image')
         if layout.guess:
-            parts.append('scores read by a guess')
+            parts.append('score format guessed')
         return ', '.join([*parts, *describe_sources(self._metadata)])
 
     def run(self) -> list[NDArray[Any]]:
@@ -225,7 +225,7 @@ class Detector:
             kept, corners = kept[inside], corners[inside]
         if not inside.all():
             refused += int((~inside).sum())
-            reason = reason or 'a box lies outside the picture, or has no area'
+            reason = reason or 'a box lies outside the image, or has no area'
         return Boxes(corners, scores[kept], classes[kept], refused, reason)
 
     def _in_picture(self, corners: Floats) -> tuple[Floats, NDArray[np.bool_]]:
@@ -252,7 +252,7 @@ class Detector:
             answers = self._session.run(self._names, self._feed)
         except Exception as error:
             raise ModelError(
-                f'model {spec.model} does not run on zeros: {describe_error(error)}'
+                f'model {spec.model} fails on an all-zero test input: {describe_error(error)}'
             ) from error
         return [
             Output(name, answer)

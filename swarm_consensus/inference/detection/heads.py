@@ -219,7 +219,7 @@ def whole(classes: NDArray[Any]) -> Indices:
     if (numbers != classes).any():
         odd = classes[numbers != classes][0]
         raise InvalidOutputError(
-            f'the model answered with class {odd:g}, which is no whole number: its outputs are of '
+            f'the model answered with class {odd:g}, which is not an integer: its outputs are of '
             'another layout; set detector'
         )
     return np.asarray(numbers, np.intp)

@@ -187,7 +187,7 @@ def recognise(
     :raises ModelError: no layout or several layouts match; the message suggests a fix.
     """
     if metadata.task == TURNED_TASK:
-        raise ModelError('the model answers with turned boxes: take one that answers with upright')
+        raise ModelError('the model outputs rotated boxes: use one with axis-aligned boxes')
     known: list[int] = []
     boxes = _boxes(outputs)
     if boxes is not None:

@@ -70,7 +70,7 @@ class PerceptionDiagnostics:
             level, text = DiagnosticStatus.WARN, _first(others)
         elif unseen and not newly_used:
             reasons = why_unseen
-            level, text = DiagnosticStatus.WARN, f'no detection has a place: {_first(reasons)}'
+            level, text = DiagnosticStatus.WARN, f'no detection has a position: {_first(reasons)}'
         elif warning:
             level, text = DiagnosticStatus.WARN, warning
         elif silent:

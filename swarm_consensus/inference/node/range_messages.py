@@ -39,7 +39,7 @@ def compressed_depth_from_serialized(data: bytes) -> DepthPicture:
         form = reader.text()
         payload = bytes(reader.octets())
     except (KeyError, struct.error, ValueError):
-        raise PerceptionError('bad_depth', 'the depth message is no CompressedImage') from None
+        raise PerceptionError('bad_depth', 'the depth message is not a CompressedImage') from None
     # Example: "16UC1; compressedDepth rvl". Older versions name no codec and use PNG.
     encoding, _, transport = (each.strip() for each in form.partition(';'))
     if payload.startswith(PNG_SIGNATURE) and encoding != '32FC1':
@@ -76,7 +76,7 @@ def cloud_from_serialized(data: bytes) -> NDArray[np.float64]:
         point_step, row_step = reader.length(), reader.length()
         points = reader.octets()
     except (KeyError, struct.error, ValueError):
-        raise PerceptionError('bad_cloud', 'the cloud message is no PointCloud2') from None
+        raise PerceptionError('bad_cloud', 'the cloud message is not a PointCloud2') from None
     return points_of_cloud(
         points,
         fields=fields,
@@ -133,7 +133,7 @@ def depth_from_serialized(data: bytes) -> DepthPicture:
         ((is_bigendian,), step) = reader.numbers('B', 1), reader.length()
         items = reader.octets()
     except (struct.error, ValueError):
-        raise PerceptionError('bad_depth', 'the message with the depth is no Image') from None
+        raise PerceptionError('bad_depth', 'the depth message is not an Image') from None
     return view_depth(
         items,
         encoding=encoding,
@@ -157,5 +157,5 @@ def scan_from_serialized(data: bytes) -> NDArray[np.float64]:
         first, _, step, _, _, nearest, farthest = reader.numbers('f', 4, 7)
         ranges = np.array(reader.floats(), np.float64)
     except (struct.error, ValueError):
-        raise PerceptionError('bad_scan', 'the message with the scan is no LaserScan') from None
+        raise PerceptionError('bad_scan', 'the scan message is not a LaserScan') from None
     return points_of_scan(ranges, first, step, nearest, farthest)

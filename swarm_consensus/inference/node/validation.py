@@ -76,6 +76,7 @@ def heights_from(values: Mapping[str, Any]) -> dict[str, float]:
             raise ValueError(f'places_heights has {entry!r}: write <label>=<m>, as in person=1.7')
     if values['places'] == 'size' and not heights:
         raise ValueError(
-            'places is size, but places_heights says of no label how tall it is, as in person=1.7'
+            'places is size, but places_heights is empty: give the height of a label, as in '
+            'person=1.7'
         )
     return heights

@@ -173,7 +173,8 @@ def lens_for(model: str, coefficients: Sequence[float]) -> Lens:
         raise PerceptionError(
             'bad_camera_info',
             f'camera_info: distortion_model {model[:40]!r} is not known, only plumb_bob, '
-            'rational_polynomial and equidistant; publish rectified pictures and say so',
+            'rational_polynomial and equidistant; publish rectified images with a matching '
+            'camera_info',
         )
     if given.size not in BROWN_COUNTS:
         raise PerceptionError(

@@ -245,7 +245,7 @@ class Locating:
         else:
             context = _Context(*image)
         if len(self._waiting) >= WAITING_MAX:
-            text = f'{WAITING_MAX} pictures wait for depth or transforms already'
+            text = f'{WAITING_MAX} images wait for depth or transforms already'
             self.problems.add(PerceptionError('too_many', text), max(len(boxes.corners), 1))
         else:
             self._waiting.append(_Waiting(boxes, context, now_ns))
@@ -375,8 +375,8 @@ class Locating:
         if float(np.linalg.norm(apart)) > SAME_PLACE_M:
             raise PerceptionError(
                 'bad_depth',
-                f'the depth picture is seen from {other} and the picture from {sensor}: take the '
-                'depth that is registered to the picture (depth_registered, '
+                f'the depth image is in frame {other} and the image in {sensor}: take the '
+                'depth that is registered to the image (depth_registered, '
                 'aligned_depth_to_color)',
             )
 

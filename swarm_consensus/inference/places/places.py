@@ -259,10 +259,12 @@ def from_ground(
             )
         if box[3] > view.camera.height - BORDER_PX:
             raise PerceptionError(
-                'cut_off', 'the picture ends above the foot of the thing, which the ground needs'
+                'cut_off',
+                'the box touches the bottom edge of the image, so its ground contact is not '
+                'visible',
             )
         if hidden[number, 3]:
-            raise PerceptionError('cut_off', 'a nearer thing hides the foot of this one')
+            raise PerceptionError('cut_off', 'a nearer object occludes the bottom of this one')
         return Measure(height, noise.ground_m, 0.0 if number in rounded else THICKNESS)
 
     def distance(seen: Sighting, above: Floats) -> Floats:
@@ -285,9 +287,11 @@ def from_size(
         if not tall > 0:
             raise PerceptionError('no_size', 'no height is given for this label')
         if box[1] < BORDER_PX or box[3] > view.camera.height - BORDER_PX:
-            raise PerceptionError('cut_off', 'the picture does not show the thing from top to foot')
+            raise PerceptionError('cut_off', 'the box touches the top or bottom edge of the image')
         if hidden[number, [1, 3]].any():
-            raise PerceptionError('cut_off', 'a nearer thing hides the top or foot of this one')
+            raise PerceptionError(
+                'cut_off', 'a nearer object occludes the top or bottom of this one'
+            )
         return Measure(tall, noise.size * tall)
 
     def distance(seen: Sighting, tall: Floats) -> Floats:
@@ -327,7 +331,7 @@ def _check_box(view: CameraView, box: Floats) -> None:
     if not (0 <= x_min < x_max <= view.camera.width and 0 <= y_min < y_max <= view.camera.height):
         raise PerceptionError(
             'bad_box',
-            f'the box {np.round(box, 1).tolist()} is not in the picture of {view.camera.width} x '
+            f'the box {np.round(box, 1).tolist()} is outside the image of {view.camera.width} x '
             f'{view.camera.height} pixels',
         )
 
@@ -407,14 +411,17 @@ def _checked(place: Place, origin: Floats) -> Answer:
     error = float(np.trace(place.covariance)) ** 0.5
     if error > DISTANCE_ERROR_MAX * away:
         return PerceptionError(
-            'too_uncertain', f'the place is uncertain by {error:.2g} m at {away:.2g} m'
+            'too_uncertain', f'the position is uncertain by {error:.2g} m at {away:.2g} m'
         )
     return place
 
 
 def _no_place(seen: Sighting, row: int) -> str:
     if not np.isfinite(seen.middle[row]).all():
-        return 'the box is where the calibration of the camera does not reach'
+        return 'the box is outside the calibrated area of the image'
     if seen.steep[row]:
-        return 'the camera looks up or down too steeply: only depth and ground serve there'
-    return 'the foot of the thing is at the horizon or above it, where no ground is met'
+        return (
+            'the camera looks up or down too steeply: only the methods depth and ground work at '
+            'this angle'
+        )
+    return 'the bottom of the box is at or above the horizon, so its ray misses the ground'

@@ -99,7 +99,7 @@ def view_depth(
     if encoding not in DEPTH_ENCODINGS:
         raise PerceptionError(
             'bad_depth',
-            f'a depth picture in {encoding[:40]!r}: 16UC1 (mm) and 32FC1 (m) are known; is this '
+            f'a depth image in {encoding[:40]!r}: 16UC1 (mm) and 32FC1 (m) are known; is this '
             'the topic of the depth?',
         )
     kind, unit = DEPTH_ENCODINGS[encoding]
@@ -107,11 +107,11 @@ def view_depth(
     size = memoryview(data).nbytes
     if not (height and width) or step % dtype.itemsize or step < width * dtype.itemsize:
         raise PerceptionError(
-            'bad_depth', f'a depth picture of {width} x {height} pixels with rows of {step} bytes'
+            'bad_depth', f'a depth image of {width} x {height} pixels with rows of {step} bytes'
         )
     if size < height * step:
         raise PerceptionError(
-            'bad_depth', f'a depth picture of {size} bytes where {height * step} are due'
+            'bad_depth', f'a depth image of {size} bytes where {height * step} are expected'
         )
     items = np.frombuffer(data, dtype, count=height * step // dtype.itemsize)
     return DepthPicture(items.reshape(height, -1)[:, :width], unit)
@@ -135,8 +135,8 @@ def depth_in(picture: DepthPicture, box: Floats, before: Sequence[Surface] = ())
         if measured.size >= (SLIVER if before else MEASURED_MIN) * down.size:
             return nearest_surface(measured)
     if before:
-        raise PerceptionError('hidden', 'a nearer thing hides this one')
-    raise PerceptionError('no_depth', 'the depth picture has no measurement in the box')
+        raise PerceptionError('hidden', 'a nearer object occludes this one')
+    raise PerceptionError('no_depth', 'the depth image has no measurement in the box')
 
 
 def samples_in(picture: DepthPicture, box: Floats) -> Samples:
@@ -159,7 +159,7 @@ def depth_in_cloud(samples: Samples, box: Floats, before: Sequence[Surface] = ()
         if left.size >= max(least, SLIVER * found.distance.size):
             return nearest_surface(left)
     if found.distance.size:
-        raise PerceptionError('hidden', 'a nearer thing hides this one')
+        raise PerceptionError('hidden', 'a nearer object occludes this one')
     raise PerceptionError('no_range', 'the point cloud has no point in the box')
 
 
@@ -173,7 +173,7 @@ def points_of_scan(
     """
     if not (np.isfinite([angle_min, angle_increment]).all() and angle_increment):
         raise PerceptionError(
-            'bad_scan', f'a scan from angle {angle_min} on, in steps of {angle_increment}'
+            'bad_scan', f'invalid scan angles: start {angle_min}, increment {angle_increment}'
         )
     # A driver that does not set range_max sends 0.
     limit = range_max if range_max > range_min else np.inf
@@ -201,14 +201,14 @@ def distance_in_scan(
     count = np.count_nonzero(inside)
     inside &= _left(x, y, level, before)
     if np.count_nonzero(inside) < SLIVER * count:
-        raise PerceptionError('hidden', 'a nearer thing hides this one')
+        raise PerceptionError('hidden', 'a nearer object occludes this one')
     margin = (box[2] - box[0]) * (1 - INNER_SHARE) / 2
     inner = inside & (x > box[0] + margin) & (x < box[2] - margin)
     # Only one or two rays hit a narrow object, and not always in its centre.
     inside = inner if np.count_nonzero(inner) >= INNER_RAYS_MIN else inside
     if not inside.any():
         raise PerceptionError(
-            'no_range', 'no ray of the scan met the thing: it is too narrow, too low or too high'
+            'no_range', 'no ray of the scan hit the object: it is too narrow, too low or too high'
         )
     return nearest_surface(level[inside])
 

@@ -111,7 +111,7 @@ class Consistency(PropertyCheck):
     def accused(self, robot: int, by: int) -> None:
         """Check that the accused robot really is a liar."""
         if robot in self.swarm.honest:
-            self.broken(f'robot {by} calls the honest robot {robot} a liar')
+            self.broken(f'robot {by} accuses the honest robot {robot} of lying')
 
     def said(self, robot: int, receivers: tuple[int, ...], message: InstanceMessage) -> None:
         """Compare the message with the robot's earlier ones."""
@@ -157,7 +157,7 @@ class Validity(PropertyCheck):
         """Record the input and check that the robot has only one per epoch."""
         before = self._inputs.setdefault((epoch, robot), value)
         if before != value:
-            self.broken(f'epoch {epoch}: robot {robot} put in two values')
+            self.broken(f'epoch {epoch}: robot {robot} proposed two values')
 
     def settled(self, robot: int, epoch: int, vector: Vector) -> None:
         """Count the entries and compare them with the recorded inputs."""
@@ -172,7 +172,7 @@ class Validity(PropertyCheck):
             self.broken(f'epoch {epoch}: of honest robots robot {robot} has only {honest}')
         for place in honest:
             if vector[place] != self._inputs.get((epoch, place)):
-                self.broken(f'epoch {epoch}: robot {robot} has what {place} never put in')
+                self.broken(f'epoch {epoch}: robot {robot} has a value that {place} never proposed')
 
 
 class Totality(PropertyCheck):
@@ -196,7 +196,7 @@ class Totality(PropertyCheck):
         if self.swarm.common and rounds > ROUNDS_MAX:
             self.broken(f'an agreement is in round {rounds}')
         if steps > self._steps_max:
-            self.broken(f'after {steps} steps and {rounds} rounds there is no end')
+            self.broken(f'after {steps} steps and {rounds} rounds the run has not terminated')
 
     def stuck(self, robots: list[int], epoch: int) -> None:
         """Fail because the robots are deadlocked."""

@@ -74,7 +74,7 @@ class IdealCoin:
         """
         if len(shares) < self.threshold:
             raise AgreementInvariantError(
-                f'a coin of {self.threshold} shares was thrown of {len(shares)}'
+                f'the coin needs {self.threshold} shares, but got {len(shares)}'
             )
         wrong = sorted(
             share for robot, share in shares.items() if not self.valid(name, robot, share)

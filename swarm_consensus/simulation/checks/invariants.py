@@ -182,7 +182,7 @@ class ExactlyOnce(Invariant):
             return
         command = self._oracle.commit(entry)
         if command is not None and command.request_id in self._never:
-            self.broken(f'{command.request_id} was refused for good, and is committed: {entry}')
+            self.broken(f'{command.request_id} was definitively refused, and is committed: {entry}')
 
     def answered(self, request_id: str, done: bool, index: int, register: Register) -> None:
         """
@@ -206,7 +206,7 @@ class ExactlyOnce(Invariant):
         self._never.add(request_id)
         effect = self._oracle.effects.get(request_id)
         if effect is not None:
-            self.broken(f'{request_id} was refused for good, and had done {effect}')
+            self.broken(f'{request_id} was definitively refused, and had done {effect}')
 
 
 class LeaderCompleteness(Invariant):

@@ -137,7 +137,7 @@ def draw(
     if not 1 <= objects <= OBJECTS_MAX:
         raise ValueError(f'the area takes 1 to {OBJECTS_MAX} objects, not {objects}')
     if not 0 <= moving <= objects:
-        raise ValueError(f'of {objects} objects, {moving} cannot move')
+        raise ValueError(f'moving is {moving}, but there are {objects} objects')
     random = Random(f'{seed}/arena')
     empty = Arena(rooms(), (), {})
     places = checked_starts(empty, robots, starts)

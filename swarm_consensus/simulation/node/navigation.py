@@ -117,7 +117,7 @@ class Navigation:
             before = self._goals.get(robot)
             self._goals[robot] = _Goal(handle)
             if before is not None:
-                self._end(before, 'another goal has taken its place')
+                self._end(before, 'preempted by another goal')
 
         def cancel(handle: Any) -> CancelResponse:
             goal = self._goals.get(robot)

@@ -57,7 +57,7 @@ def arena_from(values: Mapping[str, Value]) -> Arena:
         if problem:
             raise ValueError(problem)
     if len(set(robots)) != len(robots):
-        raise ValueError('robots: each name may be there once')
+        raise ValueError('robots: duplicate name')
     starts = starts_from(values)
     range_m, wall_m = given.radio_range, given.radio_wall
     radio = ShadowedRadio(Arena(rooms(), (), {}), range_m, wall_m)

@@ -65,9 +65,9 @@ class Trip:
                 return 0.0, max(-1.5, min(1.5, 2.5 * turn))
             self.outcome = ''
         elif not math.isfinite(self.left_m):
-            self.outcome = 'no way leads there'
+            self.outcome = 'there is no path to the goal'
         elif waited_s > PATIENCE_S:
-            self.outcome = f'the robot has got no nearer for {PATIENCE_S:g} s'
+            self.outcome = f'the robot has made no progress for {PATIENCE_S:g} s'
         if self.outcome is not None:
             return 0.0, 0.0
         return self._pilot.drive(pose, there, scan, now_s)

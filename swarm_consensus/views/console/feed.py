@@ -91,7 +91,9 @@ class ViewerFeed:
 
     async def _serve(self, request: web.Request, follows: _StateOf | None) -> web.StreamResponse:
         if len(self._viewers) >= VIEWERS_MAX:
-            raise refusal(web.HTTPServiceUnavailable, f'{VIEWERS_MAX} others look already')
+            raise refusal(
+                web.HTTPServiceUnavailable, f'{VIEWERS_MAX} viewers are already connected'
+            )
         socket = web.WebSocketResponse(heartbeat=HEARTBEAT_S, max_msg_size=1024)
         viewer = _Viewer(socket, follows, 'brief' in request.query)
         await viewer.socket.prepare(request)

@@ -38,7 +38,7 @@ async def request_fields(request: web.Request, **kinds: type) -> dict[str, Any]:
     try:
         fields = await request.json()
     except ValueError as error:
-        raise refusal(web.HTTPBadRequest, f'that is no JSON: {error}') from None
+        raise refusal(web.HTTPBadRequest, f'invalid JSON: {error}') from None
     if not isinstance(fields, dict):
         raise refusal(web.HTTPBadRequest, 'send a JSON object')
     for name, given in fields.items():

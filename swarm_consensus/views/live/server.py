@@ -151,10 +151,10 @@ class Dashboard:
         host = request.host
         name = host.rpartition(':')[0] if ':' in host.rpartition(']')[2] else host
         if self._settings.hosts and name not in self._settings.hosts:
-            raise refusal(web.HTTPForbidden, f'this server is not called {name}')
+            raise refusal(web.HTTPForbidden, f'unknown host name {name}')
         origin = request.headers.get('Origin')
         if origin is not None and urlsplit(origin).netloc != host:
-            raise refusal(web.HTTPForbidden, 'other sites may not ask here')
+            raise refusal(web.HTTPForbidden, 'cross-origin requests are not allowed')
         return await handler(request)
 
     # -- read-only requests ------------------------------------------------------------------------

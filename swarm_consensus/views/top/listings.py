@@ -189,7 +189,7 @@ def subjects(found: Iterable[SubjectView], repeat: bool = True) -> Listing:
             rows.append(ListingRow(f'{each.subject} together', cells))
         for belief in each.beliefs:
             cells = subject | _answer(belief.robot, belief.choice, belief.confidence)
-            cells['status'] = f'{belief.age_s:.0f} s old{", NOT AS MOST" if belief.apart else ""}'
+            cells['status'] = f'{belief.age_s:.0f} s old{", DISAGREES" if belief.apart else ""}'
             style = 'yellow' if belief.apart else '' if belief.fresh else 'dim'
             key = f'{each.subject} of {belief.robot}'
             rows.append(ListingRow(key, cells, style, (belief.robot,)))

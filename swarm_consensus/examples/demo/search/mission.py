@@ -289,7 +289,7 @@ class Search:
     def _share_out(self, leader: str) -> None:
         places = self._map.viewpoints(VIEWPOINTS_APART_M)
         self.robots[leader].add_searches(places)
-        self._say(f'{self.swarm.now_s:6.1f} s  {len(places)} places are to be looked at')
+        self._say(f'{self.swarm.now_s:6.1f} s  {len(places)} places to inspect')
 
     # -- the swarm --------------------------------------------------------------------------------
 

@@ -54,7 +54,7 @@ def score_table(
     best = max(alone, key=lambda each: each.right)
     for name, each in (
         ('swarm, committed', swarm),
-        ('a centre with all that was seen', central),
+        ('central fusion of all observations', central),
         ('the best single robot', best),
     ):
         found.add_row(name, str(each.found), str(each.right))
@@ -76,10 +76,12 @@ def lines(outcome: SearchOutcome) -> list[str]:
     said.append(f'{outcome.agreeing} of {outcome.options.robots} robots have the same map')
     false = [each.name for each in outcome.things if not each.truth]
     if false:
-        said.append(f'nothing stands where the swarm has {", ".join(false)}')
+        said.append(f'false objects on the map: {", ".join(false)}')
     if not outcome.complete:
-        said.append('the time was over before all was done')
-    said += [f'FAULT: robots told different answers on {each}' for each in outcome.contradictions]
+        said.append('the search did not finish within the time limit')
+    said += [
+        f'FAULT: robots reported different answers on {each}' for each in outcome.contradictions
+    ]
     return said
 
 

@@ -57,7 +57,7 @@ def read_key(variable: str, file: str, environment: Mapping[str, str] = os.envir
     if not key:
         raise MachineError(f'{where} is empty: it must have the API key', parameter)
     if not key.isascii() or not key.isprintable() or ' ' in key:
-        raise MachineError(f'{where} has more than an API key in it', parameter)
+        raise MachineError(f'{where} must contain only the API key', parameter)
     return key
 
 
@@ -191,7 +191,7 @@ class ChatEndpoint:
         if self._expired or isinstance(error, TimeoutError):
             return EndpointError(f'{self.name} does not answer within {self._timeout_s:g} s')
         if isinstance(error, HTTPException):
-            return EndpointError(f'{self.name} does not speak HTTP as it should')
+            return EndpointError(f'{self.name} sent an invalid HTTP response')
         why = getattr(error, 'strerror', None) or type(error).__name__
         return EndpointError(f'{self.name} cannot be reached: {why}')
 

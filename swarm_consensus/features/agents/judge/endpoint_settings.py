@@ -60,4 +60,4 @@ def variable_problem(name: str) -> str:
     """Return why an environment variable name is invalid, or '' if it is valid."""
     if not name or _VARIABLE.fullmatch(name):
         return ''
-    return 'must be the name of an environment variable; the key itself must not stand here'
+    return 'must be the name of an environment variable, not the key itself'

@@ -63,7 +63,7 @@ class _Reader:
                 hint = did_you_mean(field.key, KEYS) or f'; known here: {listed(KEYS)}'
                 self._problems.append(Problem(field.line, f'{field.key}: unknown key{hint}'))
         if not ('notes' in given or 'picture' in given):
-            self._note(tree, 'has neither notes nor a picture; what is to be judged?')
+            self._note(tree, 'needs `notes` or `picture`')
         return Example(self._notes(given), self._picture(given), self._answer(tree, given))
 
     def _notes(self, given: dict[str, Tree]) -> tuple[str, ...]:

@@ -71,7 +71,7 @@ class CalibratedJudge:
         :raises AnswerError: no answer names a label.
         :raises UselessAnswersError: the model performs worse than guessing.
         """
-        assert self._calibration is not None, 'learn comes first'
+        assert self._calibration is not None, 'call learn first'
         if self._calibration.scale <= 0.0:
             raise UselessAnswersError(
                 f'the model judges worse than by guessing: {self.right} of {self.learned} examples '

@@ -55,7 +55,7 @@ def marks_for(labels: Sequence[str]) -> str:
             return marks
     if len(labels) > len(ascii_uppercase):
         raise ValueError(f'{len(labels)} labels; a model can choose among {len(ascii_uppercase)}')
-    raise ValueError('the model cannot tell labels of one letter from its marks: use words')
+    raise ValueError('the model would confuse one-letter labels with the option letters: use words')
 
 
 class LabelQuestion:

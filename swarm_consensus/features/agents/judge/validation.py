@@ -84,4 +84,4 @@ def _case(example: Example, side_max: int) -> Case:
         pixels = decode_file(example.picture.read_bytes(), PIXELS_MAX)
         return Case(example.notes, jpeg(pixels, side_max)[0])
     except (OSError, FrameError) as error:
-        raise ValueError(f'{example.picture} is no picture: {error}') from None
+        raise ValueError(f'{example.picture} is not a valid image: {error}') from None

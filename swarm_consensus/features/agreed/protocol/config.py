@@ -69,16 +69,18 @@ class AgreementConfig:
         if self.robot not in self.robots:
             raise AgreementConfigError(f"robot '{self.robot}' is not among the robots of the swarm")
         if len(set(self.robots)) != len(self.robots):
-            raise AgreementConfigError('a robot is named twice')
+            raise AgreementConfigError('duplicate robot name')
         if len(self.robots) > ROBOTS_MAX:
             raise AgreementConfigError(
-                f'{len(self.robots)} robots; the agreement serves {ROBOTS_MAX}'
+                f'{len(self.robots)} robots; the agreement supports at most {ROBOTS_MAX}'
             )
         for name in _FROM_1:
             if getattr(self, name) < 1:
-                raise AgreementConfigError(f'{name} is {getattr(self, name)}; the least is 1')
+                raise AgreementConfigError(f'{name} is {getattr(self, name)}; the minimum is 1')
         if self.value_bytes_max < 0:
-            raise AgreementConfigError(f'value_bytes_max is {self.value_bytes_max}; the least is 0')
+            raise AgreementConfigError(
+                f'value_bytes_max is {self.value_bytes_max}; the minimum is 0'
+            )
         # Run their validation now rather than at the first message.
         _ = self.thresholds, self.pieces
 

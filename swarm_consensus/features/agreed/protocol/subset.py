@@ -121,7 +121,7 @@ class CommonSubset:
         if self.vector is not None or piece.proposer >= len(self._broadcasts):
             return True
         if sender == self._rules.me and piece.proposer == sender and not self.proposed:
-            raise AgreementInvariantError('own pieces come from propose')
+            raise AgreementInvariantError("a robot's own pieces must come from propose()")
         consistent = self._broadcasts[piece.proposer].receive_piece(sender, piece)
         self._turn()
         return consistent

@@ -95,7 +95,7 @@ class Sources:
                         self._robots.rotate(-1)
                     return page
             self._robots.rotate(-1)
-        return LogPage(Status.UNKNOWN, f'nobody has the records of {self._robot} now')
+        return LogPage(Status.UNKNOWN, f'no reachable robot has the records of {self._robot}')
 
 
 class ConsumerPosition:

@@ -68,8 +68,8 @@ class KafkaExport:
             offset = topic.last.offset + 1
         elif topic.expired and offset is None and since is None:
             raise KafkaExportError(
-                f'the topic has nothing of {self._stream}, but Kafka has removed old messages, so '
-                'it may have had; say with --offset or --since where to begin'
+                f'the topic has no record of {self._stream}, but Kafka may have deleted earlier '
+                'ones; set the start with --offset or --since'
             )
         last = topic.last
         while True:

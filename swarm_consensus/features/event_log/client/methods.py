@@ -300,8 +300,8 @@ class EventLog(ClientMethods):
     def _require_one_robot(self) -> None:
         if self._connection.robots.several:
             raise ValueError(
-                'each robot has streams of its own, and the client is of several: make one for the '
-                'robot whose streams you mean'
+                'streams belong to one robot, but this client uses several: create a client for '
+                'the robot that owns the stream'
             )
 
 

@@ -146,7 +146,9 @@ class SharedLog:
         if offset is None:
             offset = head.end if new else 0 if since is None else await stream.find(head, since)
         if not 0 <= offset <= head.end:
-            return LogPage(Status.REFUSED, f'offset {offset} never was; the end is {head.end}')
+            return LogPage(
+                Status.REFUSED, f'offset {offset} is out of range; the end is {head.end}'
+            )
         while offset < head.end:
             page = await stream.page(head, offset, count or 1000)
             missing = [x for x in page.missing if not (is_oldest and x.reason is Reason.EXPIRED)]

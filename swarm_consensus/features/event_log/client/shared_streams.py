@@ -131,7 +131,7 @@ class SharedStream:
                 raise NoAnswerError(self._name, Status.UNKNOWN, page.reason)
             if page.records or page.missing or page.end >= epoch.end + epoch.shift:
                 return page
-        reason = f'nobody who is there has records {epoch.first} to {epoch.end - 1}'
+        reason = f'no reachable robot has records {epoch.first} to {epoch.end - 1}'
         raise NoAnswerError(self._name, Status.UNKNOWN, f'{reason}, which {epoch.robot} wrote')
 
 
@@ -188,7 +188,10 @@ class SharedAppend:
             if answer is not None:
                 return answer
             if attempts_min <= 0 and not deadline.left:
-                reason = '; '.join(self._reasons.values()) or 'other programs were faster each time'
+                reason = (
+                    '; '.join(self._reasons.values())
+                    or 'every attempt conflicted with another writer'
+                )
                 return AppendedRecords(Status.UNKNOWN, f'{reason}; it may yet be done')
 
     async def _attempt(self, loop: Loop) -> AppendedRecords | None:

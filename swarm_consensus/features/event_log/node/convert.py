@@ -90,9 +90,7 @@ def channel_of(topic: str, encoding: str, kind: str, qos: str = '') -> Channel:
     try:
         return Channel(topic, encoding, kind, 'ros2msg', definition(kind).encode(), qos)
     except OSError as error:
-        raise ValueError(
-            f"'{kind}' is no type of messages that this robot knows: {error}"
-        ) from None
+        raise ValueError(f"'{kind}' is not a message type that this robot knows: {error}") from None
 
 
 def read_to_message(request: ReadRecordsRequest) -> ReadRecords.Request:

@@ -89,7 +89,7 @@ def _decoded(data: bytes) -> RecordBatch:
         raise ValueError('the checksums are wrong')
     origin, at = found
     if (origin.first, origin.end) != (chunk.first, chunk.last + 1):
-        raise ValueError('its records are from elsewhere')
+        raise ValueError('its records do not match its header')
     definitions = Definitions()
     chunks.define(data, at, definitions)
     if len(definitions.channels) > CHANNELS_MAX:

@@ -157,8 +157,8 @@ class Reason(IntEnum):
 
 
 _REASONS = {
-    Reason.EXPIRED: 'the stream had grown too old or too large, or began anew on an empty disk',
-    Reason.COMPACTED: 'there are newer ones of the same keys',
+    Reason.EXPIRED: 'removed by the age or size limit, or lost with a replaced disk',
+    Reason.COMPACTED: 'compacted: newer records have the same keys',
     Reason.DAMAGED: 'the disk of the robot has lost them',
 }
 
@@ -204,7 +204,7 @@ def refusal_reason(append: RecordAppend, settings: StreamSettings) -> str:
     if not 0 <= append.number <= NUMBER_MAX - len(append.records):
         return f'number is {append.number}, give 0 to {NUMBER_MAX - len(append.records)}'
     if append.number and not append.producer:
-        return 'number says what a producer has written; name the producer, too'
+        return "number is a producer's sequence number; set producer too"
     for place, (size, key) in enumerate(sizes_and_keys(append.records)):
         if size > settings.record_bytes_max:
             return (

@@ -350,7 +350,7 @@ class Copies:
         try:
             batch = batches.decode(data)
         except batches.BatchError as error:
-            raise StreamError(f'what {sender} has sent is no part of it: {error}') from None
+            raise StreamError(f'{sender} sent invalid records: {error}') from None
         stream = self._stream(partition, make=True)
         assert stream is not None
         if batch.first < stream.end:

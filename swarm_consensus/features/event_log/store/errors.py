@@ -30,5 +30,6 @@ class NoSuchOffsetError(StreamError, ValueError):
         """Store the end offset."""
         self.end = end
         super().__init__(
-            f'offset {offset} never was: the stream ends at {end}, which the next record will get'
+            f'offset {offset} is out of range: the stream ends at {end}, which the next record '
+            'will get'
         )

@@ -76,7 +76,7 @@ class StreamReader:
                 Segment(name, first, files.size(name)) for name, first in found if first is not None
             ]
         except OSError as error:
-            raise StreamError(f'the folder cannot be read: {error.strerror}') from error
+            raise StreamError(f'the directory cannot be read: {error.strerror}') from error
         self._leftover = self._without_leftovers()
 
     def _without_leftovers(self) -> list[Segment]:

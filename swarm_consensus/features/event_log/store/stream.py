@@ -402,7 +402,7 @@ class Stream(StreamReader):
         try:
             self._files.create(name, data + END)
         except OSError as error:
-            raise self._error('no new file can be begun', error) from error
+            raise self._error('cannot create a new file', error) from error
         if self._segments and self._segments[-1].first == first:
             self._segments.pop()
         self._segments.append(Segment(name, first, len(data) + len(END)))

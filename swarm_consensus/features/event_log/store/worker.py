@@ -79,7 +79,7 @@ class StreamReport:
 Done = Callable[[Appended | StreamRefusal], object]
 # Factory for `Copies`; takes the streams, an error callback and the time in ns.
 MakeCopies = Callable[[StreamBook, Callable[[str, str], object], int], Copies]
-_NOT_OPEN = 'this robot is still finding out what others have of it; try again'
+_NOT_OPEN = "this robot is still checking the stream's replicas on other robots; try again"
 _ALL = Key('', '')
 
 

@@ -272,7 +272,7 @@ class Lock:
             found = await calls.get(self.key, linearizable=False)
             taken = found.status is Status.DECIDED and found.applied_index >= self.index
             if taken and (found.item is None or found.item.modified_index != self.index):
-                self._lost = 'somebody has deleted or changed its key'
+                self._lost = 'another client deleted or changed its key'
                 return
 
     async def _give_back(self) -> None:

@@ -245,7 +245,7 @@ class KeyValueMethods(ClientMethods):
 
         def value(timeout_ns: int) -> RangeRequest:
             if set(map(type, keys)) != {str}:
-                raise TypeError('a key is not a text')
+                raise TypeError('a key is not a string')
             return RangeRequest(0, *key_bounds(*keys), count_max, linearizable, timeout_ns)
 
         return self._connection.ask(

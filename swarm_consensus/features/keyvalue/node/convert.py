@@ -53,7 +53,7 @@ def operation_from_request(request: KeyValueService.Request) -> Operation:
     elif kind in (kinds.KEEP_ALIVE, kinds.REVOKE):
         operation = (KeepAlive if kind == kinds.KEEP_ALIVE else Revoke)(request.lease)
     else:
-        raise ValueError(f'{kind} is no operation of the key-value store')
+        raise ValueError(f'{kind} is not an operation of the key-value store')
     check_operation(operation)
     return operation
 
@@ -74,7 +74,7 @@ def transaction_from_request(request: TransactionService.Request) -> Transaction
         elif each.operation == KeyOperationMessage.CHECK:
             operations.append(Check(each.key, expected))
         else:
-            raise ValueError(f'{each.operation} is no operation: PUT, DELETE or CHECK')
+            raise ValueError(f'{each.operation} is not a valid operation; use PUT, DELETE or CHECK')
     transaction = Transaction(tuple(operations))
     check_transaction(transaction)
     return transaction

@@ -147,7 +147,7 @@ class Leases:
         before = 0
         for lease, ttl_ms, deadline_ms in rows:
             if lease <= before:
-                raise ImageError(f'lease {lease} after lease {before}')
+                raise ImageError(f'lease {lease} is out of order after lease {before}')
             if not 0 < ttl_ms <= TTL_MS_MAX:
                 raise ImageError(f'lease {lease} has a ttl of {ttl_ms} ms')
             before = lease

@@ -313,11 +313,11 @@ class KeyValueStore:
         for row in image.items:
             item = Item(*row)
             if item.key <= before:
-                raise ImageError(f'key {item.key!r} after key {before!r}')
+                raise ImageError(f'key {item.key!r} is out of order after key {before!r}')
             if not 0 < item.created_index <= item.modified_index <= index or item.version < 1:
                 raise ImageError(f'the versions of key {item.key!r} contradict each other')
             if item.lease and item.lease not in self.leases:
-                raise ImageError(f'key {item.key!r} hangs on lease {item.lease}, which is not')
+                raise ImageError(f'key {item.key!r} is attached to the unknown lease {item.lease}')
             before = item.key
             self._keys.append(item.key)
             self._items[item.key] = item

@@ -46,7 +46,7 @@ def check_operation(operation: Operation) -> None:
     elif isinstance(operation, Grant):
         _check_ttl(operation.ttl_ms / 1000)
     elif not operation.lease:
-        raise ValueError('the lease is 0, which is none')
+        raise ValueError('0 is not a valid lease id')
 
 
 def check_transaction(transaction: Transaction) -> None:
@@ -57,7 +57,7 @@ def check_transaction(transaction: Transaction) -> None:
     if not 0 < len(operations) <= TRANSACTION_MAX:
         raise ValueError(f'{len(operations)} operations, give 1 to {TRANSACTION_MAX}')
     if len({operation.key for operation in operations}) < len(operations):
-        raise ValueError('a key stands twice in the transaction')
+        raise ValueError('duplicate key in the transaction')
 
 
 def ttl_ms(ttl_s: float) -> int:

@@ -174,7 +174,7 @@ def _checked(name: str, known: Mapping[str, object], what: str) -> str:
     if not isinstance(name, str) or not 0 < len(name) <= NAME_CHARACTERS_MAX:
         raise RegistryError(f'the name of {what} has 1 to {NAME_CHARACTERS_MAX} characters')
     if name in known:
-        raise RegistryError(f"there is {what} '{name}' already; give it another name")
+        raise RegistryError(f"{what} named '{name}' already exists; give it another name")
     return name
 
 

@@ -24,8 +24,8 @@ def action_of(entry: str, name: str, found: str) -> tuple[str, Any, str]:
     match = _ACTION.fullmatch(found)
     if match is None or not name:
         raise RegistryError(
-            f"'{entry}': write <name>=action:<ROS action>:<package>/action/<Type>, and behind it "
-            '{<field>: $token} where a text of the goal is to get the token'
+            f"'{entry}': write <name>=action:<ROS action>:<package>/action/<Type>, optionally "
+            'followed by {<field>: $token} to put the token into a string field of the goal'
         )
     topic, package, type_name, field = match.groups(default='')
     try:
@@ -41,5 +41,7 @@ def action_of(entry: str, name: str, found: str) -> tuple[str, Any, str]:
     texts = [each for each, of in kind.Goal.get_fields_and_field_types().items() if of == 'string']
     if field and field not in texts:
         there = ', '.join(texts) or 'none'
-        raise RegistryError(f"'{entry}': the goal has no text '{field}'; there are: {there}")
+        raise RegistryError(
+            f"'{entry}': the goal has no string field '{field}'; there are: {there}"
+        )
     return topic, kind, field

@@ -47,7 +47,9 @@ def operation_from_request(request: ChangeMission.Request) -> UserOperation:
         return CancelMission(request.mission, request.payload)
     if request.operation == request.FORGET:
         return ForgetMission(request.mission)
-    raise ValueError(f'operation {request.operation} is none: BEGIN, SIGNAL, CANCEL or FORGET')
+    raise ValueError(
+        f'operation {request.operation} is invalid; use BEGIN, SIGNAL, CANCEL or FORGET'
+    )
 
 
 def fill_change_response(response: ChangeMission.Response, answer: MissionResponse) -> None:

@@ -42,8 +42,8 @@ def registry_from(settings: Mapping[str, Any]) -> Registry:
         code = registry.mission(name)
         if code is not None and code.fingerprint != codes.get(name):
             raise ValueError(
-                f"mission '{name}' is other code than was recorded, or this is another version of "
-                'Python; put the code that ran then on PYTHONPATH'
+                f"mission '{name}' differs from the recorded code, or the Python version differs; "
+                'put the code that ran then on PYTHONPATH'
             )
     for name in settings.get(ACTIVITIES, ()):
         registry.add_activity(_not_run, name)

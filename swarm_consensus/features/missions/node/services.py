@@ -288,9 +288,7 @@ class MissionServices(NodePart):
             reason = INACTIVE if last is None else 'the mission was forgotten'
             return _not_seen(goal, reason)
         if last.view.name != request.name:
-            reason = (
-                f"there is a mission '{request.mission}', and it has the code '{last.view.name}'"
-            )
+            reason = f"mission '{request.mission}' already exists with the code '{last.view.name}'"
             return _not_begun(goal, Status.REFUSED, reason, ResultStatus.EXISTS)
         if last.view.status is MissionStatus.COMPLETED:
             goal.succeed()

@@ -135,9 +135,9 @@ class Timers:
         for mission, what, number, duration_ms, deadline_ms in rows:
             key = (mission, what, number)
             if key <= before:
-                raise ImageError(f'timer {key} after {before}')
+                raise ImageError(f'timer {key} is out of order after {before}')
             if what not in _KINDS:
-                raise ImageError(f'a timer of kind {what}')
+                raise ImageError(f'unknown timer kind {what}')
             before = key
             self._set.setdefault(mission, {})[what, number] = (duration_ms, deadline_ms)
             if deadline_ms == _NOT_BEGUN:

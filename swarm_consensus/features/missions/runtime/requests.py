@@ -44,7 +44,7 @@ MISSIONS_COUNT_MAX = 1_000
 HISTORY_COUNT_MAX = 1_000
 
 REASONS = {
-    MissionResultStatus.EXISTS: 'there is a mission of this name; forget it first, or take another',
+    MissionResultStatus.EXISTS: 'a mission with this name already exists; forget it first',
     MissionResultStatus.NOT_FOUND: 'there is no mission of this name',
     MissionResultStatus.CLOSED: 'the mission has ended',
     MissionResultStatus.FENCED: 'another robot is its worker',

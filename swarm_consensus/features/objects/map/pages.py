@@ -258,9 +258,11 @@ def check(page: MapPage, now_ns: int, ahead_max_s: float) -> None:
         if any(place >= len(page.labels) for place, _ in track.labels):
             raise PerceptionError('label', f'track {track.number} names a label that it lacks')
         if len(track.velocity) not in (0, 4):
-            raise PerceptionError('velocity', f'track {track.number} has half a velocity')
+            raise PerceptionError('velocity', f'track {track.number} has an incomplete velocity')
         if any(abs(spread) > SPREAD_MAX for spread in (*track.skews, *track.velocity[3:])):
-            raise PerceptionError('covariance', f'track {track.number} may be anywhere')
+            raise PerceptionError(
+                'covariance', f'track {track.number} has too large a position uncertainty'
+            )
     if len({track.number for track in page.tracks}) < len(page.tracks):
         raise PerceptionError('number', 'a page has a track twice')
     if any(len(track.size) not in (0, 3) for track in page.tracks):

@@ -156,7 +156,7 @@ def look_from_serialized(data: bytes) -> Look:
             reader.text()
         reader.end()
     except (struct.error, ValueError):
-        raise PerceptionError('unreadable', 'a message is no Detection3DArray') from None
+        raise PerceptionError('unreadable', 'a message is not a Detection3DArray') from None
     pose_rows = np.array(poses, np.float64).reshape(-1, POSE)
     box_rows = np.array(boxes, np.float64).reshape(-1, BOX)
     positions, middles = pose_rows[:, :PLACE].copy(), box_rows[:, :PLACE]

@@ -125,14 +125,14 @@ def decode_objects(data: bytes) -> tuple[tuple[Remembered, ...], FrameName]:
     """Parse the file contents; raise ValueError or TypeError if they are invalid."""
     found = json.loads(data)
     if not isinstance(found, dict) or found.get('version') != 1:
-        raise ValueError('it is of another version')
+        raise ValueError('its format version is not supported')
     known = []
     for number, label, *position in found['objects'] if 'objects' in found else ():
         x, y, z = map(float, position)
         if not (isinstance(number, int) and 0 < number <= ID_MAX and isinstance(label, str)):
             raise ValueError(f'there is no object {number!r}')
         if not all(map(math.isfinite, (x, y, z))):
-            raise ValueError(f'object {number} is nowhere')
+            raise ValueError(f'object {number} has an invalid position')
         known.append(Remembered(number, label, (x, y, z)))
     founded_us, founder = found.get('frame', MAP_FRAME)
     if not (isinstance(founded_us, int) and founded_us >= 0 and isinstance(founder, str)):

@@ -68,7 +68,7 @@ class ObjectPictures:
         # Use earlier images only: transforms for later ones may not have arrived yet.
         before = [each for each in self._pictures if 0 <= seen.seen_ns - each[0] <= SKEW_NS]
         if not before:
-            raise PerceptionError('no_picture', 'there is no picture of the time of a detection')
+            raise PerceptionError('no_picture', 'no image matches the timestamp of a detection')
         stamp_ns, frame, kind, data = before[-1]
         camera = self._cameras.get(frame)
         if camera is None:

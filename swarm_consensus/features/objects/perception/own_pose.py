@@ -49,7 +49,7 @@ class OwnPose:
             and np.linalg.eigvalsh(usable)[0] >= -limit
         ):
             raise PerceptionError(
-                'bad_pose', f'the covariance of the pose is none: {covariance.ravel().tolist()}'
+                'bad_pose', f'the covariance of the pose is invalid: {covariance.ravel().tolist()}'
             )
         missing = np.diagonal(usable) <= 0.0
         self._frame = '' if missing.all() else frame.lstrip('/')

@@ -60,7 +60,7 @@ def _relations(request: Remember.Request) -> tuple[Relation, ...]:
     for each in found:
         require_short(NAME_MAX, relation=each.name, target=each.target)
         if each.name not in RELATIONS:
-            raise ValueError(f"'{each.name}' is no relation; there are {', '.join(RELATIONS)}")
+            raise ValueError(f"'{each.name}' is not a relation; there are {', '.join(RELATIONS)}")
         if not each.target.strip():
             raise ValueError(f'the relation {each.name} has no target; name the other thing')
     return found
@@ -70,7 +70,7 @@ def _picture(data: bytes) -> bytes:
     if len(data) > PICTURE_BYTES_MAX:
         raise ValueError(f'picture has {len(data)} bytes, give up to {PICTURE_BYTES_MAX}')
     if data and not data.startswith(JPEG):
-        raise ValueError('picture is no JPEG')
+        raise ValueError('picture is not a JPEG image')
     return data
 
 

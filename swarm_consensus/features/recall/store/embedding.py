@@ -36,18 +36,18 @@ def model_folder(name: str) -> Path:
     if folder.is_dir():
         return folder
     if folder.is_absolute() or name.count('/') != 1:
-        raise LanguageModelError(f'{name}: there is no such folder')
+        raise LanguageModelError(f'{name}: there is no such directory')
     try:
         from huggingface_hub import snapshot_download
     except ImportError:
-        raise LanguageModelError(f'{name}: there is no such folder; {_MISSING}') from None
+        raise LanguageModelError(f'{name}: there is no such directory; {_MISSING}') from None
     wanted = [TOKENIZER_FILE, MODEL_FILES[0], MODEL_FILES[1]]
     try:
         return Path(snapshot_download(name, allow_patterns=wanted))
     except Exception as error:  # noqa: BLE001 -- of whatever library it downloads with
         reason = str(error).strip().partition('\n')[0]
         raise LanguageModelError(
-            f'{name}: there is no such folder, and the model cannot be downloaded: {reason}'
+            f'{name}: there is no such directory, and the model cannot be downloaded: {reason}'
         ) from None
 
 
@@ -86,7 +86,7 @@ class Embedder:
             self.size = self.embed(['test']).shape[1]
         except Exception as error:  # noqa: BLE001 -- both libraries raise what they like
             reason = str(error).strip().partition('\n')[0]
-            raise LanguageModelError(f'{path}: is no sentence transformer: {reason}') from None
+            raise LanguageModelError(f'{path}: is not a sentence transformer: {reason}') from None
 
     def embed(self, texts: Sequence[str]) -> Vectors:
         """Return a unit vector for each text."""

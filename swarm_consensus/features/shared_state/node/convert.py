@@ -31,7 +31,7 @@ def operation_from_request(request: SharedChange.Request) -> SharedOperation:
     try:
         action = Action(number)
     except ValueError:
-        raise ValueError(f'{number} is no operation of the shared state') from None
+        raise ValueError(f'{number} is not an operation of the shared state') from None
     return SharedOperation(action, request.key, request.value.tobytes(), request.amount)
 
 

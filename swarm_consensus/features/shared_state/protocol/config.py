@@ -71,7 +71,7 @@ class ReplicaConfig:
     def __post_init__(self) -> None:
         for name in _FROM_1:
             if getattr(self, name) < 1:
-                raise ValueError(f'{name} is {getattr(self, name)}; the least is 1')
+                raise ValueError(f'{name} is {getattr(self, name)}; the minimum is 1')
         if self.value_bytes_max > VALUE_BYTES_MAX:
             raise ValueError(
                 f'value_bytes_max is {self.value_bytes_max}; a message carries {VALUE_BYTES_MAX}'

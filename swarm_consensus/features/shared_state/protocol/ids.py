@@ -33,7 +33,7 @@ def replica_id(robot: str, level: int, boot: int, nonce: int) -> str:
     """
     name = f'{robot}/{level}/{boot}/{nonce:x}'
     if _ID.fullmatch(name) is None:
-        raise ValueError(f'{name!r} is no name of a replica')
+        raise ValueError(f'{name!r} is not a valid replica name')
     return name
 
 
@@ -45,21 +45,21 @@ def is_replica_id(name: str) -> bool:
 def level_of(name: str) -> int:
     """Return the level at which a name was created."""
     parts = _parts(name)
-    assert parts is not None, f'{name!r} passed the checks and is no name of a replica'
+    assert parts is not None, f'{name!r} passed the checks and is not a valid replica name'
     return parts[1]
 
 
 def robot_of(name: str) -> str:
     """Return the robot that a replica name belongs to."""
     parts = _parts(name)
-    assert parts is not None, f'{name!r} passed the checks and is no name of a replica'
+    assert parts is not None, f'{name!r} passed the checks and is not a valid replica name'
     return parts[0]
 
 
 def boot_of(name: str) -> int:
     """Return the incarnation in which a name was created."""
     parts = _parts(name)
-    assert parts is not None, f'{name!r} passed the checks and is no name of a replica'
+    assert parts is not None, f'{name!r} passed the checks and is not a valid replica name'
     return parts[2]
 
 

@@ -243,7 +243,7 @@ class LocalWrites(ABC):
         try:
             key.encode()
         except UnicodeEncodeError:
-            raise WriteRefusedError(f'the key {key!r} is no text that UTF-8 can hold') from None
+            raise WriteRefusedError(f'the key {key!r} cannot be encoded as UTF-8') from None
         if len(item) > ITEM_BYTES_MAX:
             raise WriteRefusedError(f'the element has {len(item)} bytes; {ITEM_BYTES_MAX} at most')
         if len(value) > self.config.value_bytes_max:

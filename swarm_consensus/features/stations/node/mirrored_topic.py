@@ -187,9 +187,7 @@ class MirroredTopic:
             return
         self._history = False
         self.problem = (
-            'has no messages from before its first subscriber, which asked for none'
-            if asking
-            else ''
+            'has no latched messages, because its first subscriber was volatile' if asking else ''
         )
 
     def _cancel(self) -> None:

@@ -71,7 +71,7 @@ class VelocityGate:
         consensus_node answers a fault with `held`, so a fault must never depend on `held`.
         """
         if now_ms < self._invalid_until_ms:
-            return 'the controller sends a velocity that is no number'
+            return 'the controller sends a velocity that is not finite'
         # An order without an incarnation may be older than this gate.
         if not self._order.incarnation:
             return 'consensus_node has not said yet whether a stop holds'

@@ -258,7 +258,7 @@ class TaskWorker:
         await self._loop.sleep(0.0)
         while not job.done():
             if not work.until.left:
-                work.stop('the robot no longer says to go on')
+                work.stop('the robot no longer renews the task')
                 return
             await self._loop.sleep(min(work.until.left, STOP_S))
 
@@ -317,7 +317,7 @@ class TaskWorker:
                 await self._loop.sleep(REPORT_PERIOD_S)
         except SwarmClientError as error:
             logging.getLogger(__name__).warning(
-                "how task '%s' ended could not be reported: %s", work.task, error
+                "the result of task '%s' could not be reported: %s", work.task, error
             )
         finally:
             del self._works[work.award]

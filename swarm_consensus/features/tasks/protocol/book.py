@@ -414,7 +414,7 @@ class TaskBook:
         for record in image.records:
             name = record.name
             if self.record(name) is not None:
-                raise ImageError(f"task '{name}' stands twice")
+                raise ImageError(f"duplicate task '{name}'")
             if not 0 < record.added_index <= record.changed_index <= index:
                 raise ImageError(f"task '{name}' changed at {record.changed_index} of {index}")
             if record.status.ended:
@@ -424,7 +424,7 @@ class TaskBook:
                 self._ended[name] = record
                 continue
             if self._ended or name <= before:
-                raise ImageError(f"task '{name}' stands after '{before}'")
+                raise ImageError(f"task '{name}' is out of order after '{before}'")
             before = name
             self._check_holders(record)
             self._insert(record)
@@ -436,7 +436,7 @@ class TaskBook:
         before = ''
         for robot, incarnation, ttl_ms, end_ms in rows:
             if robot <= before:
-                raise ImageError(f"robot '{robot}' stands after '{before}'")
+                raise ImageError(f"robot '{robot}' is out of order after '{before}'")
             if not 0 < ttl_ms <= TTL_MS_MAX:
                 raise ImageError(f"the duty of '{robot}' has a ttl of {ttl_ms} ms")
             if end_ms != _NOT_BEGUN and not now_ms < end_ms <= now_ms + ttl_ms:

@@ -104,6 +104,6 @@ def _difference(robot: str, differences: Sequence[Difference]) -> str:
         for name, theirs, own in of_both
     ]
     return (
-        f"'{robot}' bids for tasks by other settings than this robot: {'; '.join(told)}. Who does "
-        'what is found out well only where all robots have the same'
+        f"'{robot}' bids for tasks by other settings than this robot: {'; '.join(told)}. Tasks "
+        'are allocated well only if all robots have the same settings'
     )

@@ -125,7 +125,7 @@ class ActionCall:
             self._end(CallEnd.LOST, '')
         elif self._handle is None:
             if now_s - self._sent_s > ANSWER_S:
-                self._end(CallEnd.LOST, 'it has not said whether it takes the goal')
+                self._end(CallEnd.LOST, 'it has neither accepted nor rejected the goal')
         elif now_s - self._asked_s > max(RENEW_S, RENEW_SHARE * (now_s - self._sent_s)):
             self._ask()
 

@@ -161,7 +161,7 @@ class Navigator:
         :param busy: whether a goal is expected to be active.
         """
         if not self._presence.there:
-            return f"nobody offers the action '{NAME}': is Nav2 running, in this namespace?"
+            return f"no server for the action '{NAME}': is Nav2 running, in this namespace?"
         if not self._cleared:
             return 'the navigator does not answer'
         replaces = busy and time.monotonic() - self._driven_s < REPLACE_S

@@ -77,7 +77,7 @@ class WorkClients:
 
         def begin(arguments: Mapping[str, Any], told: Told) -> WorkCall | None:
             if not presence.there:
-                told(CallEnd.ROBOT_FAULT, 'nobody offers it')
+                told(CallEnd.ROBOT_FAULT, 'no server is available')
                 return None
             return call(client, presence, message_of(work, arguments), told)
 

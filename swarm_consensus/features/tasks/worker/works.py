@@ -66,7 +66,7 @@ def works_from(entries: Iterable[str]) -> tuple[Work, ...]:
     for entry in entries:
         work = _work(entry)
         if work.capability in found:
-            raise ValueError(f"'{entry}': there is a work for '{work.capability}' already")
+            raise ValueError(f"'{entry}': duplicate entry for '{work.capability}'")
         found[work.capability] = work
     return tuple(found.values())
 
@@ -74,7 +74,7 @@ def works_from(entries: Iterable[str]) -> tuple[Work, ...]:
 def _work(entry: str) -> Work:
     match = _ENTRY.fullmatch(entry)
     if match is None:
-        raise ValueError(f"'{entry}': write {FORM}; `service` and `topic` go likewise")
+        raise ValueError(f"'{entry}': write {FORM}; `service` and `topic` have the same form")
     capability, way, name, package, folder, kind, text = match.groups()
     if CallKind[way.upper()].value != folder:
         right = f'{package}/{CallKind[way.upper()].value}/{kind}'

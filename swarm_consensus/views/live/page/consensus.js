@@ -32,7 +32,7 @@ function summary(view) {
 
 function sight(robot) {
   if (robot.blind) return chip(robot.sees, 'bad');
-  return robot.apart.length ? chip(`not as most: ${robot.apart.join(', ')}`, 'warn') : robot.sees;
+  return robot.apart.length ? chip(`disagrees: ${robot.apart.join(', ')}`, 'warn') : robot.sees;
 }
 
 function memberRow(robot) {
@@ -111,7 +111,7 @@ function bar(name, share, text, className = '') {
 }
 
 function beliefBar({ robot, choice, confidence, apart, fresh }) {
-  const [remark, className] = apart ? [', not as most', 'warn'] : fresh ? ['', ''] : [', old', 'stale'];
+  const [remark, className] = apart ? [', disagrees', 'warn'] : fresh ? ['', ''] : [', old', 'stale'];
   return [robot, confidence, `${choice} ${percent(confidence)}${remark}`, className];
 }
 

@@ -60,7 +60,7 @@ function explanation(found, ruleTitle) {
 
 function beliefs(subject) {
   const current = subject.beliefs.map((each) => testimony(each, [
-    each.apart && chip('not as most', 'warn'),
+    each.apart && chip('disagrees', 'warn'),
     each.old_s != null && chip(`${duration(each.old_s)} old`, 'unknown'),
   ], each.apart ? 'evidence-dissents' : ''));
   const answers = subject.differing.map(([robot, choice, status]) => row(robot, [robot, choice, statusChip(status)]));

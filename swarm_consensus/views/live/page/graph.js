@@ -78,7 +78,7 @@ function draw(svg, picture) {
     const remark = !row.heard ? 'not heard' : [
       leads && 'leader',
       row.state === 'suspect' && 'suspect',
-      row.blind ? 'sees nothing' : row.apart.length > 0 && 'not as most',
+      row.blind ? 'sees nothing' : row.apart.length > 0 && 'disagrees',
     ].filter(Boolean).join(', ');
     update(group.querySelector('.remark'), remark);
     group.style.transform = `translate(${place.x}px, ${place.y}px)`;

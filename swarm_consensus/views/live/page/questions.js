@@ -49,7 +49,7 @@ function add(question) {
 function show({ questions }) {
   const waiting = new Set(questions.map(({ key }) => key));
   for (const [key, entry] of shown) {
-    if (entry.open && !waiting.has(key)) end(entry, 'No longer waits.');
+    if (entry.open && !waiting.has(key)) end(entry, 'No longer pending.');
   }
   // Each stays in its place until none waits, because the user may be about to click.
   if (!waiting.size) {

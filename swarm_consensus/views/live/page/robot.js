@@ -73,7 +73,7 @@ function beliefs(robot) {
     robot.beliefs.length > 0 && table('Beliefs', ['Subject', 'Label', 'Confidence', 'Age'],
       robot.beliefs.map((each) => row(each.subject, [
         each.subject,
-        [each.choice, each.apart && [' ', chip('not as most', 'warn')]],
+        [each.choice, each.apart && [' ', chip('disagrees', 'warn')]],
         confidence(each.confidence),
         `${duration(each.age_s)}${each.fresh ? '' : ', old'}`,
       ], each.fresh ? '' : 'stale'))),

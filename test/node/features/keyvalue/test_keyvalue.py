@@ -206,7 +206,8 @@ def test_kv_service_and_cli_report_errors_and_run_valid_requests(swarm, probe, c
     assert (code, out) == (1, '')
     assert (
         error
-        == 'CONFLICT: precondition failed: the version, index or value of the key differs (it has version 1)\n'
+        == 'CONFLICT: precondition failed: the version, index or value of the key differs (it '
+        'has version 1)\n'
     )
     assert kv('get', 'a', '--robot', 'robot_3') == (0, 'text', '')
     assert kv('get', 'c', '--local', '--robot', 'robot_3') == (1, '', "there is no key 'c'\n")

@@ -68,7 +68,7 @@ def test_arrays_not_matching_architecture_are_rejected(arrays, message):
 @pytest.mark.parametrize(
     ('tensors', 'message'),
     [
-        ([], '0 tensors'),
+        ([], '0 floating-point tensors'),
         ([Tensor('w', (1,)), Tensor('w', (2,))], 'two tensors with the same name'),
         ([Tensor('a', (PARAMETERS_MAX,)), Tensor('b', (1,))], 'at most 16777216'),
     ],

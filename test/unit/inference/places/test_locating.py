@@ -241,7 +241,7 @@ def test_invalid_boxes_are_skipped_and_valid_ones_located() -> None:
     ('measured', 'text'),
     [
         (replace(depth(), read=lambda: DepthPicture(np.ones((180, 320)), 1.0)), '320 x 180'),
-        (replace(depth(), frame='r/depth_cam'), 'seen from r/depth_cam'),
+        (replace(depth(), frame='r/depth_cam'), 'in frame r/depth_cam'),
     ],
 )
 def test_mismatched_depth_image_is_rejected(measured: Measured, text: str) -> None:

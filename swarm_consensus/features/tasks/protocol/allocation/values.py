@@ -153,4 +153,4 @@ def _check_capabilities(where: str, capabilities: tuple[str, ...]) -> None:
     for name in capabilities:
         _check_name(name, f'a capability of {where}')
     if len(set(capabilities)) != len(capabilities):
-        raise AllocationError(f'{where}: a capability stands twice')
+        raise AllocationError(f'{where}: duplicate capability')

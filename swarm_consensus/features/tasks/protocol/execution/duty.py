@@ -105,9 +105,12 @@ class Duty:
         if not self._settings.reserve or self._heard_ns is None:
             return ''
         if self._silent(now_ns):
-            return f'nothing was heard of its battery for {BATTERY_SILENCE_NS // SECOND} s'
+            return f'no message from its battery for {BATTERY_SILENCE_NS // SECOND} s'
         if not self._measured:
-            return 'its battery percentage is 0, unset or invalid; battery_reserve: 0 does without'
+            return (
+                'its battery percentage is 0, unset or invalid; battery_reserve: 0 disables the '
+                'check'
+            )
         if self._empty:
             enough = self._settings.charged
             return f'its battery is at {self._level:.0%}; it works again from {enough:.0%} on'

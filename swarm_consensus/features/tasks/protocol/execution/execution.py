@@ -36,7 +36,7 @@ class CallEnd(Enum):
     REJECTED = 'has rejected the goal'
     ABORTED = 'has given up'
     ROBOT_FAULT = 'cannot run on this robot'
-    CANCELLED = 'was told by somebody else to stop'
+    CANCELLED = 'was cancelled by another client'
     LOST = 'is gone, or does not know the goal any more'
 
 

@@ -265,8 +265,8 @@ def test_inconsistent_state_image_is_refused() -> None:
     image = log.store.image()
     a, b = image.items
     for changed, index, reason in (
-        (replace(image, items=(b, a)), 4, "key 'a' after key 'b'"),
-        (replace(image, items=(a, a)), 4, "key 'a' after key 'a'"),
+        (replace(image, items=(b, a)), 4, "key 'a' is out of order after key 'b'"),
+        (replace(image, items=(a, a)), 4, "key 'a' is out of order after key 'a'"),
         (replace(image, items=((*a[:5], 2), b)), 4, 'unknown lease 2'),
         (replace(image, items=((*a[:2], 0, *a[3:]), b)), 4, 'versions of key'),
         (image, 3, 'versions of key'),
@@ -274,7 +274,11 @@ def test_inconsistent_state_image_is_refused() -> None:
         (replace(image, leases=((1, 10, 11),)), 4, 'lease 1 ends at 11 ms'),
         (replace(image, leases=((1, 10, 0),)), 4, 'lease 1 ends at 0 ms'),
         (replace(image, leases=((1, 0, 0),)), 4, 'a ttl of 0'),
-        (replace(image, leases=((1, 10, 10), (1, 10, 10))), 4, 'lease 1 after lease 1'),
+        (
+            replace(image, leases=((1, 10, 10), (1, 10, 10))),
+            4,
+            'lease 1 is out of order after lease 1',
+        ),
     ):
         with pytest.raises(ImageError, match=reason):
             KeyValueStore.restored(changed, index)

@@ -21,7 +21,10 @@ def test_action_entry_parses_action_and_token_field(more: str, field: str) -> No
     ('found', 'reason'),
     [
         (f'action:work:{TYPE} {{input: 5}}', 'to put the token into a string field of the goal'),
-        (f'action:work:{TYPE} {{timeout: $token}}', "no text 'timeout'; there are: mission, name"),
+        (
+            f'action:work:{TYPE} {{timeout: $token}}',
+            "no string field 'timeout'; there are: mission, name",
+        ),
         ('action:work:swarm_consensus/action/None', 'there is no type'),
     ],
 )
