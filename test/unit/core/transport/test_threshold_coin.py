@@ -259,7 +259,7 @@ def test_inconsistent_keys_are_rejected() -> None:
         PublicKeys('team', robots, 1, (points[0], bytes(32)))
     with pytest.raises(ValueError, match='needs 3'):
         PublicKeys('team', robots, 2, points)
-    with pytest.raises(ValueError, match='not a robot'):
+    with pytest.raises(ValueError, match='no robot'):
         PublicKeys('team', {}, 0, points[:1])
 
 
