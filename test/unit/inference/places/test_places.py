@@ -274,7 +274,7 @@ def test_invalid_box_is_rejected(way, box):
         ('depth', GOOD_BOX, float('nan'), 'no_depth'),
         ('scan', GOOD_BOX, 2.0, 'no_range'),
         ('ground', GOOD_BOX, 1.0, 'no_ground: the camera is 0.65 m below'),
-        ('ground', [300.0, 100.0, 360.0, 180.0], 0.0, 'no_place: the foot .* horizon'),
+        ('ground', [300.0, 100.0, 360.0, 180.0], 0.0, 'no_place: the bottom .* horizon'),
         ('ground', [300.0, 100.0, 360.0, 202.0], 0.0, 'no_place|too_uncertain'),
         ('ground', [300.0, 200.0, 360.0, 480.0], 0.0, 'cut_off'),
         ('size', [300.0, 0.0, 360.0, 300.0], 1.7, 'cut_off'),
