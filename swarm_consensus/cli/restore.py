@@ -77,7 +77,7 @@ def run(arguments: argparse.Namespace) -> int:
             damaged = damaged_files(archive)
             print(*describe(archive, damaged), sep='\n', flush=True)
             if damaged and not arguments.allow_damaged:
-                reason = 'it has damaged files (--allow-damaged accepts them)'
+                reason = 'the archive has damaged files (--allow-damaged accepts them)'
                 raise BackupError('\n  '.join([reason, *damaged]))
             if not arguments.describe:
                 _restore(archive, arguments)

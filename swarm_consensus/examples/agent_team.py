@@ -116,7 +116,7 @@ def colour_ahead(context: ActivityContext, _: object) -> str:
     finally:
         ros.try_shutdown()
     if not seen or picture.encoding != 'rgb8':
-        raise ValueError(f'no picture in rgb8 on /{context.robot}/camera/image_raw')
+        raise ValueError(f'no rgb8 image arrived on /{context.robot}/camera/image_raw')
     pixels = np.frombuffer(picture.data, np.uint8).reshape(picture.height, picture.width, 3)
     height, width = picture.height // 3, picture.width // 3
     return named(*pixels[height : 2 * height, width : 2 * width].mean(axis=(0, 1)) / 255)

@@ -95,7 +95,7 @@ def read_metadata(properties: Mapping[str, str]) -> Metadata:
             return _from_rfdetr(_read(properties[RFDETR_KEY]))
         except (ArithmeticError, AttributeError, TypeError, ValueError) as error:
             raise ModelError(
-                f'its metadata {RFDETR_KEY} is invalid ({error}): export the model again'
+                f"the model's metadata {RFDETR_KEY} is invalid ({error}): export the model again"
             ) from error
     metadata = _from_yolo(properties)
     if metadata.task == 'classify' and 'model_family' not in properties:

@@ -235,7 +235,7 @@ def view_pixels(
         )
     itemsize = int(kind[1])
     if height < 1 or width < 1:
-        raise FrameError(f'an image of {width} x {height} pixels')
+        raise FrameError(f'an image of {width} x {height} pixels is empty')
     if height * width > pixels_max:
         raise FrameError(
             f'an image of {width} x {height} pixels is more than image_pixels_max {pixels_max}'
@@ -249,7 +249,7 @@ def view_pixels(
     rows_count = height if raw is None else raw.rows(height)
     needed = step * (rows_count - 1) + row_bytes  # the last row's padding may be omitted
     if flat.size < needed:
-        raise FrameError(f'{flat.size} bytes of data where {needed} are needed')
+        raise FrameError(f'the image has {flat.size} bytes of data where {needed} are needed')
     order = '>' if is_bigendian else '<'
     dtype = np.dtype(kind if itemsize == 1 else order + kind)
     if raw is not None:

@@ -244,7 +244,7 @@ class ScanPreprocessor:
                 'limits: set scan_range_max, or have the driver publish them'
             )
         if ranges.size == 0:
-            raise FrameError('a scan without ranges')
+            raise FrameError('the scan has no ranges')
         fill = {ScanFill.RANGE_MAX: range_max, ScanFill.RANGE_MIN: range_min, ScanFill.ZERO: 0.0}[
             self.spec.scan_nan
         ]
@@ -283,7 +283,7 @@ class TensorPreprocessor:
         """
         if values.size != self.buffer.size:
             raise FrameError(
-                f'{values.size} values where the model takes {self.buffer.size} '
+                f'the input has {values.size} values where the model takes {self.buffer.size} '
                 f'(shape {list(self.buffer.shape)})'
             )
         result = values * self._factor + self._offset

@@ -95,7 +95,7 @@ def _hindrance(row: RobotRow, duty: DutyRow) -> _Words | None:
         return ActivityKind.HELD, 'must not move', duty.hold
     if not row.has_quorum and row.part != 'guest':
         reason = (
-            'it is not in contact with a majority of the voters, so it cannot get or keep tasks'
+            'the robot is not in contact with a majority of the voters: it cannot get or keep tasks'
         )
         return ActivityKind.UNAVAILABLE, 'no quorum', reason
     return None
@@ -123,7 +123,7 @@ def _refusal(duty: DutyRow) -> _Words | None:
         text = next((text for words, text in _REFUSALS if words in duty.refusal), 'takes no tasks')
         return ActivityKind.UNAVAILABLE, text, duty.refusal
     if duty.worker is WorkerDuty.SILENT:
-        reason = 'its worker no longer reports: the program has ended or hangs'
+        reason = "the robot's worker no longer reports: the program has ended or hangs"
         return ActivityKind.UNAVAILABLE, 'worker silent', reason
     if duty.worker is WorkerDuty.PAUSED:
         return ActivityKind.UNAVAILABLE, 'paused', 'its worker takes no tasks for the moment'
@@ -135,7 +135,7 @@ def _refusal(duty: DutyRow) -> _Words | None:
 def _idle(view: SwarmView, row: RobotRow, duty: DutyRow, any_open: bool) -> _Words:
     for each in view.work.missions if not view.work.problem else ():
         if each.worker == row.robot and not each.ended:
-            reason = 'it runs the code of this mission, and has no task'
+            reason = 'the robot runs the code of this mission, and has no task'
             return ActivityKind.IDLE, f'running mission {each.mission}', reason
     if duty.worker is WorkerDuty.NONE:
         observes = any(
@@ -149,6 +149,6 @@ def _idle(view: SwarmView, row: RobotRow, duty: DutyRow, any_open: bool) -> _Wor
         reason = f'the tasks are not known: {view.work.problem or "no robot has listed them yet"}'
         return ActivityKind.UNKNOWN, 'on duty', reason
     if any_open:
-        reason = 'tasks are open, but none is awarded to it; see the reason of each task'
+        reason = 'tasks are open, but none is awarded to this robot; see the reason of each task'
         return ActivityKind.IDLE, 'waiting for a task', reason
     return ActivityKind.IDLE, 'idle', 'no task is open'

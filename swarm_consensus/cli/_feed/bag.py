@@ -78,7 +78,7 @@ def _storage_files(path: Path) -> list[Path]:
     try:
         names = metadata['rosbag2_bagfile_information']['relative_file_paths']
     except (KeyError, TypeError):
-        raise ValueError('its metadata.yaml has no relative_file_paths') from None
+        raise ValueError('the metadata.yaml of the bag has no relative_file_paths') from None
     # Before version 4, the paths include the name of the directory.
     return [path / PurePath(name).name for name in names]
 

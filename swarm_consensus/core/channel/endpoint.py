@@ -58,7 +58,7 @@ class ChannelEndpoint:
         """
         payload = self.requests.encode(request)
         if len(payload) > self._bytes_max:
-            raise EncodeError(f'the request has {len(payload)} bytes')
+            raise EncodeError(f'the request has {len(payload)} bytes, which is too many')
         request.validate()
         return payload
 

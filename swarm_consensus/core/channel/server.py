@@ -128,7 +128,7 @@ class ChannelServer:
             self._unflushed.add(client)
             while self._unsent_bytes > HELD_BYTES_MAX:
                 slowest = max(self._clients.values(), key=lambda each: each.unsent_bytes)
-                reason = f'it has not read {slowest.unsent_bytes} bytes of responses'
+                reason = f'the client has not read {slowest.unsent_bytes} bytes of responses'
                 self._disconnect(slowest, reason)
 
     def flush(self) -> None:

@@ -345,7 +345,7 @@ class _ClientThread:
         try:
             while not self._stopping:
                 if not self._context.ok():
-                    raise RuntimeError('its ROS context was shut down')
+                    raise RuntimeError("the client's ROS context was shut down")
                 self._executor.spin_once(timeout_sec=SPIN_PERIOD)
         except BaseException as error:
             self.failure = error

@@ -212,7 +212,9 @@ class Ledger:
         for decision in map(decision_of_row, itertools.chain(image.older, image.history)):
             in_history = decision.index >= image.history_from
             if not before < decision.index <= index:
-                raise ImageError(f'decision {decision.index} after {before} in a log of {index}')
+                raise ImageError(
+                    f'misplaced decision {decision.index} after {before} in a log of {index}'
+                )
             if not in_history and decision.subject in self._by_subject:
                 raise ImageError(f"'{decision.subject}' has two decisions in force")
             before = decision.index
@@ -221,7 +223,7 @@ class Ledger:
                 self._history.append(decision)
                 self._bytes += decision_bytes(decision)
         if len(self._history) != len(image.history) or len(self._history) > HISTORY_MAX:
-            raise ImageError(f'a history of {len(image.history)} from {image.history_from}')
+            raise ImageError(f'a history of {len(image.history)} decisions is invalid')
         return self
 
 

@@ -221,4 +221,4 @@ def _origin(header: FrameHeader) -> tuple[int, int, str, int]:
 
 
 def _never(_data: bytes) -> None:
-    raise AssertionError('the executor has a subscription of the runtime')
+    raise AssertionError('the executor must not run a subscription of the runtime')

@@ -115,7 +115,7 @@ class LocalChannel:
         try:
             item = endpoint.responses.encode(response)
             if len(item) > ITEM_BYTES_MAX:
-                raise EncodeError(f'it has {len(item)} bytes')
+                raise EncodeError(f'{len(item)} bytes exceed the limit of {ITEM_BYTES_MAX}')
         except EncodeError as error:
             reason = f'the local channel cannot carry a response of {endpoint.service}: {error}'
             self._warn(reason)

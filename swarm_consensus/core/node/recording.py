@@ -108,7 +108,7 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
         if type(known) is not int:
             raise ValueError(f'{KNOWN_FORMAT} is not a number')
         if known > NEWEST_FORMAT:
-            raise OtherRelease(f'it supported format {known}')
+            raise OtherRelease(f'the recording is of a release with the newer format {known}')
         values['format_max'] = min(values['format_max'] or known, known)
         config, keys = robot_from(values)
         arguments: dict[str, Any] = {}
@@ -116,7 +116,7 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
             if manifest.part is not None and manifest.part.replay:
                 arguments |= manifest.load(manifest.part.replay)(values)
     except KeyError as error:
-        raise OtherRelease(f'it had no parameter {error}') from None
+        raise OtherRelease(f'the recording has no parameter {error}') from None
 
     def make(clock: Clock, transport: Transport, storage: Storage, random: Random) -> RobotRuntime:
         return RobotRuntime(

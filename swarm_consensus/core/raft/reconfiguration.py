@@ -117,7 +117,7 @@ class Reconfigurer:
             return
         self._state.dirty = True
         if len(self._changes) >= CHANGES_MAX:
-            reason = f'{CHANGES_MAX} changes wait here already'
+            reason = f'{CHANGES_MAX} membership changes are already queued on this robot'
             self._state.change_results.append(ChangeResult(request_id, ChangeEnd.BUSY, reason))
             return
         self._changes[request_id] = _Change(request_id, tuple(voters), tuple(learners), due)
@@ -133,10 +133,10 @@ class Reconfigurer:
         for change in list(self._changes.values()):
             if state.now >= change.due:
                 if change.term:
-                    reason = 'it was under way at the deadline'
+                    reason = 'the membership change was under way at the deadline'
                     self._end_change(change, ChangeEnd.UNKNOWN, reason)
                 else:
-                    reason = 'no leader could take it until the deadline'
+                    reason = 'no leader accepted the membership change before the deadline'
                     self._end_change(change, ChangeEnd.NOT_LEADER, reason)
             elif state.now - change.sent_at >= self._config.retry_after_ticks:
                 state.dirty = True

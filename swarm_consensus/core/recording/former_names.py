@@ -114,5 +114,12 @@ FORMER_TEXTS = {
     'is no text that UTF-8 can hold': 'cannot be encoded as UTF-8',
     'the covariance of the pose is none': 'the covariance of the pose is invalid',
     'has half a velocity': 'has an incomplete velocity',
+    'changes wait here already': 'membership changes are already queued on this robot',
+    'it was under way at': 'the membership change was under way at',
+    'could take it until': 'accepted the membership change before',
+    'it has no contact with a quorum, or': 'the robot has no contact with a quorum, or',
+    'or has not caught up with the leader': 'or lags behind the leader',
+    'it waits for a robot that has': 'the mission waits for a robot that has',
+    'it looks for a robot;': 'the mission looks for a robot;',
     'may be anywhere': 'has too large a position uncertainty',
 }

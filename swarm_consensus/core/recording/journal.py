@@ -189,7 +189,7 @@ def _unpacked(message: bytes) -> Any:
     """Return the payload of a message; raise ValueError or similar if it is invalid."""
     head, dimensions, offset, size = _HEAD.unpack_from(message)
     if (head, dimensions, size) != (_LITTLE_ENDIAN, 0, len(message) - _HEAD.size):
-        raise ValueError('a message does not belong to a recording')
+        raise ValueError('a message of the recording has an invalid header')
     packed = message[_HEAD.size + offset :]
     if offset and _CHECKSUM.unpack_from(message, _HEAD.size) != (zlib.crc32(packed),):
         raise ValueError('a message has a wrong checksum')

@@ -180,13 +180,13 @@ class _World:
 
     @property
     def last_boot(self) -> int:
-        raise AssertionError('a replay begins after the boot')
+        raise AssertionError('a replay must not access the boot number')
 
     def boot(self, now_ms: int) -> int:
-        raise AssertionError('a replay begins after the boot')
+        raise AssertionError('a replay must not access the boot number')
 
     def load(self) -> Recovered:
-        raise AssertionError('a replay begins after the storage was read')
+        raise AssertionError('a replay must not load the storage')
 
     def copy_records(self) -> RecordsCopy:
         # Only backups read them, and a recording leaves out their data.
@@ -197,7 +197,7 @@ class _World:
         for _ in range(self._slow.count(self._writes - 1)):
             self.stand_in()
         if self._writes - 1 in self._full:
-            raise StorageFull(Path('recording'), 'it was full')
+            raise StorageFull(Path('recording'), 'the disk was full')
 
     def note_committed(self, index: int, term: int, format_in_force: int) -> None:
         pass
@@ -223,7 +223,7 @@ class _Calls:
         self._journal = read_journal(path)
         self.first: Any = next(self._journal, None)
         if self.first is None:
-            raise JournalError(f'{path}: nothing is recorded in it')
+            raise JournalError(f'{path}: the recording is empty')
         self.begun = _begun(path, self.first)
         self.number = 0
         self.seconds = 0.0

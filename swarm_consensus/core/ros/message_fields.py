@@ -76,11 +76,11 @@ def _value(kind: str, value: Any) -> Any:
     element = _ELEMENT.fullmatch(kind)
     if element is not None:
         if isinstance(value, str) or not isinstance(value, Sequence):
-            raise ValueError(f'it needs a list of {element[1] or element[2]}')
+            raise ValueError(f'the value must be a list of {element[1] or element[2]}')
         return [_value(element[1] or element[2], each) for each in value]
     if '/' in kind:
         if not isinstance(value, Mapping):
-            raise ValueError(f'it is a {kind}, and needs a mapping of its fields')
+            raise ValueError(f'a {kind} needs a mapping of its fields')
         package, _, name = kind.partition('/')
         message = getattr(importlib.import_module(f'{package}.msg'), name)()
         fill(message, value)

@@ -187,7 +187,7 @@ class Deduplication(Generic[OutcomeT]):
         names = () if clients is None else clients.cached
         first = len(outcomes) - len(names)
         if first < 0:
-            raise ImageError(f'{len(names)} request ids with {len(outcomes)} outcomes')
+            raise ImageError(f'{len(names)} request ids with {len(outcomes)} outcomes: too few ids')
         self.sessions.restore(index, given_up_index, rows, outcomes[:first])
         if clients is None:
             return

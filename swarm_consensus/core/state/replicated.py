@@ -363,7 +363,7 @@ class ReplicatedState:
             for each in types:
                 kind = self.types.get(each.number)
                 if kind is None:
-                    raise ImageError(f'a type {each.number} that this release does not know')
+                    raise ImageError(f'state type {each.number} is unknown to this release')
                 if each.image is not None:
                     further[kind] = kind.restored(each.image, index)
                 outcomes += each.outcomes
@@ -375,7 +375,7 @@ class ReplicatedState:
             mission_results = image.mission_results
             image = image.state
         if len(image.digest) != DIGEST_BYTES:
-            raise ImageError(f'a digest of {len(image.digest)} bytes')
+            raise ImageError(f'a digest of {len(image.digest)} bytes has the wrong length')
         ledger = Ledger.restored(image.ledger, image.index)
         keyvalue = KeyValueStore.restored(image.keyvalue, image.index)
         tasks = TaskBook.restored(image.tasks, image.index, keyvalue.leases.time_ms)

@@ -259,7 +259,7 @@ class Sessions(Generic[OutcomeT]):
         before = (-1, 0)
         for place, sequence, outcome in outcomes:
             if (place, sequence) <= before or place >= len(sessions):
-                raise ImageError(f'outcome {sequence} of session {place} after {before}')
+                raise ImageError(f'misplaced outcome {sequence} of session {place} after {before}')
             session = sessions[place]
             if sequence < session.floor:
                 raise ImageError(f'outcome {sequence} below {session.floor}')
@@ -270,4 +270,4 @@ class Sessions(Generic[OutcomeT]):
             self._outcomes += 1
             self._bytes += cost
         if len(sessions) > SESSIONS_MAX or self._outcomes > OUTCOMES_MAX:
-            raise ImageError(f'{len(sessions)} sessions with {self._outcomes} outcomes')
+            raise ImageError(f'too many sessions ({len(sessions)}) or outcomes ({self._outcomes})')

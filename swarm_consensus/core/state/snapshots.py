@@ -201,7 +201,7 @@ def _opened(
 
 def _image(data: bytes, types: Mapping[int, type[ReplicatedType]]) -> AnyImage:
     if len(data) < _HEADER_BYTES or data[: len(_MAGIC)] != _MAGIC:
-        raise SnapshotError(f'{len(data)} bytes that are not a snapshot of the replicated state')
+        raise SnapshotError(f'{len(data)} bytes are not a snapshot of the replicated state')
     version = data[len(_MAGIC)]
     if version not in (_VERSION_WITHOUT_CLIENT_IDS, VERSION):
         raise NewerSnapshotError(

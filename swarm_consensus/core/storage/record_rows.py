@@ -134,7 +134,7 @@ def read_records(rows: Sequence[Row], checksum: int) -> tuple[RecordRows, list[R
     for slot, stored in checksums.items():
         _CHECKSUM.pack_into(found, 4 * slot, stored)
     if _table_checksum(len(rows), found) != checksum:
-        raise RowError('its rows are intact, but not those that were written last')
+        raise RowError('the rows of the table are intact, but not those that were written last')
     free = [slot for slot in range(len(found) // 4) if slot not in checksums]
     return RecordRows(slots, free, found), sorted(records, key=lambda record: record.key)
 

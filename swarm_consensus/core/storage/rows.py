@@ -228,16 +228,16 @@ def read_snapshot(rows: Sequence[Row], state: StateRow) -> Snapshot | None:
     try:
         members = json.loads(text)  # type: ignore[arg-type]
         if set(members) != set(_KEYS):
-            raise RowError('its membership is unreadable')
+            raise RowError('the stored membership is unreadable')
         membership = Membership(**{key: tuple(names) for key, names in members.items()})
         snapshot = Snapshot(SnapshotMark(index, term, membership), data)  # type: ignore[arg-type]
         intact = snapshot_row(snapshot) == row
     except (struct.error, ValueError, TypeError, AttributeError) as error:
-        raise RowError('its content is unreadable') from error
+        raise RowError('the stored content is unreadable') from error
     if not intact:
-        raise RowError('its checksum does not match its content')
+        raise RowError("the snapshot's checksum does not match its content")
     if (index, checksum) != (state.mark_index, state.snapshot):
-        raise RowError('it is intact, but not the one that was written last')
+        raise RowError('the snapshot is intact, but not the one that was written last')
     return snapshot
 
 

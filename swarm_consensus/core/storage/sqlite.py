@@ -341,7 +341,7 @@ class SqliteStorage:
             (state.mark_index,),
         ):
             if index != expected:
-                raise StorageDamaged(self._path, f'log entry {expected}', 'it is missing')
+                raise StorageDamaged(self._path, f'log entry {expected}', 'the entry is missing')
             entry, chain = self._checked(chain, index, term, kind, data, stored)
             yield entry
             expected += 1
@@ -349,7 +349,7 @@ class SqliteStorage:
             raise StorageDamaged(
                 self._path,
                 f'log entry {expected}',
-                f'the log ends before it; it was written up to entry {state.last_index}',
+                f'the log ends before this entry, but was written up to entry {state.last_index}',
             )
 
     def _checked(
@@ -363,7 +363,7 @@ class SqliteStorage:
             raise StorageDamaged(self._path, f'log entry {index}', str(error)) from error
         if chain != stored:
             raise StorageDamaged(
-                self._path, f'log entry {index}', 'its checksum does not match its content'
+                self._path, f'log entry {index}', 'the checksum does not match its content'
             )
         return entry, chain
 
@@ -382,7 +382,7 @@ class SqliteStorage:
             .fetchone()
         )
         if row is None:
-            raise StorageDamaged(self._path, f'log entry {index}', 'it is missing')
+            raise StorageDamaged(self._path, f'log entry {index}', 'the entry is missing')
         entry, _ = self._checked(self._chain_at(state, index - 1), *row)
         return entry.term
 
@@ -394,7 +394,7 @@ class SqliteStorage:
             return state.chain
         row = self._alive().execute('SELECT chain FROM entry WHERE idx = ?', (index,)).fetchone()
         if row is None:
-            raise StorageDamaged(self._path, f'log entry {index}', 'it is missing')
+            raise StorageDamaged(self._path, f'log entry {index}', 'the entry is missing')
         chain: int = row[0]
         return chain
 

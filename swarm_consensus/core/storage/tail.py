@@ -61,7 +61,7 @@ class LogTail:
             raise StorageDamaged(self.path, 'its end', 'the file is truncated or missing')
         found = read_journal(self.path)
         if found.generation > generation:
-            raise StorageDamaged(self.path, 'offset 0', 'it is newer than the database')
+            raise StorageDamaged(self.path, 'offset 0', 'the file is newer than the database')
         if found.generation < generation:
             return 0
         if found.damaged_at is not None:
@@ -72,7 +72,7 @@ class LogTail:
             committed, index, chain = _BATCH.unpack_from(record)
             if (index, chain) != (state.last_index + len(entries) + 1, state.chain):
                 where = f'log entry {index}'
-                raise StorageDamaged(self.path, where, 'it does not continue the database')
+                raise StorageDamaged(self.path, where, 'the entry does not continue the database')
             entries += _entries(record, index)
         self.entries = entries
         return committed

@@ -210,7 +210,7 @@ class Codec(Generic[MessageT]):
         """
         if len(messages) > self.limits.batch_messages_max:
             raise EncodeError(
-                f'{len(messages)} messages; a batch holds {self.limits.batch_messages_max}'
+                f'{len(messages)} messages; the batch limit is {self.limits.batch_messages_max}'
             )
         return array_header(len(messages)) + b''.join(messages)
 

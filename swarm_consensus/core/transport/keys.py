@@ -42,7 +42,7 @@ class PublicKeys:
 
     def __post_init__(self) -> None:
         if not self.robots:
-            raise ValueError('there is no robot')
+            raise ValueError('there is no robot in the key list')
         if not 0 <= self.faults_max < len(self.robots):
             raise ValueError(
                 f'faults_max is {self.faults_max}; with {len(self.robots)} robots it must be in '

@@ -317,7 +317,7 @@ class IncomingLane:
         end = start + len(piece.data)
         partial = end < piece.size and end % piece.piece_bytes
         if partial or not start < end <= piece.size <= self._bytes_max or piece.number >> 62:
-            raise MalformedError('a piece is out of range')
+            raise MalformedError('the offset, size or number of a batch piece is out of range')
         self._stamp_us = max(self._stamp_us, piece.stamp_us)
         if piece.number - piece.behind > self._next:
             self._next = piece.number - piece.behind

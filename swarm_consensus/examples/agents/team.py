@@ -147,7 +147,7 @@ class Team:
     def _check(self, skills: Sequence[str], at: Sequence[float]) -> None:
         """Reject a task that no teammate can do."""
         if unknown := [skill for skill in skills if skill not in self._skills]:
-            raise ValueError(f'nobody has the skills {unknown}; there are {list(self._skills)}')
+            raise ValueError(f'no robot has the skills {unknown}; there are {list(self._skills)}')
         if not at:
             self._least_busy(skills)
 

@@ -40,7 +40,7 @@ def require_space(directory: Path, size: int) -> None:
     free = shutil.disk_usage(directory).free
     if free < size + RESERVE_BYTES:
         needed = (size + RESERVE_BYTES) >> 20
-        raise OSError(f'its disk has {free >> 20} MiB free, and a backup needs {needed} MiB')
+        raise OSError(f'the disk has {free >> 20} MiB free, and a backup needs {needed} MiB')
 
 
 def capture_files(folder: Path, target: Path) -> None:

@@ -59,7 +59,7 @@ class BackupFeature(Feature):
                 del self._barriers[request_id]
                 outputs.append(self._response(barrier.request, now_ns))
             elif barrier.deadline_ns <= now_ns:
-                reason = 'it has no contact with a quorum, or has not caught up with the leader'
+                reason = 'the robot has no contact with a quorum, or lags behind the leader'
                 self.read_failed(request_id, Status.NO_QUORUM, reason, outputs)
 
     def idle_ticks(self, now_ns: int) -> int:

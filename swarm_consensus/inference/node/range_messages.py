@@ -115,7 +115,7 @@ def header_from_serialized(data: bytes) -> tuple[int, str]:
     try:
         return reader.stamp_ns(), reader.text()
     except (struct.error, ValueError):
-        raise PerceptionError('unreadable', 'a message without a header') from None
+        raise PerceptionError('unreadable', 'the message has no valid header') from None
 
 
 def depth_from_serialized(data: bytes) -> DepthPicture:

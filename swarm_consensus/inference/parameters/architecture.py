@@ -165,7 +165,7 @@ class Architecture:
         """
         if vector.shape != (self.count,):
             raise ParametersError(
-                f'{vector.size} numbers, and the architecture {self.hash[:12]} has {self.count}'
+                f'got {vector.size} numbers, but the architecture {self.hash[:12]} has {self.count}'
             )
         if not np.isfinite(vector).all():
             raise ParametersError('the parameters hold a number that is not finite')
@@ -179,7 +179,7 @@ def _values(tensor: Tensor, array: ArrayLike) -> Vector:
             f'has {list(tensor.shape)}'
         )
     if values.dtype.kind not in 'fiu':
-        raise ParametersError(f'the array for tensor {tensor.name!r} is of {values.dtype}')
+        raise ParametersError(f'tensor {tensor.name!r} has unsupported type {values.dtype}')
     with np.errstate(over='ignore'):
         single = values.astype(np.float32).reshape(-1)
     if not np.isfinite(single).all():

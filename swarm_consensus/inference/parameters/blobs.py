@@ -108,7 +108,7 @@ def cut(data: bytes) -> tuple[Blob, dict[bytes, bytes]]:
     """
     chunks: dict[bytes, bytes] = {}
     if not data or len(data) > BLOB_BYTES_MAX:
-        raise ParametersError(f'{len(data)} bytes: a blob holds 1 to {BLOB_BYTES_MAX}')
+        raise ParametersError(f'the blob has {len(data)} bytes; a blob holds 1 to {BLOB_BYTES_MAX}')
     level, leaf = data, True
     while True:
         hashes = []

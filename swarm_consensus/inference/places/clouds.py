@@ -35,7 +35,7 @@ def points_of_cloud(
     :raises PerceptionError: the cloud lacks x, y or z, or its sizes are inconsistent.
     """
     if not all(name in fields and fields[name][1] in DATATYPES for name in 'xyz'):
-        raise _bad(f'x, y and z as FLOAT32 or FLOAT64 are needed, among {list(fields)[:10]}')
+        raise _bad(f'x, y and z as FLOAT32 or FLOAT64 are missing in {list(fields)[:10]}')
     if not height * width:
         return np.zeros((0, 3))
     # Some drivers leave row_step at 0.

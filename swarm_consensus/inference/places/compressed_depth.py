@@ -32,7 +32,7 @@ def dequantize(items: NDArray[np.uint16], header: bytes) -> DepthPicture:
     """
     _, scale, offset = HEADER.unpack(header)
     if not (0.0 < scale < np.inf and np.isfinite(offset)):
-        raise _bad(f'32FC1 with the quantization parameters {scale} and {offset}')
+        raise _bad(f'32FC1 with invalid quantization parameters {scale} and {offset}')
     with np.errstate(all='ignore'):
         depth = np.float32(scale) / (items - np.float32(offset))
     return DepthPicture(np.where(items > 0, depth, np.float32(0.0)), 1.0)
@@ -49,7 +49,7 @@ def decode_rvl(data: bytes) -> NDArray[np.uint16]:
     width, height = RVL_SIZE.unpack_from(data)
     count = width * height
     if not 0 < count <= PIXELS_MAX:
-        raise _bad(f'an RVL image of {width} x {height} pixels')
+        raise _bad(f'an RVL image of {width} x {height} pixels is empty or too large')
     numbers = _numbers(data[RVL_SIZE.size :])
     starts, at, done = [], 0, 0
     while done < count and at + 2 <= numbers.size:

@@ -348,7 +348,7 @@ class Locating:
         nearest = min(self._measured, key=lambda each: abs(each.stamp_ns - stamp_ns))
         apart_ns = abs(nearest.stamp_ns - stamp_ns)
         if apart_ns and patient and self._measured[-1].stamp_ns < stamp_ns:
-            raise _MayComeError(counter, 'the next may be nearer')
+            raise _MayComeError(counter, f'a later {name} may be closer in time to the image')
         if apart_ns > APART_MAX_NS:
             raise PerceptionError(
                 counter,

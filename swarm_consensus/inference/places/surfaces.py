@@ -107,7 +107,8 @@ def view_depth(
     size = memoryview(data).nbytes
     if not (height and width) or step % dtype.itemsize or step < width * dtype.itemsize:
         raise PerceptionError(
-            'bad_depth', f'a depth image of {width} x {height} pixels with rows of {step} bytes'
+            'bad_depth',
+            f'a depth image of {width} x {height} pixels cannot have rows of {step} bytes',
         )
     if size < height * step:
         raise PerceptionError(

@@ -140,7 +140,7 @@ class Archive:
             self._tar = tarfile.TarFile(fileobj=file)
             _, *members, index, _ = _members(self._tar)
             if index.name != INDEX_NAME:
-                raise ValueError(f'it has no {INDEX_NAME}')
+                raise ValueError(f'{INDEX_NAME} is missing')
             self.index = msgspec.json.decode(self._read(index), type=ArchiveIndex)
             self._parts = _members_by_robot(self.index, members)
             for robot in self._parts:
@@ -266,9 +266,9 @@ def _members_by_robot(
                 raise ValueError(f'{member.name!r} does not belong in the part of {part.robot}')
             found[name] = member
         if absent := required - found.keys():
-            raise ValueError(f'it has no {prefix}{min(absent)}')
+            raise ValueError(f'{prefix}{min(absent)} is missing')
     if left:
         raise ValueError(f'{left[-1].name!r} belongs to no robot')
     if not parts:
-        raise ValueError('it has no replicated state')
+        raise ValueError('the replicated state is missing')
     return parts

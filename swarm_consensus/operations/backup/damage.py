@@ -76,7 +76,7 @@ def _check_segment(name: str, data: bytes, last: bool) -> None:
         begun = mcap.MAGIC.startswith(data[: len(mcap.MAGIC)].rstrip(b'\0'))
         if last and begun and not segments.contents_of(data, first, compacted=False).at:
             return
-        raise ValueError('its header is invalid')
+        raise ValueError('the file header is invalid')
     contents = segments.contents_of(data, first, compacted=bool(found[0].end))
     if contents.gaps:
         raise ValueError(f'records from offset {contents.gaps[0].first} on are unreadable')
@@ -93,7 +93,7 @@ def _check_database(path: Path) -> None:
         (pages,) = connection.execute('PRAGMA page_count').fetchone()
         (page_bytes,) = connection.execute('PRAGMA page_size').fetchone()
         if not 0 < pages * page_bytes <= path.stat().st_size:
-            raise ValueError('it is truncated')
+            raise ValueError('the database is truncated')
 
 
 def _check_zip(file: IO[bytes]) -> None:
@@ -101,6 +101,6 @@ def _check_zip(file: IO[bytes]) -> None:
         with zipfile.ZipFile(file) as arrays:
             invalid = arrays.testzip()
     except _ZIP_ERRORS as error:
-        raise ValueError(f'it is not a valid .npz file: {error}') from None
+        raise ValueError(f'the file is not a valid .npz file: {error}') from None
     if invalid is not None:
         raise ValueError(f'the checksum of {invalid} is wrong')

@@ -132,9 +132,9 @@ class _Robots:
         try:
             summary = msgspec.json.decode(response.summary, type=PartSummary)
         except msgspec.DecodeError as error:
-            raise BackupError(f'its response is invalid: {error}') from None
+            raise BackupError(f"the robot's response is invalid: {error}") from None
         if summary.robot != robot:
-            raise BackupError(f'{summary.robot} answers in its namespace')
+            raise BackupError(f'{summary.robot} answers in the namespace of {robot}')
         return summary
 
     def _keep_alive(self) -> None:
@@ -227,16 +227,16 @@ def _capture_state(robots: _Robots, sources: Sequence[str], swarm: str) -> PartS
         else:
             if swarm in ('', summary.swarm):
                 return summary
-            failures[robot] = f'it belongs to the swarm {summary.swarm}'
+            failures[robot] = f'the robot belongs to the swarm {summary.swarm}'
     advice = 'no archive was written; `swarm doctor` looks for the cause'
     raise BackupError(_listed('no robot can supply the replicated state:', failures, advice))
 
 
 def _of_same_swarm(part: PartSummary, first: PartSummary) -> PartSummary:
     if part.swarm != first.swarm:
-        raise BackupError(f'it belongs to the swarm {part.swarm}')
+        raise BackupError(f'the robot belongs to the swarm {part.swarm}')
     if part.generation != first.generation:
-        raise BackupError(f'it belongs to another generation of the swarm than {first.robot}')
+        raise BackupError(f'the robot belongs to another generation than {first.robot}')
     return part
 
 
@@ -247,7 +247,7 @@ def _download(robots: _Robots, part: PartSummary, file: IO[bytes]) -> None:
         answer = robots.ask(part.robot, Backup.Request.READ, offset=offset, size_max=size_max)
         data = robots.wait(answer).data
         if not 0 < len(data) <= part.size - offset:
-            raise BackupError(f'its part does not have the announced size of {part.size} bytes')
+            raise BackupError(f'the data does not have the announced size of {part.size} bytes')
         offset += file.write(data)
         fast = time.monotonic() - asked_s < PIECE_S
         size_max = min(

@@ -75,7 +75,7 @@ def arena_from(values: Mapping[str, Value]) -> Arena:
             in_reach=close_by if CLOSE_BY * range_m > 2 * START_APART_M else None,
         )
     except ValueError as error:
-        raise ValueError(f'robots, objects, starts: {error}') from None
+        raise ValueError(f'invalid parameter robots, objects or starts: {error}') from None
 
 
 def namespaces_from(values: Mapping[str, Value]) -> dict[str, str]:

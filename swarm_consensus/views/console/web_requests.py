@@ -34,7 +34,7 @@ async def request_fields(request: web.Request, **kinds: type) -> dict[str, Any]:
     :param kinds: allowed fields and their types; `float` also accepts an integer.
     """
     if request.content_type != 'application/json':
-        raise refusal(web.HTTPUnsupportedMediaType, 'send application/json')
+        raise refusal(web.HTTPUnsupportedMediaType, 'the content type must be application/json')
     try:
         fields = await request.json()
     except ValueError as error:
@@ -44,7 +44,7 @@ async def request_fields(request: web.Request, **kinds: type) -> dict[str, Any]:
     for name, given in fields.items():
         if name not in kinds:
             known = ', '.join(kinds)
-            raise refusal(web.HTTPBadRequest, f"there is no field '{name}', but {known}")
+            raise refusal(web.HTTPBadRequest, f"there is no field '{name}'; use {known}")
         # JavaScript writes 1.0 as 1.
         if type(given) is not kinds[name] and (type(given), kinds[name]) != (int, float):
             raise refusal(web.HTTPBadRequest, f"'{name}' must be of type {kinds[name].__name__}")

@@ -138,11 +138,11 @@ async def _search(
     try:
         record = msgspec.convert(found.value, EvidenceRecord)
     except msgspec.ValidationError as error:
-        raise EventLogError(f'its record {found.offset} is invalid: {error}') from None
+        raise EventLogError(f'evidence record {found.offset} is invalid: {error}') from None
     recorded = (record.subject, record.choice, record.status.name, record.index, record.voters)
     same = recorded == (line.subject, line.choice, line.status, line.index, line.voters)
     if not same or (record.revision != line.revision and line.level != 'fused'):
-        raise NotRecordedError("its stream 'evidence' has no record of it")
+        raise NotRecordedError("the stream 'evidence' has no matching record")
     return record
 
 

@@ -41,7 +41,7 @@ async def newest(
             break
         count = min(5 * count, PAGE_MAX)
         span = await reader.before(robot, stream, offset=span.first, count=count)
-    problem = f"its stream '{stream}' has no record of it"
+    problem = f"the stream '{stream}' has no matching record"
     if span.first > span.start:
         problem += f' among the {searched} that were searched'
     elif span.start:

@@ -56,13 +56,13 @@ def floor_of_grid(
     :raises ValueError: the grid is empty or has no valid place.
     """
     if not 0.0 < cell_m < math.inf:
-        raise ValueError(f'its resolution is {cell_m:g}, but must be positive')
+        raise ValueError(f'the resolution is {cell_m:g}, but must be positive')
     if not all(map(math.isfinite, origin)):
-        raise ValueError('its origin is not finite')
+        raise ValueError('the origin is not finite')
     known = (cells >= FREE) & (cells <= OCCUPIED)
     rows, columns = np.flatnonzero(known.any(axis=1)), np.flatnonzero(known.any(axis=0))
     if not len(rows):
-        raise ValueError('it has no free or occupied cell')
+        raise ValueError('the map has no free or occupied cell')
     alphas = _ALPHAS[cells.view(np.uint8)[rows[0] : rows[-1] + 1, columns[0] : columns[-1] + 1]]
     step = math.ceil(max(alphas.shape) / SIDE_MAX)
     for axis in (0, 1) if step > 1 else ():

@@ -74,7 +74,7 @@ def _read_cells(path: Path, described: _Description) -> NDArray[np.int8]:
                 opaque = pixels[..., 3] == 255
     except (OSError, ValueError, SyntaxError, Image.DecompressionBombError) as error:
         reason = getattr(error, 'strerror', None) or error
-        raise ValueError(f'cannot read its image {path}: {reason}') from None
+        raise ValueError(f'cannot read the map image {path}: {reason}') from None
     cells: NDArray[np.int8] = _values(described)[shades.astype(np.uint8)]
     cells[~opaque] = UNKNOWN
     return cells[::-1]

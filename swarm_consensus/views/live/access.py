@@ -72,7 +72,7 @@ def token_from(path: Path) -> str:
         try:
             text = file.read(_TOKEN_FILE.maximum + 1)
         except UnicodeDecodeError:
-            raise AccessError(f'{path}: it is not a text file') from None
+            raise AccessError(f'{path}: the token file is not a text file') from None
     if len(text) > _TOKEN_FILE.maximum:
         raise AccessError(_TOKEN_FILE.exceeded(str(path), None))
     token = text.strip()

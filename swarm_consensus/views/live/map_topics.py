@@ -191,7 +191,9 @@ class MapTopics:
         self._problems.pop(topic, None)
         try:
             if len(cells) != info.width * info.height:
-                raise ValueError(f'it has {len(cells)} cells, not {info.width} x {info.height}')
+                raise ValueError(
+                    f'the map has {len(cells)} cells, not {info.width} x {info.height}'
+                )
             cells = cells.reshape(info.height, info.width)
             self._fleet.floor = floor_of_grid(cells, info.resolution, origin)
         except ValueError as error:

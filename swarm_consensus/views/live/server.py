@@ -257,7 +257,7 @@ class Dashboard:
         # Without this field, release all stops that the queried robot knows.
         stops = fields.get('stops')
         if stops == []:
-            raise refusal(web.HTTPBadRequest, 'no stop is known here')
+            raise refusal(web.HTTPBadRequest, 'the dashboard knows of no stop to release')
         if not all(isinstance(stop, str) for stop in stops or ()):
             raise refusal(web.HTTPBadRequest, "'stops' must hold names of stops")
         answer = await self._context.ask_any(
@@ -286,7 +286,7 @@ class Dashboard:
         await self._context.authorize(request)
         fields = await request_fields(request, key=str, index=int, yes=bool)
         if len(fields) < 3:
-            raise refusal(web.HTTPBadRequest, 'give key and index of the question, and yes')
+            raise refusal(web.HTTPBadRequest, 'an answer needs the fields key, index and yes')
 
         async def answering(client: AsyncioSwarmClient) -> str:
             for question in await questions_now(client):

@@ -170,7 +170,7 @@ def test_check_imports_missions_and_resolves_action_types(
     assert check('depot_code:cary') == 2
     said = capsys.readouterr().err
     both = 'robot_1/consensus_node, robot_2/consensus_node: '
-    assert f"{both}missions: 'depot_code:cary': there is no 'cary' in it" in said
+    assert f"{both}missions: 'depot_code:cary': there is no attribute 'cary'" in said
     assert 'there is no type swarm_consensus/action/Fly here' in said
     assert "'step' names no function; write package.module:function" in said
     assert '3 problems' in said

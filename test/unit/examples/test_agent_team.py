@@ -100,7 +100,7 @@ def test_team_visits_each_box_and_the_critic_reviews_the_results(crash: bool) ->
         (call('wait', seconds='long'), 'Expected `float`, got `str`'),
         (call('wait', seconds=-1), 'it must be from 0'),
         ({'name': 'wait', 'arguments': 'no JSON'}, 'Expected `object`, got `str`'),
-        (call('assign', task='a', what='b', skills=['fly']), "nobody has the skills ['fly']"),
+        (call('assign', task='a', what='b', skills=['fly']), "no robot has the skills ['fly']"),
         (call('assign', task='a', what='b', skills=['visit']), 'only robots can'),
         (call('assign', task='a', what='b', skills=['visit'], at=[1.0]), 'give x and y'),
         (call('assign', task='a' * 61, what='b', skills=[]), 'up to 60 characters'),

@@ -212,7 +212,7 @@ def test_active_parameters_are_the_baseline_and_fill_in_missing_tensors(tmp_path
         ({'weights': WEIGHTS * np.nan}, 'not finite'),
         ({'weights': np.full((6, 3), 1e300)}, 'not finite'),
         ({'weights': np.array([[{}] * 3] * 6)}, 'is not a .npz file of arrays'),
-        ({'weights': WEIGHTS.astype(complex)}, 'is of complex'),
+        ({'weights': WEIGHTS.astype(complex)}, 'unsupported type complex'),
     ],
 )
 def test_mismatched_parameters_are_rejected(tmp_path, path, arrays, message):

@@ -414,7 +414,7 @@ def test_a_scan_without_limits_is_refused(limits):
 
 def test_a_scan_without_ranges_is_refused():
     preprocessor = ScanPreprocessor(spec_of(input=InputKind.LASER_SCAN), (1, 3), FLOAT32)
-    with pytest.raises(FrameError, match='without ranges'):
+    with pytest.raises(FrameError, match='has no ranges'):
         preprocessor.write(np.zeros(0, np.float32), 0.1, 8.0)
 
 

@@ -114,7 +114,7 @@ def test_the_record_of_another_decision_is_never_shown():
     found = explained({('a', 'evidence'): [(NOW_S, record(index=6))]})
     assert (found.quality, found.testimonies) == (EvidenceQuality.UNAVAILABLE, ())
     assert found.note == (
-        "a: its stream 'evidence' has no record of it. b and c: there is no stream 'evidence'."
+        "a: the stream 'evidence' has no matching record. b and c: there is no stream 'evidence'."
     )
 
 

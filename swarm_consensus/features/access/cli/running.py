@@ -142,7 +142,7 @@ async def _confirmed_history(
     rest = report.changes[verified.count :]
     history = verified.copy(rest)
     if history.count != report.count:
-        reason = 'it does not follow the change before it'
+        reason = 'the change does not follow the previous one'
         raise ValueError(
             escaped(f'change {history.count + 1} of {report.robot} is not valid here: {reason}')
         )

@@ -228,7 +228,7 @@ class Agreement:
         if instance is None and epoch != self.free_epoch(subject):
             raise AgreementInvariantError(f'{subject}/{epoch} is not open to inputs of this robot')
         if len(value) > self.config.value_bytes_max:
-            raise AgreementInvariantError(f'{subject}/{epoch}: an input of {len(value)} bytes')
+            raise AgreementInvariantError(f'an input of {len(value)} bytes is too large')
         if instance is None:
             instance = self._under_way.open(
                 self._subjects.open(subject), epoch, self._me, self._now
@@ -252,7 +252,7 @@ class Agreement:
         if record is None or epoch != record.settled + 1 or instance is None or not instance.told:
             raise AgreementInvariantError(f'{subject}/{epoch} is not the one that was decided')
         if len(outcome) > self.config.outcome_bytes_max:
-            raise AgreementInvariantError(f'{subject}/{epoch}: an outcome of {len(outcome)} bytes')
+            raise AgreementInvariantError(f'an outcome of {len(outcome)} bytes is too large')
         self._now_settled(record, epoch, outcome, ((epoch, digest(outcome)),))
         self._gone_on[record.name] = record
 

@@ -66,7 +66,7 @@ def encode_outcome(outcome: EpochOutcome, bytes_max: int) -> bytes:
         data = OUTCOMES.encode(shorter)
         if len(data) <= bytes_max:
             return data
-    raise AssertionError(f'an outcome of {len(data)} bytes, and {bytes_max} are allowed')
+    raise AssertionError(f'an outcome of {len(data)} bytes exceeds the limit of {bytes_max}')
 
 
 def _shorter(outcome: EpochOutcome) -> Iterator[EpochOutcome]:

@@ -110,7 +110,7 @@ class BackupServices(NodePart):
     async def _read(self, request: Backup.Request) -> bytes | CaptureFailure | None:
         capture = self._captures.get(request.backup_id)
         if capture is None:
-            reason = f'it has restarted, or had no request for this backup in {IDLE_S:g} s'
+            reason = f'the robot has restarted, or the backup was idle for {IDLE_S:g} s'
             return CaptureFailure(Status.REFUSED, reason)
         piece: YieldingFuture[bytes | CaptureFailure] = YieldingFuture()
         capture.read(

@@ -79,21 +79,21 @@ def decode(data: bytes) -> RecordBatch:
     try:
         return _decoded(data)
     except ValueError as error:
-        raise BatchError(f'it is damaged: {error}') from None
+        raise BatchError(f'the batch is damaged: {error}') from None
 
 
 def _decoded(data: bytes) -> RecordBatch:
     found = segments.read_origin(data)
     chunk = None if found is None else chunks.chunk_at(data, found[1], found[1])
     if found is None or chunk is None:
-        raise ValueError('the checksums are wrong')
+        raise ValueError('the checksums of the batch are wrong')
     origin, at = found
     if (origin.first, origin.end) != (chunk.first, chunk.last + 1):
-        raise ValueError('its records do not match its header')
+        raise ValueError('the records of the batch do not match its header')
     definitions = Definitions()
     chunks.define(data, at, definitions)
     if len(definitions.channels) > CHANNELS_MAX:
-        raise ValueError('it has too many channels')
+        raise ValueError('the batch has too many channels')
     records = chunks.decode(data, at, definitions.channels)
     runs = chunks.runs_of(data, at)
     return RecordBatch(origin.first, origin.end, records, tuple(runs), origin.runs)

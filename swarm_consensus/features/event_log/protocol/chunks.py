@@ -220,7 +220,7 @@ def runs_of(data: bytes, at: int) -> list[ProducerRun]:
     _, _, _, first, last, _, _, count, _ = _CONTENTS.unpack_from(data, at + _MARK_AT)
     runs = _runs(_parts(data, at)[0], first, count) if count else []
     if any(run.offset > last for run in runs):
-        raise ValueError('a run is outside its chunk')
+        raise ValueError('a run of records is outside its chunk')
     return runs
 
 

@@ -114,7 +114,7 @@ def read_origin(data: bytes) -> tuple[Origin, int] | None:
     if zlib.crc32(content[_CHECKSUM_BYTES:]) != checksum:
         return None
     if form > FORMAT:
-        raise FormatError(f'it has format {form}, and this release knows {FORMAT}; update it')
+        raise FormatError(f'the segment has format {form}, newer than {FORMAT}; update this robot')
     if end > OFFSET_MAX:
         return None
     runs, fields = [], FieldReader(content, _ORIGIN.size, size)

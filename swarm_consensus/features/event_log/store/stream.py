@@ -131,7 +131,7 @@ class Stream(StreamReader):
             if self._segments:
                 self._recover()
         except OSError as error:
-            raise self._error('it cannot be opened', error) from error
+            raise self._error('the files cannot be opened', error) from error
 
     @property
     def end(self) -> int:
@@ -518,7 +518,7 @@ class Stream(StreamReader):
             for segment in old[1:]:
                 self._files.remove(segment.name)
         except OSError as error:
-            raise self._error('it cannot be compacted', error) from error
+            raise self._error('the files cannot be compacted', error) from error
         for segment in old:
             self._contents.pop(segment.name, None)
         self._segments[begin:end] = [Segment(old[0].name, old[0].first, len(data))]

@@ -159,6 +159,6 @@ class Leases:
             else:
                 raise ImageError(f'lease {lease} ends at {deadline_ms} ms, now is {time_ms} ms')
         if len(self._leases) > LEASES_MAX:
-            raise ImageError(f'{len(self._leases)} leases, there can be {LEASES_MAX}')
+            raise ImageError(f'{len(self._leases)} leases exceed the limit of {LEASES_MAX}')
         self._by_deadline.sort()
         return self

@@ -324,7 +324,7 @@ class KeyValueStore:
             self._bytes += _size(item)
             self.leases.attach(item.key, item.lease)
         if len(self._keys) > KEYS_MAX or image.time_index > index:
-            raise ImageError(f'{len(self._keys)} keys, time of {image.time_index} at {index}')
+            raise ImageError(f'too many keys, or time index {image.time_index} is after {index}')
         return self
 
 

@@ -141,7 +141,7 @@ def load(entry_point: str) -> object:
         ) from error
     for word in path.split('.'):
         if not hasattr(found, word):
-            raise RegistryError(f"'{entry_point}': there is no '{word}' in it")
+            raise RegistryError(f"'{entry_point}': there is no attribute '{word}'")
         found = getattr(found, word)
     return found
 

@@ -221,7 +221,7 @@ class MissionRow:
         except ValueError as error:
             raise ImageError(f'{what}: {error}') from error
         if self.status.closed != bool(image.ended):
-            raise ImageError(f'{what} is {self.status.name} and ended as number {image.ended}')
+            raise ImageError(f'{what} is {self.status.name}, but has end number {image.ended}')
         self.ended, self.run = image.ended, image.run
         self.worker, self.epoch, self.lease = image.worker, image.epoch, image.lease
         self.parent, self.parent_number = image.parent, image.parent_number

@@ -481,6 +481,6 @@ class Missions:
             if row.status.closed:
                 self._ended_order[row.mission] = None
         if any(each[0] not in self._open for each in image.timers):
-            raise ImageError('a timer of a mission that is not open')
+            raise ImageError('a timer belongs to a mission that is not open')
         self.timers = Timers.restored(image.timers)
         return self

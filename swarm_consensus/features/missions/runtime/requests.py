@@ -152,7 +152,7 @@ class MissionRequests:
         if not row.lease and self._registry.mission(row.name) is None:
             known = ', '.join(self._registry.missions) or 'none'
             reason = (
-                f"it waits for a robot that has the code '{row.name}'; robot "
+                f"the mission waits for a robot that has the code '{row.name}'; robot "
                 f'{self._config.robot} has: {known}'
             )
             return replace(seen, reason=reason)
@@ -161,7 +161,7 @@ class MissionRequests:
             looks = activity.scheduled.name == ROBOT_ACTIVITY and activity.attempt == 1
             if looks and not activity.robot:
                 duties = ', '.join(self._state.tasks.duties) or 'none'
-                reason = f'it looks for a robot; those that take tasks: {duties}'
+                reason = f'the mission looks for a robot; those that take tasks: {duties}'
                 return replace(seen, reason=reason)
             if robot not in ('', ANY_ROBOT, *self._log_members.robots):
                 name = activity.scheduled.name

@@ -244,7 +244,7 @@ class ModelServices(NodePart):
             if self._driver is None:
                 raise ParametersError(INACTIVE)
             if self._contributing >= CONTRIBUTIONS_MAX:
-                raise ParametersError('too many contributions wait at this robot')
+                raise ParametersError('too many contributions are queued on this robot')
             data = request.arrays.tobytes()
             self._contributing += 1
             try:

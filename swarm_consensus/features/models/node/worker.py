@@ -217,7 +217,7 @@ class ModelWorker:
             raise ParametersError('the current parameters have not arrived yet')
         if base and base != ready.result.root.hex():
             raise ParametersError(
-                f'it is based on the parameters {base[:12]}, but the current ones are '
+                f'the update is based on the parameters {base[:12]}, but the current ones are '
                 f'{ready.result.root.hex()[:12]}: continue training from those'
             )
         digest = _digest(arrays, ready.result.root, weight)

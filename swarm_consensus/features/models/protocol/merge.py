@@ -91,7 +91,7 @@ def merge(base: Vector, updates: Sequence[Update], rule: Rule) -> Vector:
     """
     ordered = sorted(updates, key=lambda update: update.robot)
     if len({update.robot for update in ordered}) < len(ordered):
-        raise ParametersError('two contributions of one robot')
+        raise ParametersError('two contributions of one robot cannot be merged')
     if len(ordered) < rule.contributions_min:
         raise ParametersError(
             f'{len(ordered)} contributions, and {rule.kind.name} with trim {rule.trim} needs '

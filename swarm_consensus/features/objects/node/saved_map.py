@@ -125,7 +125,7 @@ def decode_objects(data: bytes) -> tuple[tuple[Remembered, ...], FrameName]:
     """Parse the file contents; raise ValueError or TypeError if they are invalid."""
     found = json.loads(data)
     if not isinstance(found, dict) or found.get('version') != 1:
-        raise ValueError('its format version is not supported')
+        raise ValueError('the format version of the saved map is not supported')
     known = []
     for number, label, *position in found['objects'] if 'objects' in found else ():
         x, y, z = map(float, position)
@@ -136,5 +136,5 @@ def decode_objects(data: bytes) -> tuple[tuple[Remembered, ...], FrameName]:
         known.append(Remembered(number, label, (x, y, z)))
     founded_us, founder = found.get('frame', MAP_FRAME)
     if not (isinstance(founded_us, int) and founded_us >= 0 and isinstance(founder, str)):
-        raise ValueError('the frame of its objects has no name')
+        raise ValueError('the frame of the saved objects has no name')
     return tuple(known), (founded_us, founder)

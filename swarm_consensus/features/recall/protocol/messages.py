@@ -75,7 +75,7 @@ class Memory:
 
     def __post_init__(self) -> None:
         if len(self.place) not in (0, 2):
-            raise ValueError('a place is x and y')
+            raise ValueError('a place must be x and y')
 
     def targets(self, relation: str) -> list[str]:
         """Return the targets of the named relation, or of all relations for ''."""
@@ -134,7 +134,7 @@ class Query:
 
     def __post_init__(self) -> None:
         if any(len(each) != 3 or each[2] < 0.0 for area in self.areas for each in area):
-            raise ValueError('a circle is x, y and a distance')
+            raise ValueError('a circle must be x, y and a distance of 0 or more')
 
     @property
     def areas(self) -> list[tuple[Circle, ...]]:
@@ -229,7 +229,7 @@ class Sketch:
 
     def __post_init__(self) -> None:
         if not self.bits:
-            raise ValueError('a sketch has at least one byte')
+            raise ValueError("the sketch of a robot's memories is empty")
 
 
 @value

@@ -307,8 +307,8 @@ class Caller:
             return
         item = lane.assembler.add(fragment)
         if fragment.kind is UnitKind.OPEN:
-            raise MalformedError('a robot opens no calls')
+            raise MalformedError('a robot must not open a call to a station')
         if lane.assembler.bytes > CALL_BOUNDS[urgent].held_bytes_max:
-            raise MalformedError('the incomplete items exceed their bound')
+            raise MalformedError('the incomplete messages exceed the buffer limit')
         if item is not None:
             self.events.append(ItemArrived(call, item))

@@ -416,7 +416,7 @@ class TaskBook:
             if self.record(name) is not None:
                 raise ImageError(f"duplicate task '{name}'")
             if not 0 < record.added_index <= record.changed_index <= index:
-                raise ImageError(f"task '{name}' changed at {record.changed_index} of {index}")
+                raise ImageError(f"task '{name}' changed at invalid index {record.changed_index}")
             if record.status.ended:
                 if record.holders or record.changed_index < ended_before:
                     raise ImageError(f"task '{name}' has ended out of order, or has holders")
@@ -429,7 +429,7 @@ class TaskBook:
             self._check_holders(record)
             self._insert(record)
         if len(self._live) > TASKS_MAX or len(self._ended) > ENDED_MAX:
-            raise ImageError(f'{len(self._live)} live tasks and {len(self._ended)} ended ones')
+            raise ImageError(f'too many tasks: {len(self._live)} live, {len(self._ended)} ended')
         return self
 
     def _restore_duties(self, rows: Iterable[DutyRow], now_ms: int) -> None:
@@ -447,7 +447,7 @@ class TaskBook:
     def _check_holders(self, record: TaskRecord) -> None:
         held = record.status is not TaskStatus.OPEN
         if bool(record.award) != held or bool(record.holders) != held:
-            raise ImageError(f"task '{record.name}' is {record.status.name} by {record.holders}")
+            raise ImageError(f"task '{record.name}' is {record.status.name} with wrong holders")
         boots = dict(record.robots)
         for robot in record.holders:
             if robot not in boots or not self.on_duty(robot, boots[robot]):

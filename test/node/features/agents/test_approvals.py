@@ -192,7 +192,9 @@ def test_dashboard_approval_needs_the_token_and_must_match_the_shown_request(
                 shown = [['subject', '"mode"'], ['choice', '"night\\x9b2J"']]
                 assert question['arguments'] == shown
                 named = {'key': question['key'], 'index': question['index']}
-                assert 'give key and index' in (await post('/api/answer', **named))['error']
+                assert (
+                    'needs the fields key, index' in (await post('/api/answer', **named))['error']
+                )
                 late = {
                     'status': 'REFUSED',
                     'reason': 'too late: the question is no longer pending',

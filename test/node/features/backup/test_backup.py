@@ -273,7 +273,7 @@ def test_robots_of_the_old_swarm_do_not_mix_with_the_restored_ones(tmp_path):
         assert 'after' not in ask('r2', 'state', 'list')[1]
         assert swarm('kv', 'put', 'goal', 'old', '--robot', 'r1', '--timeout', '2')[0] == 1
         code, _, errors = ask('r2', 'backup', archive, '--force')
-        assert code == 1 and 'r1: it belongs to another generation' in errors
+        assert code == 1 and 'r1: the robot belongs to another generation' in errors
 
 
 @pytest.mark.parametrize('link', ['private', 'zenoh'])

@@ -184,7 +184,7 @@ def test_no_command_is_applied_twice(seed: int, monkeypatch: pytest.MonkeyPatch)
     [
         ((('a', 1, 0, 9),), (), 'contradicts'),
         ((('a', 1, 0, 3), ('b', 1, 0, 3)), (), 'contradicts'),
-        ((('a', 1, 0, 2), ('a', 1, 0, 3)), (), 'twice'),
+        ((('a', 1, 0, 2), ('a', 1, 0, 3)), (), 'duplicate session'),
         ((('a', 0, 0, 2),), (), 'contradicts'),
         ((('a', 1, 2, 2),), (), 'contradicts'),
         ((('a', 1, 0, 2),), ((1, 1, 5),), 'of session 1'),

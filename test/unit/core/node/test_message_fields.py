@@ -43,8 +43,8 @@ def test_ints_are_accepted_for_float_fields() -> None:
         ({'height': 'tall'}, "the field 'height'"),
         ({'height': -1}, "the field 'height'"),
         ({'data': [256]}, "the field 'data'"),
-        ({'data': 'text'}, 'it needs a list of uint8'),
-        ({'header': 3}, 'it is a std_msgs/Header, and needs a mapping of its fields'),
+        ({'data': 'text'}, 'the value must be a list of uint8'),
+        ({'header': 3}, 'a std_msgs/Header needs a mapping of its fields'),
         ({'header': {'stamp': {'sec': 0.5}}}, "the field 'header': the field 'stamp'"),
     ],
 )

@@ -55,7 +55,7 @@ def test_omitted_tensors_default_to_base_values():
         ({'w': ARRAYS['w'], 'b': ARRAYS['b']}, "no array for tensor 's'"),
         (ARRAYS | {'v': ARRAYS['b']}, "no tensor 'v'; it has 'w', 'b', 's'"),
         (ARRAYS | {'w': np.zeros(6)}, r'has shape \[6\], and the model has \[2, 3\]'),
-        (ARRAYS | {'b': np.array(['x', 'y', 'z'])}, "tensor 'b' is of <U1"),
+        (ARRAYS | {'b': np.array(['x', 'y', 'z'])}, "tensor 'b' has unsupported type <U1"),
         (ARRAYS | {'b': np.array([1, np.nan, 2])}, 'not finite'),
         (ARRAYS | {'s': np.array(1e39)}, 'not finite as float32'),
     ],

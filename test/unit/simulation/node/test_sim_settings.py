@@ -62,7 +62,10 @@ def test_namespaces_default_to_robot_names() -> None:
 @pytest.mark.parametrize(
     ('given', 'why'),
     [
-        ({'robots': []}, 'robots, objects, starts: the area takes 1 to 20 robots, not 0'),
+        (
+            {'robots': []},
+            'invalid parameter robots, objects or starts: the area takes 1 to 20 robots, not 0',
+        ),
         ({'robots': ['a', 'a']}, 'robots: duplicate name'),
         ({'robots': ['a/b']}, 'robots is "a/b", but must be'),
         ({'starts': [1.0, 2.0]}, 'starts has 2 numbers; give x, y and yaw of each of 2 robots'),

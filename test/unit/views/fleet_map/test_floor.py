@@ -108,7 +108,7 @@ def test_a_png_may_have_16_bits_or_colour_and_transparency(tmp_path, pixels):
         ({'occupied_thresh': 65}, '`occupied_thresh`'),
         ({'mode': 'binary'}, '`mode`'),
         ({'image': 'none.pgm'}, 'none.pgm: No such file'),
-        ({'image': 'floor.yaml'}, 'cannot read its image'),
+        ({'image': 'floor.yaml'}, 'cannot read the map image'),
         ({'free_thresh': 0, 'occupied_thresh': 1}, 'no free or occupied cell'),
     ],
 )
@@ -124,7 +124,7 @@ def test_wrong_map_file_type_or_missing_image_gives_a_clear_error(tmp_path):
     with pytest.raises(ValueError, match='No such file'):
         read_map_file(tmp_path / 'none.yaml')
     (tmp_path / 'floor.pgm').write_bytes(b'P5\n3 2\n255\n\x00')
-    with pytest.raises(ValueError, match='cannot read its image'):
+    with pytest.raises(ValueError, match='cannot read the map image'):
         read_map_file(path)
     path.write_text('origin: [0')
     with pytest.raises(ValueError, match='invalid YAML'):

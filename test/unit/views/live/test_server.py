@@ -309,11 +309,11 @@ def test_authorized_request_goes_to_the_leader_or_the_named_robot() -> None:
         (b'{', 'application/json', 400, 'invalid JSON'),
         (b'\xff', 'application/json', 400, 'invalid JSON'),
         (b'[]', 'application/json', 400, 'send a JSON object'),
-        (b'{}', 'text/plain', 415, 'send application/json'),
+        (b'{}', 'text/plain', 415, 'must be application/json'),
         (b'{}', 'application/json', 400, 'must not be empty'),
         (b'{"choice": 3}', 'application/json', 400, "'choice' must be of type str"),
         (b'{"expected_revision": true}', 'application/json', 400, 'must be of type int'),
-        (b'{"colour": ""}', 'application/json', 400, "there is no field 'colour', but subject"),
+        (b'{"colour": ""}', 'application/json', 400, "there is no field 'colour'; use subject"),
         (
             json.dumps(PROPOSAL | {'robot': 'r9'}).encode(),
             'application/json',
@@ -411,7 +411,7 @@ def test_release_ends_only_the_named_stops() -> None:
         assert (await ask({'stops': ['r1:7#1']}))['stops'] == ['r1:7#1']
         assert (await ask({}))['status'] == 'DECIDED'
         assert released == [['r1:7#1'], ()]
-        assert await ask({'stops': []}) == {'error': 'no stop is known here'}
+        assert await ask({'stops': []}) == {'error': 'the dashboard knows of no stop to release'}
         assert 'names of stops' in (await ask({'stops': [7]}))['error']
         assert len(released) == 2
 

@@ -48,7 +48,7 @@ class LocalServices:
         """Raise CallRefusedError if too many requests of a station wait at a service."""
         if self._unanswered[station, endpoint.key] >= REQUESTS_DEPTH:
             raise CallRefusedError(
-                f'{REQUESTS_DEPTH} such requests of "{station}" are still waiting'
+                f'{REQUESTS_DEPTH} requests of "{station}" to this service are still waiting'
             )
 
     def send(

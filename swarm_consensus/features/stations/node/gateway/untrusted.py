@@ -39,7 +39,7 @@ def read_request(kind: type, data: bytes) -> Any:
     """
     order = ORDERS.get(data[:2])
     if order is None:
-        raise ValueError('it is not CDR')
+        raise ValueError('the data is not CDR')
     reader = CdrReader(data, order)
     try:
         _Walk(reader).message(kind)
@@ -69,7 +69,7 @@ class _Walk:
             return
         self._elements += count
         if self._elements > ELEMENTS_MAX:
-            raise ValueError(f'it has more than {ELEMENTS_MAX} strings and nested messages')
+            raise ValueError(f'the data has more than {ELEMENTS_MAX} strings and nested messages')
         if element == 'string':
             for _ in range(count):
                 self._reader.text()

@@ -59,7 +59,7 @@ class BidStatement:
         if len({task for task, _ in self.bids}) != len(self.bids):
             raise ValueError('a robot bids twice for a task')
         if self.worker is not None and self.worker.robot != self.robot:
-            raise ValueError('a robot describes another one')
+            raise ValueError('the worker description belongs to another robot')
 
 
 @value

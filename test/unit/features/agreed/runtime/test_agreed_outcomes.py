@@ -55,7 +55,7 @@ def test_oversized_outcome_drops_longest_request_ids_first(
 
 
 def test_outcome_that_cannot_fit_raises_instead_of_truncating() -> None:
-    with pytest.raises(AssertionError, match='an outcome of .* bytes, and 10 are allowed'):
+    with pytest.raises(AssertionError, match='an outcome of .* bytes exceeds the limit of 10'):
         encode_outcome(EpochOutcome(epoch=1, voters=('r1', 'r2')), 10)
 
 

@@ -270,7 +270,7 @@ def test_inconsistent_state_image_is_refused() -> None:
         (replace(image, items=((*a[:5], 2), b)), 4, 'unknown lease 2'),
         (replace(image, items=((*a[:2], 0, *a[3:]), b)), 4, 'versions of key'),
         (image, 3, 'versions of key'),
-        (replace(image, items=(), time_index=9), 4, 'time of 9'),
+        (replace(image, items=(), time_index=9), 4, 'time index 9'),
         (replace(image, leases=((1, 10, 11),)), 4, 'lease 1 ends at 11 ms'),
         (replace(image, leases=((1, 10, 0),)), 4, 'lease 1 ends at 0 ms'),
         (replace(image, leases=((1, 0, 0),)), 4, 'a ttl of 0'),

@@ -222,7 +222,10 @@ def test_robot_search_reports_waiting_and_times_out() -> None:
     crew.run(1)
     crew.world.put('r2', MissionsRequest(1, 'm', '', 0, 10))
     (answer,) = crew.outputs('r2', MissionsResponse)
-    assert answer.missions[0].reason == 'it looks for a robot; those that take tasks: r1, r2, r3'
+    assert (
+        answer.missions[0].reason
+        == 'the mission looks for a robot; those that take tasks: r1, r2, r3'
+    )
     assert crew.finish('m') is MissionStatus.COMPLETED
     assert crew.result('m') == 'no robot was found in time'
 

@@ -453,7 +453,9 @@ def test_blocked_mission_reports_missing_code_or_robot() -> None:
     swarm.world.put('r2', MissionsRequest(1, '', '', 0, 10))
     (answer,) = swarm.outputs('r2', MissionsResponse)
     lost, misspelt = answer.missions
-    assert misspelt.reason.startswith("it waits for a robot that has the code 'ten_stops'; robot r")
+    assert misspelt.reason.startswith(
+        "the mission waits for a robot that has the code 'ten_stops'; robot r"
+    )
     assert lost.reason == "activity 'where' waits for 'r9', which swarm.yaml does not name"
     # The mission list is also paginated.
     for first in (0, 1):

@@ -72,7 +72,7 @@ def test_invalid_bid_statement_is_rejected(bids) -> None:
 
 
 def test_statement_describing_another_robot_is_rejected() -> None:
-    with pytest.raises(ValueError, match='describes another'):
+    with pytest.raises(ValueError, match='belongs to another robot'):
         BidStatement('r', 1, 1, (), Worker('s', 0, 0))
 
 
