@@ -36,7 +36,7 @@ class ByzantineNode(ConsensusNode):
         assert self._swarm_keys is not None, 'a liar needs a valid key'
         self._random = Random(SEED)
         self._signer = Signer(self._swarm_keys.signing_key)
-        self._others = [name for name in self._config.robots if name != self._config.robot]
+        self._receivers = [name for name in self._config.robots if name != self._config.robot]
         self._send = self._frames.send
         self._old: list[Statement] = []
         self._sequence = 0
@@ -47,7 +47,7 @@ class ByzantineNode(ConsensusNode):
             if frame.header.traffic_class != TrafficClass.AGREEMENT:
                 self._send([frame])
                 continue
-            for receiver in self._others:
+            for receiver in self._receivers:
                 self._tell(receiver, frame)
 
     def _tell(self, receiver: str, frame: Frame) -> None:
@@ -82,7 +82,7 @@ class ByzantineNode(ConsensusNode):
             return [MESSAGES.encode(old), MESSAGES.encode(message)]
         said = message
         if choice < 0.9:
-            said = turned(message, range(len(self._others) + 1))
+            said = turned(message, range(len(self._receivers) + 1))
         if choice > 0.75:
             said = replace(
                 said, echoes=tuple((proposer, digest(root)) for proposer, root in said.echoes)
@@ -91,7 +91,7 @@ class ByzantineNode(ConsensusNode):
 
     def _two_faced(self, receiver: str, piece: Piece) -> Piece:
         """Return a different input for every second receiver."""
-        if piece.digests or self._others.index(receiver) % 2:
+        if piece.digests or self._receivers.index(receiver) % 2:
             return piece
         ballot = BALLOTS.decode(piece.data)
         data = BALLOTS.encode(replace(ballot, log_likelihood=ballot.log_likelihood[::-1]))
