@@ -330,10 +330,7 @@ BY_SCENARIO: list[tuple[Callable[[pytest.MonkeyPatch], None], Callable[[], None]
         commit_by_counting_an_old_term,
         test_replication.test_figure_8_old_term_entry_is_not_committed_by_counting_replicas,
     ),
-    (
-        vote_is_not_durable,
-        test_elections.test_vote_is_persisted_before_sending_and_survives_reboot,
-    ),
+    (vote_is_not_durable, test_elections.test_vote_is_persisted_before_sending_and_survives_reboot),
     (
         a_rebooted_robot_votes_at_once,
         test_reads.test_with_leases_a_rebooted_robot_votes_only_after_an_election_timeout,

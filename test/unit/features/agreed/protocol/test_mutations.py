@@ -490,9 +490,7 @@ BY_TEST: list[tuple[Callable[[Patch], None], Callable[[], None]]] = [
     ),
     (
         half_of_n_plus_f_echoes_are_enough,
-        lambda: test_broadcast.test_echo_quorum_triggers_ready(
-            QuorumSizes(5, 1, True), 4
-        ),
+        lambda: test_broadcast.test_echo_quorum_triggers_ready(QuorumSizes(5, 1, True), 4),
     ),
     (
         one_robot_fewer_is_waited_for,
@@ -504,10 +502,7 @@ BY_TEST: list[tuple[Callable[[Patch], None], Callable[[], None]]] = [
             FIVE_CRASH
         ),
     ),
-    (
-        f_holders_are_enough,
-        test_broadcast.test_crash_mode_delivers_value_held_by_f_plus_1_robots,
-    ),
+    (f_holders_are_enough, test_broadcast.test_crash_mode_delivers_value_held_by_f_plus_1_robots),
     (
         AUX_is_counted_for_sides_that_are_not_possible,
         test_binary.test_AUX_is_not_counted_until_its_value_is_accepted,
@@ -516,10 +511,7 @@ BY_TEST: list[tuple[Callable[[Patch], None], Callable[[], None]]] = [
         CONF_says_what_is_possible,
         test_binary.test_CONF_contains_seen_values_not_all_accepted_values,
     ),
-    (
-        CONF_is_left_out,
-        test_attack.test_CONF_binds_the_value_before_the_first_coin_share,
-    ),
+    (CONF_is_left_out, test_attack.test_CONF_binds_the_value_before_the_first_coin_share),
     (
         what_was_seen_before_CONF_is_gone_on_with,
         lambda: test_attack.test_CONF_defeats_the_attack_for_any_coin(0),
@@ -540,18 +532,12 @@ BY_TEST: list[tuple[Callable[[Patch], None], Callable[[], None]]] = [
         END_counts_beside_what_the_same_robot_holds_to,
         test_binary.test_END_is_not_counted_in_addition_to_senders_vote_in_same_round,
     ),
-    (
-        who_has_decided_is_silent,
-        test_the_end.test_decided_robot_relays_support_for_slower_robot,
-    ),
+    (who_has_decided_is_silent, test_the_end.test_decided_robot_relays_support_for_slower_robot),
     (
         who_decided_because_others_had_takes_no_further_part,
         test_the_end.test_robot_decided_by_ENDs_keeps_participating_in_rounds,
     ),
-    (
-        rounds_that_are_over_here_get_no_support,
-        test_binary.test_SUPPORT_is_relayed_for_past_rounds,
-    ),
+    (rounds_that_are_over_here_get_no_support, test_binary.test_SUPPORT_is_relayed_for_past_rounds),
     (
         more_than_half_bring_a_side_out_also_with_liars,
         lambda: test_graded.test_phase_outputs_at_most_one_binary_value_for_any_vote_subset(FOUR),
