@@ -70,8 +70,8 @@ def as_logits(output: NDArray[Any], kind: OutputKind) -> NDArray[np.float64]:
         scores = kind is OutputKind.PROBABILITIES and lowest >= 0.0 < total
         if scores and float(probabilities.max()) <= 1.0:
             raise InvalidOutputError(
-                f'the answer is not {kind.value}: each is between 0 and 1, and they sum to '
-                f'{total:.4g}. So they are scores of each label by itself, as a Sigmoid gives; '
+                f'the outputs are not {kind.value}: each is between 0 and 1, but they sum to '
+                f'{total:.4g}. They look like independent scores, as a Sigmoid gives; '
                 "set output_kind to 'scores'"
             )
         raise InvalidOutputError(

@@ -294,7 +294,6 @@ class ServiceCall(Call[T]):
             self._attempts.sent()
 
     def _answered(self, pending: Future) -> None:
-        # rclpy cancels the future of a request that is dropped.
         if not self.ended:
             self.attempt(self._conclude, self._convert, pending.result(), None)
 

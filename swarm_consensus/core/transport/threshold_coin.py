@@ -92,7 +92,7 @@ class ThresholdCoin:
         """
         if len(shares) < self.threshold:
             raise ValueError(
-                f'{len(shares)} shares of the coin {name.hex()}; {self.threshold} are needed'
+                f'common coin {name.hex()} has {len(shares)} shares; {self.threshold} are needed'
             )
         robots = sorted(shares)[: self.threshold]
         unknown = [robot for robot in robots if robot not in self._places]
