@@ -23,6 +23,15 @@ import msgspec
 from rclpy.context import Context
 from rclpy.impl.implementation_singleton import rclpy_implementation as _rclpy
 
+from swarm_consensus.core.processes.interface_imports import (
+    import_type_support_alone,
+    import_types_on_use,
+)
+
+# This must run before the modules below import their message types.
+import_types_on_use()
+# ruff: noqa: E402
+
 from swarm_consensus.core.link.dds_topics import DdsTopics
 from swarm_consensus.core.link.relay_protocol import (
     EXIT_NEW_ADDRESS,
@@ -34,7 +43,6 @@ from swarm_consensus.core.link.relay_protocol import (
 from swarm_consensus.core.link.settings import LinkSettings
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.domains import link_domain
-from swarm_consensus.core.processes.interface_imports import import_type_support_alone
 from swarm_consensus.core.processes.named_peers import resolved_peers
 from swarm_consensus.core.processes.parameter_file import tool_environment
 from swarm_consensus.core.ros.dds_writes import retry_writes
