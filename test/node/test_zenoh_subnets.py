@@ -10,7 +10,7 @@ import sys
 
 import pytest
 from swarm_testing.fleet import on_hosts
-from swarm_testing.namespaces import Namespaces, ip
+from swarm_testing.namespaces import Namespaces, bring_up, ip
 from swarm_testing.zenoh_network import COMMAND, make_certificates
 
 SWARM = str(Path(sys.executable).with_name('swarm'))
@@ -35,7 +35,8 @@ class TwoSubnets(Namespaces):
         router, link = self.names[0], f'{self.tag}w'
         ip('link', 'add', link, 'type', 'veth', 'peer', 'name', 'second', 'netns', router)
         undo.callback(ip, 'link', 'del', link)
-        ip('link', 'set', link, 'master', self._bridges[1], 'up')
+        ip('link', 'set', link, 'master', self._bridges[1])
+        bring_up(link)
         ip('-n', router, 'address', 'add', '10.78.0.1/24', 'dev', 'second')
         ip('-n', router, 'link', 'set', 'second', 'up')
         for host, name in enumerate(self.names):

@@ -42,6 +42,14 @@ def ip(*arguments: str) -> None:
         raise NamespacesUnavailable(f'ip {" ".join(arguments)}: {done.stderr.strip()}')
 
 
+def bring_up(link: str) -> None:
+    """Bring up a link in the machine's own namespace, without an IPv6 address."""
+    # Chromium aborts its requests when an address appears, which fails the tests of the dashboard.
+    if Path('/proc/sys/net/ipv6').exists():
+        ip('link', 'set', link, 'addrgenmode', 'none')
+    ip('link', 'set', link, 'up')
+
+
 def _enter(descriptor: int) -> None:
     """Move this thread into a network namespace (os.setns requires Python 3.12)."""
     libc = ctypes.CDLL(None, use_errno=True)
@@ -178,14 +186,15 @@ class Namespaces(Hosts):
         for bridge in self._bridges:
             ip('link', 'add', bridge, 'type', 'bridge', 'mcast_snooping', '0')
             undo.callback(ip, 'link', 'del', bridge)
-            ip('link', 'set', bridge, 'up')
+            bring_up(bridge)
 
     def connect(self, host: int, undo: ExitStack) -> None:
         """Attach a host to the first bridge."""
         name, link = self.names[host], self._links[host]
         ip('link', 'add', link, 'type', 'veth', 'peer', 'name', self.INTERFACE, 'netns', name)
         undo.callback(ip, 'link', 'del', link)
-        ip('link', 'set', link, 'master', self._bridges[0], 'up')
+        ip('link', 'set', link, 'master', self._bridges[0])
+        bring_up(link)
 
     def cut_off(self, hosts: Iterable[int]) -> None:
         """Move the given hosts together to a separate network."""
