@@ -105,7 +105,10 @@ def test_listener_switches_from_a_stopped_swarm_to_a_running_one(ros_environment
             node = stack.enter_context(NodeProbe(f'/{name}_1', 'consensus_node'))
             speakers[name] = node.publisher(SwarmStatus, 'swarm_status', LATCHED)
             decisions = node.publisher(Decision, 'decision', LATCHED)
-            decisions.publish(Decision(subject=name, choice=name, level=3, status=1, index=1))
+            decision = Decision(subject=name, choice=name, level=3, status=1, index=1)
+            # Without a stamp, it would count as restored from a snapshot.
+            decision.stamp.sec = 1
+            decisions.publish(decision)
 
         def say(*names: str) -> None:
             for name in names:

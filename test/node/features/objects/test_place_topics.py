@@ -297,7 +297,7 @@ def test_depth_topic_without_a_publisher_is_reported(probe: NodeProbe) -> None:
         values = camera.diagnostics[-1].status[0].values if camera.diagnostics else ()
         return [each.value for each in values if 'topic-no-publisher' in each.value]
 
-    assert '/robot_1/other/depth: has no publisher; the nearest' in probe.wait_for(findings)[0]
+    assert '/robot_1/other/depth: has no publisher; the most similar' in probe.wait_for(findings)[0]
     host.end()
 
 

@@ -23,6 +23,7 @@ from swarm_consensus.core.runtime_types.events import (
     Output,
 )
 from swarm_consensus.core.runtime_types.feature_values import FeatureOutput
+from swarm_consensus.features.access.messages import KeyChangeAnnounced
 from swarm_consensus.features.stations.messages import CallEnded, ItemArrived, RobotHeard, RobotLost
 
 OF_THE_NODE = {BeginAgain, NameTaken, Notice, Outdated}
@@ -50,7 +51,7 @@ def test_every_runtime_output_has_one_handler():
     features = {kind for kind in FeatureOutput.__subclasses__() if issubclass(kind, Struct)}
     of_runtime = {*get_args(Output)} - {FeatureOutput}
     assert len(features) > 20
-    of_a_station = {CallEnded, ItemArrived, RobotHeard, RobotLost}
+    of_a_station = {CallEnded, ItemArrived, KeyChangeAnnounced, RobotHeard, RobotLost}
     for output in (features | of_runtime) - set(taken) - OF_THE_NODE - of_a_station:
         names = [field.name for field in fields(output)]
         assert 'key' in names, f'no part publishes {output.__name__}, and nobody asked for it'

@@ -41,7 +41,7 @@ def test_registry_finds_registered_missions_and_activities() -> None:
     [
         ('no function', 'write package.module:function'),
         ('no_such_module:f', 'PYTHONPATH'),
-        ('os:nothing', "there is no 'nothing'"),
+        ('os:nothing', "there is no attribute 'nothing'"),
         ('os:getcwd', '`async def`'),
         (lambda mission, given: None, '`async def`'),
         ('x' * 200 + ':f', 'importing'),

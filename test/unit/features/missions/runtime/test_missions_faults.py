@@ -78,7 +78,7 @@ def test_each_activity_completes_once_under_faults(seed: int) -> None:
 def test_injected_faults_affect_missions() -> None:
     """The injected faults really affect missions, so the other tests are meaningful."""
     lost, workers, twice = 0, 0, 0
-    for seed in range(3):
+    for seed in range(6):
         swarm = storm(seed, 6)
         for number in range(6):
             swarm.finish(f'm{number}', 120)

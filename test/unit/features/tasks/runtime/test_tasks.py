@@ -621,7 +621,7 @@ def test_mismatched_bid_settings_are_reported_with_robot_and_setting() -> None:
         (text,) = warned[robot]
         assert text.startswith(
             "'r3' bids for tasks by other settings than this robot: tasks_discount is 0.9 there "
-            'and 0.999 here. Who'
+            'and 0.999 here. Tasks'
         )
         status = swarm.outputs(robot, StatusReport)[-1].status
         assert status.task_problems == (text,)
@@ -641,7 +641,7 @@ def test_settings_mismatch_clears_when_robot_returns_with_equal_settings() -> No
     swarm.run(4.0)
     status = swarm.outputs('r1', StatusReport)[-1].status
     (problem,) = status.task_problems
-    assert 'tasks_method is greedy there and cbba here. Who' in problem
+    assert 'tasks_method is greedy there and cbba here. Tasks' in problem
     swarm.world.crash('r3')
     swarm.world.configure('r3', lambda config: config.having(PATIENT))
     swarm.world.start('r3')
