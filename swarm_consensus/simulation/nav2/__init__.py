@@ -1,0 +1,1 @@
+"""A model of Nav2 for the simulations and the tests. Only `server` imports ROS."""
