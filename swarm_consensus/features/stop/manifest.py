@@ -59,7 +59,7 @@ MANIFEST = Manifest(
             'node.velocity_gate',
             validator='settings:validate_gate',
             publishes=('gate_state', 'gate_hold', 'cmd_vel'),
-            subscribes=('stop_state', 'cmd_vel_in'),
+            subscribes=('stop_state', 'cmd_vel_in', 'hold_motion'),
         ),
     ),
     names=(
@@ -101,6 +101,14 @@ MANIFEST = Manifest(
             'cmd_vel_in',
             'geometry_msgs/msg/TwistStamped',
             'Velocities of the controller, to velocity_gate.',
+            overridable=False,
+            rank=18,
+            stations=LOCAL,
+        ),
+        topic(
+            'hold_motion',
+            'std_msgs/msg/String',
+            'Why velocity_gate must hold this robot; empty to release it.',
             overridable=False,
             rank=18,
             stations=LOCAL,

@@ -3,7 +3,8 @@ velocity_gate: forwards controller velocities to the base, or holds the robot at
 
 It holds the robot from startup until consensus_node reports that no stop is active, and whenever
 that node is silent. It also holds on an invalid velocity, a second publisher that bypasses the
-gate, or a message type it cannot match, and reports these holds on `gate_hold`.
+gate, a message type it cannot match, or on request (`hold_motion`), and reports these holds on
+`gate_hold`. It sends a zero if the controller falls silent in motion.
 """
 
 from __future__ import annotations
@@ -89,6 +90,7 @@ class VelocityGateNode(ManagedNode):
         self._holds = self._advertise(String, 'gate_hold', reliable)
         self._subscribe(Odometry, 'odom', self._on_odometry, newest)
         self._subscribe(StopState, 'stop_state', self._on_order, latched)
+        self._subscribe(String, 'hold_motion', self._on_hold, reliable)
         # Use the steady clock: the robot must stop even while simulated time is paused.
         clock = Clock(clock_type=ClockType.STEADY_TIME)
         timer = self.create_timer(PERIOD_S, self._tick, clock=clock)
@@ -139,6 +141,11 @@ class VelocityGateNode(ManagedNode):
         stamp_ms = message.header.stamp.sec * 1000 + message.header.stamp.nanosec // 1_000_000
         self._gate.measure(*_speeds(message.twist.twist), _now_ms(), pose, stamp_ms)
 
+    def _on_hold(self, message: String) -> None:
+        assert self._gate is not None
+        self._gate.hold(message.data, _now_ms())
+        self._look()
+
     def _on_order(self, message: StopState) -> None:
         assert self._gate is not None
         order = GateOrder(message.held, message.incarnation, message.hold)
@@ -183,6 +190,8 @@ class VelocityGateNode(ManagedNode):
             return
         if not self._ticks % FOLLOW_TICKS:
             self._follow_types()
+        if self._gate is not None and self._gate.input_ended(_now_ms()):
+            self._halt()
         self._ticks += 1
         if self._ticks % 2:
             self._bypass = self._velocities.bypass()

@@ -16,6 +16,11 @@ from swarm_consensus.features.stop.protocol.rest import DEFAULT_POSE, OdometryPo
 # The hold after an invalid velocity must expire: it makes the worker cancel its goal, and then no
 # valid velocity may ever follow.
 INVALID_MS = 1000
+# A controller that is silent for this long while it asks for motion is assumed to have died.
+INPUT_MS = 500
+# A requested hold ends once the controller has asked for no motion for this long: after a release,
+# and if the requester is silent. The latter exceeds the 5 s that Nav2 waits in a recovery.
+RELEASED_MS, ABANDONED_MS = 1000, 10_000
 
 
 @value
@@ -50,6 +55,9 @@ class VelocityGate:
         self._order = GateOrder(held=True, incarnation=0, hold=0)
         self._ordered_ms = 0
         self._invalid_until_ms = 0
+        self._moving_ms: int | None = None
+        self._hold = ''
+        self._hold_ms = self._quiet_ms = 0
 
     @property
     def order(self) -> GateOrder:
@@ -64,6 +72,23 @@ class VelocityGate:
         self._order = order
         self._ordered_ms = now_ms
 
+    def hold(self, reason: str, now_ms: int) -> None:
+        """Start or renew a hold that another node requests; an empty reason releases it."""
+        if reason:
+            self._hold, self._hold_ms, self._quiet_ms = reason, now_ms, ABANDONED_MS
+        else:
+            self._quiet_ms = min(self._quiet_ms, RELEASED_MS)
+
+    def _is_held(self, now_ms: int) -> bool:
+        return now_ms < self._hold_ms + self._quiet_ms
+
+    def input_ended(self, now_ms: int) -> bool:
+        """Return True once if the input has ended in motion, so that the base needs a zero."""
+        ended = self._moving_ms is not None and now_ms - self._moving_ms >= INPUT_MS
+        if ended:
+            self._moving_ms = None
+        return ended
+
     def fault(self, now_ms: int) -> str:
         """
         Return why the gate itself holds the robot, or '' if it does not.
@@ -72,6 +97,8 @@ class VelocityGate:
         """
         if now_ms < self._invalid_until_ms:
             return 'the controller sends a velocity that is not finite'
+        if self._is_held(now_ms):
+            return self._hold
         # An order without an incarnation may be older than this gate.
         if not self._order.incarnation:
             return 'consensus_node has not said yet whether a stop holds'
@@ -86,6 +113,9 @@ class VelocityGate:
     def command(self, linear: float, angular: float, now_ms: int) -> None:
         """Process a velocity command from the controller."""
         self._invalid_until_ms = 0 if math.isfinite(linear + angular) else now_ms + INVALID_MS
+        self._moving_ms = now_ms if linear or angular else None
+        if (linear or angular) and self._is_held(now_ms):
+            self._hold_ms = now_ms
         if self.is_open(now_ms):
             self._rest.command(linear, angular, now_ms)
 

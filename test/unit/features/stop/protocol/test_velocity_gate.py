@@ -43,3 +43,27 @@ def test_rest_requires_sustained_low_speed_under_current_order() -> None:
     gate.measure(math.nan, 0.0, 1000)
     assert gate.motion(1000) is Motion.STOPPING
     assert gate.motion(2000) is Motion.UNKNOWN
+
+
+def test_input_that_ends_in_motion_needs_one_zero() -> None:
+    gate = VelocityGate(0, 0.01, 0.01)
+    for at_ms, speeds, ends in ((0, (0.5, 0), True), (2000, (0, 0), False), (4000, (0, 1), True)):
+        gate.command(*speeds, at_ms)
+        assert [gate.input_ended(at_ms + ms) for ms in (499, 500, 900)] == [False, ends, False]
+
+
+def test_requested_hold_ends_only_after_the_controller_has_stopped() -> None:
+    gate = VelocityGate(0, 0.01, 0.01)
+    gate.obey(FREE, 0)
+    for start_ms, released, quiet_ms in ((0, True, 1000), (100_000, False, 10_000)):
+        gate.hold('runaway', start_ms)
+        if released:
+            gate.hold('', start_ms + 10)
+        for now_ms in range(start_ms, start_ms + 30_001, 500):
+            gate.command(0.5, 0.0, now_ms)
+            assert gate.fault(now_ms) == 'runaway'
+        gate.command(0.0, 0.0, now_ms + 500)
+        assert not gate.is_open(now_ms + quiet_ms - 1) and gate.is_open(now_ms + quiet_ms)
+        gate.hold('', now_ms + quiet_ms)
+        gate.command(0.5, 0.0, now_ms + quiet_ms)
+        assert gate.is_open(now_ms + quiet_ms)
