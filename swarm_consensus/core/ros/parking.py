@@ -8,7 +8,7 @@ future, which yields itself, is done. This is used with every version of rclpy:
   a whole core and Python's global lock, which delays the thread of the runtime.
 - Later versions park coroutines, but 7.1.11 and 9.1.5 lose an exception raised after an `await`.
 
-It uses only public rclpy API: `create_task`, `add_done_callback` and `send_response`.
+Parking uses only public rclpy API: `create_task`, `add_done_callback` and `send_response`.
 """
 
 from __future__ import annotations
@@ -25,6 +25,7 @@ from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.task import Future
 
 if TYPE_CHECKING:
+    from rclpy.client import Client
     from rclpy.context import Context
     from rclpy.executors import Executor
     from rclpy.node import Node
@@ -167,10 +168,51 @@ def _raise(error: Exception) -> None:
     raise error
 
 
+class _EarlyResponses:
+    """
+    Mixin that makes EventsExecutor take a response that arrived while it added the client.
+
+    rmw_fastrtps counts the unread responses and then installs its listener. A response that arrives
+    in between raises no event, and would stay in DDS until the next one.
+    """
+
+    def __init__(self, **options: Any) -> None:
+        super().__init__(**options)
+        self._clients: weakref.WeakSet[Client] = weakref.WeakSet()
+
+    def add_node(self, node: Node) -> bool:
+        """Add a node, which may have sent requests already."""
+        added: bool = cast('Executor', super()).add_node(node)
+        self.wake()
+        return added
+
+    def wake(self) -> None:
+        """Queue the update of the entities, and after it a check of each new client."""
+        executor = cast('Executor', super())
+        clients = [each for node in executor.get_nodes() for each in tuple(node.clients)]
+        executor.wake()
+        for client in clients:
+            if client not in self._clients:
+                self._clients.add(client)
+                executor.create_task(_take_responses, client, self)
+
+
+def _take_responses(client: Client, executor: Executor) -> None:
+    # The client may have been destroyed, and a request may have been cancelled.
+    with suppress(InvalidHandle), client.handle:
+        while (taken := client.handle.take_response(client.srv_type.Response))[0] is not None:
+            try:
+                future = client.get_pending_request(taken[0].request_id.sequence_number)
+            except KeyError:
+                continue
+            future._set_executor(executor)
+            future.set_result(taken[1])
+
+
 def parking_events_executor(context: Context) -> Executor:
     """Return a Kilted EventsExecutor that parks coroutines."""
 
-    class ParkingEventsExecutor(_Parking, rclpy_implementation.EventsExecutor):
+    class ParkingEventsExecutor(_Parking, _EarlyResponses, rclpy_implementation.EventsExecutor):
         pass
 
     # Like rclpy.experimental, dump tracebacks on native crashes and stop with the context.

@@ -15,6 +15,7 @@ import pytest
 import rclpy
 from rclpy.action import ActionClient, ActionServer
 from rclpy.callback_groups import ReentrantCallbackGroup
+from rclpy.impl.implementation_singleton import rclpy_implementation
 from swarm_testing.patience import WAIT_S as LIMIT_S
 from swarm_testing.resumed import Counted
 
@@ -346,3 +347,36 @@ def test_service_can_be_destroyed_while_callback_is_parked(executor: Any, node: 
     after = executor.create_task(lambda: None)
     turn(executor, after.done)
     assert not asked.done()
+
+
+def test_response_without_an_event_reaches_a_new_client(context: Any) -> None:
+    """Fast DDS raises no event for a response that arrives while the executor adds the client."""
+    ours, of_server = executors.make_executor(context), parking.parking_single_executor(context)
+    if type(ours).__name__ != 'ParkingEventsExecutor':
+        pytest.skip('only EventsExecutor depends on events')
+    node = rclpy.create_node('early', context=context)
+    of_server.add_node(node)
+    node.create_service(Propose, 'early', lambda _, response: response)
+    caller = rclpy.create_node('caller', context=context)
+    client = caller.create_client(Propose, 'early')
+    turn(of_server, client.service_is_ready)
+    asked = client.call_async(Propose.Request())
+    waiting = rclpy_implementation.WaitSet(0, 0, 0, 1, 0, 0, context.handle)
+
+    def arrived() -> bool:
+        waiting.clear_entities()
+        waiting.add_client(client.handle)
+        waiting.wait(0)
+        return bool(waiting.get_ready_entities('client'))
+
+    turn(of_server, arrived)
+    # The executor loses sight of the client before it listens, so there is no event.
+    holder = executors._NoNode()
+    holder.clients = [client]
+    ours.add_node(holder)
+    holder.clients.clear()
+    turn(ours, asked.done)
+    for each in ours, of_server:
+        each.shutdown()
+    caller.destroy_node()
+    node.destroy_node()
