@@ -11,26 +11,10 @@ from rclpy.node import Node
 from rclpy.qos import QoSProfile
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.transforms import BASE_FRAMES, TransformBuffer
 from swarm_consensus.core.ros.transform_topics import feed_transforms
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
-
-
-@value
-class RobotLocation:
-    """
-    The pose of a robot in the map frame.
-
-    :param stamp_ns: None if all transforms are static, so neither motion nor rest can be detected.
-    :param smooth: x, y and yaw in the frame of its odometry, which does not jump.
-    """
-
-    stamp_ns: int | None
-    x_m: float
-    y_m: float
-    yaw: float
-    smooth: tuple[float, float, float]
+from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
 
 
 class RobotLocator:

@@ -5,17 +5,21 @@ from __future__ import annotations
 import math
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.features.tasks.protocol.execution.battery import FULL_MAX, BatteryUnit
 
 SECOND = 1_000_000_000
 # The battery level becomes unknown after this long without a message.
 BATTERY_SILENCE_NS = 60 * SECOND
-# BatteryState.percentage is a fraction, but many drivers publish percent. A full battery may read
-# slightly too high in either unit.
-FULL_MAX = 1.1
-# After this many consecutive readings above PERCENT_MIN, low readings also count as percent.
-PERCENT_READINGS, PERCENT_MIN = 3, 2.0
 # The backoff after failures doubles up to this limit.
 PAUSE_NS_MAX = 60 * SECOND
+
+
+@value
+class Refusal:
+    """Why a robot takes no tasks: a short code for programs, and a sentence."""
+
+    code: str
+    text: str
 
 
 @value
@@ -46,7 +50,8 @@ class Duty:
         self._level: float | None = None
         self._measured = False
         self._heard_ns: int | None = None
-        self._percent_readings = 0
+        self._unit = BatteryUnit()
+        self._unclear = False
         self._empty = False
         self._failures = 0
         self._paused_until_ns = 0
@@ -56,24 +61,20 @@ class Duty:
         """Process a battery reading; the arguments are sensor_msgs/BatteryState fields."""
         if self._silent(now_ns):
             # The driver may have been replaced.
-            self._percent_readings = 0
+            self._unit = BatteryUnit()
         self._heard_ns = now_ns
-        if self._percent_readings < PERCENT_READINGS:
-            clear = PERCENT_MIN < percentage <= 100.0 * FULL_MAX
-            self._percent_readings = self._percent_readings + 1 if clear else 0
-        levels = self._fraction(percentage), charge / capacity if capacity > 0.0 else math.nan
+        ratio = charge / capacity if capacity > 0.0 and charge > 0.0 else math.nan
+        read: float | None = percentage / 100.0 if self._settings.unit == 'percent' else percentage
+        if self._settings.unit == 'auto':
+            read = self._unit.level(now_ns, percentage, ratio)
+        self._unclear = read is None
+        levels = read or 0.0, ratio
         # Exactly 0 is the default of a field that the driver has not filled in.
         level = next((each for each in levels if 0.0 < each <= FULL_MAX), None)
         self._measured = level is not None
         if level is not None:
             enough = self._settings.charged if self._empty else self._settings.reserve
             self._level, self._empty = min(level, 1.0), level < enough
-
-    def _fraction(self, percentage: float) -> float:
-        percent = self._settings.unit == 'percent'
-        if self._settings.unit == 'auto':
-            percent = percentage > FULL_MAX or self._percent_readings == PERCENT_READINGS
-        return percentage / 100.0 if percent else percentage
 
     def _silent(self, now_ns: int) -> bool:
         return self._heard_ns is not None and now_ns - self._heard_ns > BATTERY_SILENCE_NS
@@ -98,6 +99,16 @@ class Duty:
         self._paused_until_ns = now_ns + pause_ns
         self._reason = reason
 
+    def resume(self) -> None:
+        """End the backoff, because its cause has been removed."""
+        self._paused_until_ns = 0
+
+    def code(self, now_ns: int) -> str:
+        """Return the code that goes with a `refusal`."""
+        if now_ns < self._paused_until_ns:
+            return 'failure'
+        return 'battery_unknown' if self.level(now_ns) is None else 'battery_low'
+
     def refusal(self, now_ns: int) -> str:
         """Return why the robot declines tasks, or '' if it accepts them."""
         if now_ns < self._paused_until_ns:
@@ -106,6 +117,8 @@ class Duty:
             return ''
         if self._silent(now_ns):
             return f'no message from its battery for {BATTERY_SILENCE_NS // SECOND} s'
+        if not self._measured and self._unclear:
+            return 'its battery percentage may be a fraction or per cent; set battery_unit'
         if not self._measured:
             return (
                 'its battery percentage is 0, unset or invalid; battery_reserve: 0 disables the '

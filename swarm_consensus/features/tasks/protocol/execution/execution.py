@@ -27,6 +27,8 @@ CONFIRM_NS = 2 * SECOND
 ROLL_OUT_NS = 2 * SECOND
 # Recoveries extend the stuck timeout up to this factor, since a behaviour tree may retry forever.
 RECOVERY_FACTOR = 10
+# Nav2 may report success at its previous goal, so a goal is sent again this often.
+RESENDS_MAX = 2
 
 
 class CallEnd(Enum):
@@ -108,6 +110,7 @@ class ExecutionInput:
     :param turned_ns: when the robot was last seen turning.
     :param recovered_ns: when the navigator last started a recovery.
     :param taken_over: whether the navigator is executing another client's goal.
+    :param drift_m: how far the task's object may be from the location by now.
     """
 
     way_m: float | None
@@ -117,6 +120,7 @@ class ExecutionInput:
     turned_ns: int = 0
     recovered_ns: int = 0
     taken_over: bool = False
+    drift_m: float = 0.0
 
 
 class TaskExecution:
@@ -125,11 +129,13 @@ class TaskExecution:
 
     :ivar result: the result; None until the task has ended.
     :ivar overdue: why the task is kept although the robot should have stopped by now, or ''.
+    :ivar runaway: whether the robot is overdue because it still drives.
     """
 
     def __init__(self, plan: ExecutionPlan, now_ns: int) -> None:
         self.result: ExecutionResult | None = None
         self.overdue = ''
+        self.runaway = False
         self._plan = plan
         self._begun_ns = now_ns
         self._call = _NONE
@@ -144,10 +150,21 @@ class TaskExecution:
         self._coming_ns = 0
         self._cancel_ns = 0
         self._moved = False
+        self._resends = 0
+
+    @property
+    def driving(self) -> bool:
+        """Whether the robot has been sent to the location, and the work has not started."""
+        return self._call == DRIVE and self._work_ns is None
+
+    @property
+    def under_way(self) -> int | None:
+        """The call that is in progress."""
+        return self._call if self._under_way else None
 
     def follow(self) -> None:
         """Redirect the robot to the task's new location, unless the work has started."""
-        self._moved = self._call == DRIVE and self._work_ns is None
+        self._moved, self._resends = self.driving, 0
 
     def stop(self, now_ns: int) -> None:
         """Request a stop; `result` is set once the robot has stopped."""
@@ -160,13 +177,13 @@ class TaskExecution:
 
     def step(self, now_ns: int, sight: ExecutionInput) -> list[Effect]:
         """Advance as far as possible and return the calls to start or cancel."""
+        self.runaway = False
         if self.result is not None:
             return []
         if self._moved and self._coming is None:
             # A navigator drops its current goal when it receives a new one.
             self._moved, self._end = False, None
-            self._under_way, self._call_ns = True, now_ns
-            return [StartCall(DRIVE)]
+            return self._begin(now_ns, DRIVE)
         if self._under_way:
             if self._end is None:
                 return self._wait(now_ns, sight)
@@ -189,6 +206,7 @@ class TaskExecution:
             return
         elif _moves(now_ns, sight) and not sight.taken_over:
             self.overdue = f'the robot still moves ({result.reason})'
+            self.runaway = self.driving
         else:
             self.result = result
 
@@ -219,6 +237,7 @@ class TaskExecution:
         if late:
             state = 'the robot still moves' if _moves(now_ns, sight) else f'{self._name()} goes on'
             self.overdue = f'{state} after the request to cancel'
+            self.runaway = drives and _moves(now_ns, sight)
         if now_ns < self._cancel_ns:
             return []
         self._cancel_ns = now_ns + CANCEL_AGAIN_NS
@@ -254,29 +273,32 @@ class TaskExecution:
         """Start the next step; no call is active."""
         plan = self._plan
         if self._call == _NONE:
-            return self._begin(now_ns)
+            return self._begin(now_ns, DRIVE)
         if self._work_ns is None:
             if sight.way_m is None:
                 return []
             since_ns = now_ns - self._begun_ns
             if sight.way_m > plan.near_m:
+                if self._resends < RESENDS_MAX:
+                    self._resends += 1
+                    return self._begin(now_ns, DRIVE)
                 reason = f'the navigator has ended {sight.way_m:.1f} m from the place'
                 self._come_to(ExecutionOutcome.FAILED, reason, now_ns)
                 return []
-            if since_ns < plan.opens_ns:
+            if since_ns < plan.opens_ns or sight.way_m + sight.drift_m > plan.near_m:
                 return []
             if 0 < plan.closes_ns < since_ns:
                 self._come_to(ExecutionOutcome.FAILED, 'it was too late to begin the work', now_ns)
                 return []
             self._work_ns = now_ns
         if self._call < len(plan.works):
-            return self._begin(now_ns)
+            return self._begin(now_ns, self._call + 1)
         if now_ns - max(self._work_ns, self._call_ns) >= plan.stay_ns:
             self.result = ExecutionResult(ExecutionOutcome.DONE)
         return []
 
-    def _begin(self, now_ns: int) -> list[Effect]:
-        self._call += 1
+    def _begin(self, now_ns: int, call: int) -> list[Effect]:
+        self._call = call
         self._under_way, self._call_ns = True, now_ns
         return [StartCall(self._call)]
 

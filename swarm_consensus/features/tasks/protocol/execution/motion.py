@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections import deque
 import math
 
+from swarm_consensus.core.base.values import value
+
 SECOND = 1_000_000_000
 # A robot is at rest if it stays within these limits for REST_NS, with enough samples.
 REST_NS = 2 * SECOND // 5
@@ -12,6 +14,22 @@ REST_M, REST_RAD = 0.015, 0.05
 REST_SIGHTS = 3
 # Progress thresholds, larger than the sway of a stuck robot.
 MOVED_M, TURNED_RAD = 0.1, 0.25
+
+
+@value
+class RobotLocation:
+    """
+    The pose of a robot in the map frame.
+
+    :param stamp_ns: None if all transforms are static, so neither motion nor rest can be detected.
+    :param smooth: x, y and yaw in the frame of its odometry, which does not jump.
+    """
+
+    stamp_ns: int | None
+    x_m: float
+    y_m: float
+    yaw: float
+    smooth: tuple[float, float, float]
 
 
 class MotionHistory:

@@ -1,0 +1,246 @@
+"""The logic of nav_worker: when its robot takes tasks, how it executes one, and what it reports."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+import functools
+import math
+from typing import Protocol
+
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.features.tasks.protocol.execution.duty import Duty, Refusal
+from swarm_consensus.features.tasks.protocol.execution.execution import (
+    DRIVE,
+    ROLL_OUT_NS,
+    SECOND,
+    ExecutionInput,
+    ExecutionOutcome,
+    ExecutionPlan,
+    ExecutionResult,
+    StartCall,
+    TaskExecution,
+)
+from swarm_consensus.features.tasks.protocol.execution.motion import MotionHistory, RobotLocation
+from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Place, Told
+
+TAKEN_OVER = 'another client has sent the robot a navigation goal'
+RUNAWAY = 'the robot moved on after its navigation goal was cancelled or lost'
+# Age of a moving object's place on arrival, and the longest interval between two of its places.
+PLACE_LAG_NS, PLACE_PERIOD_NS = SECOND // 2, 5 * SECOND // 2
+# A robot is reported after it has had goals for this long without moving, and stays so for a while.
+STALL_NS, STALL_KEPT_NS = 30 * SECOND, 120 * SECOND
+
+
+class Driver(Protocol):
+    """A way to drive the robot; `Nav2Driver` describes the attributes."""
+
+    recovered_ns: int
+    taken_over: bool
+    available: bool
+
+    def refusal(self, now_ns: int, busy: bool) -> Refusal | None:
+        """Return why it cannot drive; `busy` says whether a drive is expected to be active."""
+
+    def drive(self, now_ns: int, place: Place, yaw: float, told: Told) -> None:
+        """Drive to a place. This replaces the previous drive, whose `told` is not called."""
+
+    def cancel(self) -> None:
+        """Request the end of the drive; safe to call repeatedly."""
+
+
+# Starts the work with an index in the plan, and returns the function that cancels it.
+StartWork = Callable[[int, Told], Callable[[], object]]
+
+
+class _Run:
+    """A task in progress."""
+
+    def __init__(self, now_ns: int, place: Place, plan: ExecutionPlan, work: StartWork) -> None:
+        self.execution = TaskExecution(plan, now_ns)
+        self.near_m = plan.near_m
+        self.work = work
+        self.cancels: dict[int, Callable[[], object]] = {}
+        self.place = self.goal = place
+        self.place_ns = now_ns
+        self.place_speed = 0.0
+        self.stopped = False
+
+    def drift_m(self, now_ns: int) -> float:
+        age_ns = now_ns - self.place_ns
+        return self.place_speed * (age_ns + PLACE_LAG_NS) / SECOND * (age_ns < PLACE_PERIOD_NS)
+
+
+class WorkerCore:
+    """
+    One robot's worker. Call `locate` and `step` periodically, also without a task.
+
+    :ivar located: the robot's pose, or the reason why it is unknown.
+    :ivar gate_hold: why the gate must block the robot's velocities, or ''.
+    """
+
+    def __init__(self, now_ns: int, duty: Duty, driver: Driver) -> None:
+        self.duty = duty
+        self.located: RobotLocation | str = 'it is starting'
+        self.gate_hold = ''
+        self._driver = driver
+        self._motion = MotionHistory(now_ns)
+        self._run: _Run | None = None
+        self._held = ''
+        self._available = False
+        self._stepped_ns = self._runaway_ns = now_ns
+        # Time with a goal since the robot last moved, and when that was last counted.
+        self._stalled_ns = self._stalled_at_ns = 0
+
+    def locate(self, now_ns: int, located: RobotLocation | str) -> None:
+        """Record the robot's pose, or the reason why it is unknown."""
+        self.located = located
+        if not isinstance(located, str) and located.stamp_ns is not None:
+            self._motion.see(now_ns, located.stamp_ns, *located.smooth)
+
+    def hold(self, now_ns: int, reason: str | None) -> None:
+        """Record why a stop or the gate holds the robot; None if it may move."""
+        self._held = '' if reason is None else f'it must not move: {reason}'
+        if self._held and self._run is not None:
+            # Stop now, without waiting for the swarm to learn that the robot takes no tasks.
+            self._run.execution.stop(now_ns)
+
+    def refusal(self, now_ns: int) -> Refusal | None:
+        """Return why the robot takes no tasks."""
+        if self.gate_hold:
+            return Refusal('nav2_runaway', f'it must not move: {self.gate_hold}')
+        if self._held:
+            return Refusal('stop', self._held)
+        if isinstance(self.located, str):
+            return Refusal('not_localized', self.located)
+        if refusal := self._driver.refusal(now_ns, self._run is not None):
+            return refusal
+        text = self.duty.refusal(now_ns)
+        return Refusal(self.duty.code(now_ns), text) if text else None
+
+    @property
+    def off_duty(self) -> bool:
+        """Whether a refusal is more than a pause: the battery is low, and the robot has stopped."""
+        return self._run is None and self.duty.needs_charge
+
+    @property
+    def overdue(self) -> str:
+        """Why the task is kept although the robot should have stopped by now, or ''."""
+        return '' if self._run is None else self._run.execution.overdue
+
+    def findings(self, now_ns: int) -> list[Finding]:
+        """Return the problems that no refusal shows."""
+        if self._stalled_ns < STALL_NS or now_ns - self._stalled_at_ns > STALL_KEPT_NS:
+            return []
+        text = f'the robot has not moved in {self._stalled_ns // SECOND} s of navigation'
+        return [Finding('robot-stuck', text, 'check its lidar, its motors and its surroundings')]
+
+    def begin(
+        self, now_ns: int, place: Place, plan: ExecutionPlan, work: StartWork
+    ) -> ExecutionResult | None:
+        """Start a task; return its result if the robot refuses it."""
+        if refusal := self.refusal(now_ns):
+            # The swarm may still assign tasks for up to a second, until it learns of the refusal.
+            return ExecutionResult(ExecutionOutcome.HANDED_BACK, refusal.text)
+        if self._driver.taken_over:
+            # A mission may have just sent a goal; refuse tasks while it controls the robot.
+            self.duty.went_wrong(now_ns, TAKEN_OVER)
+            return ExecutionResult(ExecutionOutcome.HANDED_BACK, TAKEN_OVER)
+        self._run, self._stepped_ns = _Run(now_ns, place, plan, work), now_ns
+        return None
+
+    def move(self, now_ns: int, place: Place) -> None:
+        """Record the place of the task; it changes when the task's object moves."""
+        run = self._run
+        if run is None or place == run.place:
+            return
+        interval_ns = min(max(now_ns - run.place_ns, PLACE_LAG_NS // 2), PLACE_PERIOD_NS)
+        run.place_speed = math.dist(place[:2], run.place[:2]) * SECOND / interval_ns
+        run.place, run.place_ns = place, now_ns
+        if math.dist(run.goal[:2], place[:2]) > run.near_m / 2:
+            run.execution.follow()
+
+    def stop(self, now_ns: int) -> None:
+        """Stop the task by order of the swarm; `step` returns a result once the robot stands."""
+        if self._run is not None:
+            self._run.stopped = True
+            self._run.execution.stop(now_ns)
+
+    def step(self, now_ns: int) -> ExecutionResult | None:
+        """Advance; return the report of a task once. An empty reason means the stop order's."""
+        if self._driver.available and not self._available:
+            self.duty.resume()
+        self._available = self._driver.available
+        run = self._run
+        self._count_stall(now_ns, run is not None and run.execution.under_way == DRIVE)
+        if run is not None:
+            for effect in run.execution.step(now_ns, self._sight(now_ns, run)):
+                if isinstance(effect, StartCall):
+                    self._start(now_ns, run, effect.call)
+                else:
+                    run.cancels[effect.call]()
+        if run is not None and run.execution.runaway and not self._driver.taken_over:
+            # Nav2's controller drives its whole path if bt_navigator dies.
+            self.gate_hold, self._runaway_ns = RUNAWAY, now_ns
+        elif now_ns - self._runaway_ns > ROLL_OUT_NS:
+            # The gate stays closed by itself while its input asks for motion.
+            self.gate_hold = ''
+        if run is None or run.execution.result is None:
+            return None
+        self._run = None
+        return self._report(now_ns, run, run.execution.result)
+
+    def _count_stall(self, now_ns: int, driving: bool) -> None:
+        if self._motion.moved_ns > self._stalled_at_ns:
+            self._stalled_ns = 0
+        if driving and not isinstance(self.located, str) and self.located.stamp_ns is not None:
+            self._stalled_ns += now_ns - self._stepped_ns
+            self._stalled_at_ns = now_ns
+        self._stepped_ns = now_ns
+
+    def _sight(self, now_ns: int, run: _Run) -> ExecutionInput:
+        at = self.located
+        return ExecutionInput(
+            way_m=None if isinstance(at, str) else math.dist((at.x_m, at.y_m), run.place[:2]),
+            resting=self._motion.resting(now_ns),
+            moved_ns=self._motion.moved_ns,
+            served=self._driver.available,
+            turned_ns=self._motion.turned_ns,
+            recovered_ns=self._driver.recovered_ns,
+            taken_over=self._driver.taken_over,
+            drift_m=run.drift_m(now_ns),
+        )
+
+    def _start(self, now_ns: int, run: _Run, call: int) -> None:
+        told = functools.partial(run.execution.ended, call)
+        if call != DRIVE:
+            run.cancels[call] = run.work(call - 1, told)
+            return
+        run.goal, run.cancels[call], yaw = run.place, self._driver.cancel, 0.0
+        if not isinstance(self.located, str):
+            dx, dy = run.place[0] - self.located.x_m, run.place[1] - self.located.y_m
+            # Face the direction of travel; a robot that is already there keeps its heading.
+            yaw = self.located.yaw if math.hypot(dx, dy) < run.near_m else math.atan2(dy, dx)
+        self._driver.drive(now_ns, run.place, yaw, told)
+
+    def _report(self, now_ns: int, run: _Run, result: ExecutionResult) -> ExecutionResult:
+        if result.outcome is ExecutionOutcome.DONE:
+            self.duty.went_well()
+            self._stalled_ns = 0
+            return result
+        if self._held and not self.gate_hold:
+            return ExecutionResult(ExecutionOutcome.HANDED_BACK, self._held)
+        outage = self._driver.refusal(now_ns, True) if run.execution.driving else None
+        if outage is not None and outage.code in ('nav2_missing', 'nav2_inactive'):
+            # An outage explains any end of the goal, and the robot resumes as soon as it is over.
+            reason = outage.text if run.stopped else f'{result.reason}; {outage.text}'
+            result = ExecutionResult(ExecutionOutcome.HANDED_BACK, reason)
+        elif not run.stopped:
+            self.duty.went_wrong(now_ns, result.reason)
+        elif not isinstance(self.located, str):
+            # The swarm has a better reason.
+            return replace(result, reason='')
+        if isinstance(self.located, str):
+            reason = f'{result.reason}; the robot was not seen to stop: {self.located}'
+            return replace(result, reason=reason)
+        return result
