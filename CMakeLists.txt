@@ -98,9 +98,12 @@ set(interface_files
   msg/StreamState.msg
   msg/SwarmStatus.msg
   msg/Task.msg
+  msg/TaskExplanation.msg
   msg/TaskOrder.msg
   msg/TaskState.msg
+  msg/WorkerCondition.msg
   msg/WorkerState.msg
+  msg/WorkerSummary.msg
   ${services}
 )
 rosidl_generate_interfaces(${PROJECT_NAME}

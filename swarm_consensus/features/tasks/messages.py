@@ -4,12 +4,18 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from swarm_consensus.core.base.bounds import Kinds, Uint32
+from swarm_consensus.core.base.bounds import Bounds, Kinds, Uint32
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
-from swarm_consensus.features.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX, Worker
+from swarm_consensus.features.tasks.protocol.explanations import (
+    UNKNOWN,
+    TaskExplanation,
+    WorkerSummary,
+)
 from swarm_consensus.features.tasks.protocol.operations import (
+    REASON_CHARACTERS_MAX,
     AddTask,
     AddTaskAtObject,
     AddTaskWithData,
@@ -99,6 +105,30 @@ class TasksRequest(FeatureInput):
 
 
 @value
+class ExplainRequest(FeatureInput):
+    """Local request to explain live tasks and list the workers; filters as in `TasksRequest`."""
+
+    key: int
+    name: str = ''
+    prefix: str = ''
+    after: str = ''
+    count_max: Uint32 = 1_000
+
+
+@value
+class WorkerConditionUpdate(FeatureInput):
+    """
+    Battery level of this robot's worker, and why it is paused or off duty.
+
+    It expires after `silence_ns`. See msg/WorkerCondition.msg for the fields.
+    """
+
+    battery: float = UNKNOWN
+    code: Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)] = ''
+    reason: Annotated[str, Bounds(length_max=REASON_CHARACTERS_MAX)] = ''
+
+
+@value
 class WorkerUpdate(FeatureInput):
     """
     State of this robot as a worker; None takes it off duty.
@@ -146,7 +176,8 @@ class DrainRequest(FeatureInput):
     heard: bool = True
 
 
-TaskInput = TaskRequest | TasksRequest | WorkerUpdate | WorkerPause | TaskEnded | DrainRequest
+WorkerInput = WorkerUpdate | WorkerPause | WorkerConditionUpdate | TaskEnded
+TaskInput = TaskRequest | TasksRequest | ExplainRequest | WorkerInput | DrainRequest
 
 
 @value
@@ -177,6 +208,17 @@ class TasksResponse(FeatureOutput):
     key: int
     applied_index: int
     records: tuple[TaskRecord, ...]
+    more: bool = False
+
+
+@value
+class ExplainResponse(FeatureOutput):
+    """Response to an ExplainRequest; always sent. See srv/ExplainWork.srv."""
+
+    key: int
+    applied_index: int
+    tasks: tuple[TaskExplanation, ...]
+    workers: tuple[WorkerSummary, ...]
     more: bool = False
 
 
