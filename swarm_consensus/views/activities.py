@@ -16,6 +16,7 @@ _REFUSALS = (
     ('its battery is at', 'battery low'),
     ('its battery', 'battery unknown'),
     ('is Nav2 running', 'Nav2 missing'),
+    ('Nav2 is inactive', 'Nav2 inactive'),
     ('the navigator', 'Nav2 does not answer'),
     ('nobody publishes where', 'not localized'),
     ('transform from', 'not localized'),
@@ -125,14 +126,19 @@ def _refusal(duty: DutyRow) -> _Words | None:
     if duty.worker is WorkerDuty.SILENT:
         reason = "the robot's worker no longer reports: the program has ended or hangs"
         return ActivityKind.UNAVAILABLE, 'worker silent', reason
+    code = duty.code and f': {duty.code}'
     if duty.worker is WorkerDuty.PAUSED:
-        return ActivityKind.UNAVAILABLE, 'paused', 'its worker takes no tasks for the moment'
+        reason = duty.reason or 'its worker takes no tasks for the moment'
+        return ActivityKind.UNAVAILABLE, f'paused{code}', reason
     if duty.worker is WorkerDuty.OFF:
-        return ActivityKind.UNAVAILABLE, 'off duty', 'its worker reports that it takes no tasks'
+        reason = duty.reason or 'its worker reports that it takes no tasks'
+        return ActivityKind.UNAVAILABLE, f'off duty{code}', reason
     return None
 
 
 def _idle(view: SwarmView, row: RobotRow, duty: DutyRow, any_open: bool) -> _Words:
+    if row.robot in view.work.suspects:
+        return ActivityKind.UNAVAILABLE, 'suspect', view.work.suspects[row.robot]
     for each in view.work.missions if not view.work.problem else ():
         if each.worker == row.robot and not each.ended:
             reason = 'the robot runs the code of this mission, and has no task'

@@ -90,6 +90,7 @@ class _Reports:
     The newest reports in one namespace.
 
     :param diagnosed: the fields that come from the diagnostics of nav_worker, at `diagnosed_s`.
+    :param condition: the fields that come from `worker_condition`, at `condition_s`.
     :param stamps: the newest stamps of the robot, each with the time of its arrival.
     :param findings: those of each node and subject whose status is not OK, and their arrival.
     :param inference_s: when each inference_node last reported.
@@ -101,6 +102,8 @@ class _Reports:
     capabilities: tuple[str, ...] = ()
     diagnosed: DutyRow = field(default_factory=DutyRow)
     diagnosed_s: float = -math.inf
+    condition: DutyRow = field(default_factory=DutyRow)
+    condition_s: float = -math.inf
     stops: tuple[str, ...] = ()
     hold: str = ''
     version: str = ''
@@ -185,6 +188,17 @@ class RobotReports:
         if on_duty:
             reports.capabilities = tuple(capabilities)
 
+    def add_condition(
+        self, namespace: str, battery: float, code: str, reason: str, now_s: float
+    ) -> None:
+        """Add a message of the topic `worker_condition`."""
+        reports = self._of(namespace)
+        # The message has more digits than a view shows, and each change is sent to the browser.
+        level = round(battery, 2) if 0.0 <= battery <= 1.0 else None
+        code, reason = code[:CHARACTERS_MAX], reason[:CHARACTERS_MAX]
+        reports.condition = DutyRow(battery=level, code=code, reason=reason)
+        reports.condition_s = now_s
+
     def add_hold(self, namespace: str, stops: Iterable[str], reason: str) -> None:
         """Add a message of the topic `stop_state`."""
         reports = self._of(namespace)
@@ -257,6 +271,10 @@ class RobotReports:
         if worker is not WorkerDuty.NONE and not reports.is_recent(reports.worker_s, now_s):
             worker = WorkerDuty.SILENT
         row = reports.diagnosed if diagnosed else DutyRow()
+        if reports.is_recent(reports.condition_s, now_s):
+            told = reports.condition
+            battery = row.battery if told.battery is None else told.battery
+            row = replace(row, battery=battery, code=told.code, reason=told.reason)
         return replace(row, worker=worker, stops=reports.stops, hold=reports.hold)
 
     def findings(self, namespace: str, now_s: float) -> list[Finding]:

@@ -229,6 +229,7 @@ class TaskLine:
     :param index: log index of its last change, and `revision` the number of its changes.
     :param added_s: Unix time at which the observer saw it being added; None if it did not.
     :param since_s: Unix time at which the observer saw it get this status; None if it did not.
+    :param why: why it waits, or why its robots got it; '' if that is not known.
     """
 
     task: str
@@ -241,6 +242,7 @@ class TaskLine:
     failures: int = 0
     added_s: float | None = None
     since_s: float | None = None
+    why: str = ''
 
     @property
     def ended(self) -> bool:
@@ -279,6 +281,7 @@ class WorkView:
     :param robot: the queried robot; '' if none has been queried yet.
     :param problem: why the lists are incomplete or out of date; '' if they are not.
     :param task_counts: number of tasks by status; `mission_counts` is the same for missions.
+    :param suspects: why a robot is suspect, by robot; known only while there are unfinished tasks.
     """
 
     robot: str = ''
@@ -287,6 +290,7 @@ class WorkView:
     problem: str = ''
     task_counts: Mapping[str, int] = field(default_factory=dict)
     mission_counts: Mapping[str, int] = field(default_factory=dict)
+    suspects: Mapping[str, str] = field(default_factory=dict)
 
 
 @value
@@ -369,6 +373,7 @@ class DutyRow:
     :param refusal: why nav_worker takes no tasks.
     :param overdue: why nav_worker keeps a task that it should have given up.
     :param battery: charge, 0..1; None if it is not reported.
+    :param code: from `worker_condition`, why any worker is paused or off duty; `reason` in words.
     """
 
     worker: WorkerDuty = WorkerDuty.NONE
@@ -378,6 +383,8 @@ class DutyRow:
     refusal: str = ''
     overdue: str = ''
     battery: float | None = None
+    code: str = ''
+    reason: str = ''
 
 
 @value

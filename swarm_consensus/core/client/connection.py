@@ -121,6 +121,7 @@ class RobotConnection:
         measure: Callable[[Any], Iterable[Measure]] | None = None,
         may_move: Callable[[Callable[[], None]], bool] | None = None,
         attempt_timeout: Callable[[float], float] = float,
+        optional: bool = False,
     ) -> PollingFuture[T]:
         """
         Ask a service, on the local channel if possible. A request past a size limit is refused.
@@ -139,12 +140,13 @@ class RobotConnection:
         :param may_move: returns whether a retry may go to another robot. If it learns that only
             later, it calls its argument.
         :param attempt_timeout: returns the timeout of each attempt, given the remaining time, s.
+        :param optional: older releases lack the service; for them, `otherwise` gives the result.
         :raises ValueError: a field of the request has an invalid value.
         :raises ClientClosedError: the client was closed.
         """
         self.check_open()
         call = ServiceCall(
-            self._routes.get(name) or self._add_routes(kind, name),
+            self._routes.get(name) or self._add_routes(kind, name, optional),
             *(message, convert, value, result or convert, otherwise, retry, may_move),
             *(timeout, attempt_timeout, self._discovery_timeout, self._missing),
         )
@@ -152,7 +154,7 @@ class RobotConnection:
             return self._completed(convert(refused))
         return self._calls.start(call)
 
-    def _add_routes(self, kind: Any, name: str) -> ServiceRoutes:
+    def _add_routes(self, kind: Any, name: str, optional: bool) -> ServiceRoutes:
         endpoint = channel_endpoints().get(name)
         if endpoint is not None:
             self.channels.look_for_offers()
@@ -160,6 +162,8 @@ class RobotConnection:
         routes = self._routes[name] = ServiceRoutes(
             endpoint, self.clients(kind, name), names, self.channels, self.robots, self._unanswered
         )
+        if optional:
+            routes.witnesses = self.clients(Read, 'read')
         return routes
 
     def run(

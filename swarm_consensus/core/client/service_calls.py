@@ -32,6 +32,8 @@ T = TypeVar('T')
 
 # A request is not resent to a robot before it could have processed it at this rate.
 PROCESSED_BYTES_PER_S = 64 << 10
+# Once a robot is found, an optional service has this long to be discovered too.
+OPTIONAL_S = 1.0
 
 _NOT_EXECUTED = (bytes([CallStatus.REFUSED]), bytes([CallStatus.UNAVAILABLE]))
 
@@ -46,6 +48,7 @@ class ServiceRoutes:
         remapping of the service applies to both paths.
     :param unanswered: returns the reason for a call without a response, given its timeout.
     :ivar unknown_ids: the request ids of calls that may have an effect, but ended without it.
+    :ivar witnesses: for an optional service, each robot's client of one that all releases offer.
     """
 
     def __init__(
@@ -63,6 +66,8 @@ class ServiceRoutes:
         self.channels = channels
         self.unanswered = unanswered
         self.unknown_ids = UnknownIds()
+        self.witnesses: Sequence[Client] = ()
+        self._found_at: dict[int, float] = {}
         self._names = names
         self._robots = robots
 
@@ -75,6 +80,16 @@ class ServiceRoutes:
     def is_ready(self, robot: RobotChannel) -> bool:
         """Return whether a robot can be reached on either path."""
         return self.has_channel(robot) or self.clients[robot.place].service_is_ready()
+
+    def lack(self, robot: RobotChannel) -> str:
+        """Return why a robot that `is_ready` rejects will not answer; '' while it still may."""
+        if not self.witnesses or not self.witnesses[robot.place].service_is_ready():
+            self._found_at.pop(robot.place, None)
+            return ''
+        now = time.monotonic()
+        if now - self._found_at.setdefault(robot.place, now) < OPTIONAL_S:
+            return ''
+        return f'{self._names[robot.place]} is not offered; the robot may run an older release'
 
     def choose(self, attempts: int) -> RobotChannel:
         """Return the robot for a call, given the number of its attempts so far."""
@@ -159,7 +174,13 @@ class ServiceCall(Call[T]):
         return self._message() if callable(self._message) else self._message
 
     def is_ready(self) -> bool:
-        return self._first_payload is not None or self._routes.is_ready(self._routes.choose(0))
+        if self._first_payload is not None or self._routes.is_ready(
+            robot := self._routes.choose(0)
+        ):
+            return True
+        if reason := self._routes.lack(robot):
+            self.finish(partial(self._otherwise, reason))
+        return False
 
     def send(self, left: float) -> None:
         assert self._deadline is not None

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from swarm_consensus.core.cli.arguments import metres, quantity, seconds
 from swarm_consensus.core.cli.asking import ask, robot_actions
 from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.features.tasks.client.explanations import TaskTexts, if_available, obstacle
 
 if TYPE_CHECKING:
     from swarm_consensus.features.tasks.client.methods import AsyncioTasks, TaskOutcome, TaskState
@@ -20,7 +21,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     action = robot_actions(parser, timeout=5.0)
     add = action('add', 'Add a task at a place, or at an object.')
     cancel = action('cancel', 'Cancel a task; its assigned robots stop first.')
-    listing = action('list', 'Print tasks, sorted by name.')
+    listing = action('list', 'Print tasks by name, with why each waits or went to its robot.')
     add.add_argument('task', help='name of the task')
     add.add_argument('x', type=metres, nargs='?', help='coordinate in metres')
     add.add_argument('y', type=metres, nargs='?', help='coordinate in metres')
@@ -65,11 +66,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     listing.add_argument('--prefix', default='', help='only names with this prefix')
 
 
-def row(state: TaskState) -> str:
-    """Format a task as one line."""
+def row(state: TaskState, why: str = '') -> str:
+    """Format a task and its explanation as one line."""
     who = ', '.join(state.holders or state.robots) or '-'
-    reason = f'  {state.reason}' if state.reason else ''
-    return f'{state.status.name:<9} {state.task}  {who}{reason}'
+    reasons = '; '.join(filter(None, (why, state.reason)))
+    return f'{state.status.name:<9} {state.task}  {who}' + (reasons and f'  {reasons}')
 
 
 def run(arguments: argparse.Namespace) -> int:
@@ -113,6 +114,10 @@ async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
     except ValueError as error:
         print(error, file=sys.stderr)
         return 2
+    if outcome.done and (arguments.capability or arguments.payload or arguments.robots > 1):
+        found = await if_available(client.explain(arguments.task, timeout=arguments.timeout))
+        if why := obstacle(found):
+            print(escaped(f'the task was added, but waits: {why}'), file=sys.stderr)
     return _tell(outcome)
 
 
@@ -121,7 +126,7 @@ async def _cancel(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
 
 
 async def _list(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
-    after, more = '', True
+    after, more, explains = '', True, True
     while more:
         page = await client.list(
             arguments.task,
@@ -134,8 +139,17 @@ async def _list(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
         if arguments.task and not page.tasks:
             print(f"there is no task '{arguments.task}'", file=sys.stderr)
             return 1
+        texts = TaskTexts({})
+        if explains and not all(state.status.ended for state in page.tasks):
+            asked = client.explain(
+                arguments.task, prefix=arguments.prefix, after=after, timeout=arguments.timeout
+            )
+            found = await if_available(asked)
+            texts, explains = TaskTexts.of(found.tasks), found.status.answered
+            if not explains:
+                print(escaped(f'tasks are not explained: {found.reason}'), file=sys.stderr)
         for state in page.tasks:
-            print(escaped(row(state)))
+            print(escaped(row(state, texts.why(state.task, state.status, state.holders))))
         more = page.more
         after = page.tasks[-1].task if page.tasks else ''
     return 0

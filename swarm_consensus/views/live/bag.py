@@ -30,7 +30,7 @@ from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.ros.serialized import frame_from_serialized, frame_to_serialized
 from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.features.event_log.protocol.records import QOS_KEY
-from swarm_consensus.views.live.graph import BELIEF, MARKERS, MESSAGES, WORKER, pictures, topics_of
+from swarm_consensus.views.live.graph import INPUTS, MARKERS, MESSAGES, pictures, topics_of
 
 LOOK_AROUND_S = 0.5
 # Interval between flushes to disk.
@@ -166,7 +166,7 @@ def record(
             node.get_logger().warning(f'skipping {topic}: this release has no type {kind}')
             return
         qos = _LATCHED if kind in _KEPT else _RELIABLE
-        if kind in (BELIEF, FRAME, WORKER):
+        if kind in (*INPUTS, FRAME):
             # An observer must not make robots retransmit.
             qos = _BEST_EFFORT
         node.create_subscription(message, topic, receive(topic, kind), qos, raw=True)

@@ -12,6 +12,7 @@ MARKERS = 'visualization_msgs/msg/MarkerArray'
 STATUS = MESSAGES + 'SwarmStatus'
 BELIEF = MESSAGES + 'Belief'
 WORKER = MESSAGES + 'WorkerState'
+INPUTS = {BELIEF, WORKER, MESSAGES + 'WorkerCondition'}
 
 
 def topics_of(node: Node, name: str, namespace: str) -> dict[str, str]:
@@ -31,9 +32,7 @@ def topics_of(node: Node, name: str, namespace: str) -> dict[str, str]:
     except NodeNameNonExistentError:
         return {}
     # Beliefs and worker state come from the robot's other nodes, so they are subscriptions.
-    found = published + [
-        (topic, types) for topic, types in taken if BELIEF in types or WORKER in types
-    ]
+    found = published + [(topic, types) for topic, types in taken if INPUTS.intersection(types)]
     return {topic: kind for topic, types in found for kind in types if kind.startswith(MESSAGES)}
 
 

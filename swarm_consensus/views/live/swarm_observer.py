@@ -30,7 +30,15 @@ from swarm_consensus.core.ros.convert import (
     stamp_to_ns,
     status_from_message,
 )
-from swarm_consensus.msg import Belief, Decision, RadioStatus, StopState, SwarmStatus, WorkerState
+from swarm_consensus.msg import (
+    Belief,
+    Decision,
+    RadioStatus,
+    StopState,
+    SwarmStatus,
+    WorkerCondition,
+    WorkerState,
+)
 from swarm_consensus.views.detectors import Detectors
 from swarm_consensus.views.live.graph import topics_of
 from swarm_consensus.views.live.report_messages import report_log, report_status, report_worker
@@ -61,6 +69,7 @@ _TYPES = {
     'swarm_consensus/msg/Decision': Decision,
     'swarm_consensus/msg/Belief': Belief,
     'swarm_consensus/msg/WorkerState': WorkerState,
+    'swarm_consensus/msg/WorkerCondition': WorkerCondition,
     'swarm_consensus/msg/StopState': StopState,
 }
 _LATCHED = QoSProfile(
@@ -76,6 +85,7 @@ _QOS = {
     Decision: _LATCHED,
     Belief: _NEWEST,
     WorkerState: _NEWEST,
+    WorkerCondition: _NEWEST,
     StopState: _LATCHED,
 }
 
@@ -298,6 +308,7 @@ class SwarmObserver:
             Decision: lambda message: self._on_decision(station, message),
             Belief: lambda message: self._on_belief(station, message),
             WorkerState: lambda message: self._on_worker(station, message),
+            WorkerCondition: lambda message: self._on_condition(station, message),
             StopState: lambda message: self._on_stop(station, message),
         }[kind]
         self._hear(kind, topic, receive, _QOS[kind])
@@ -399,6 +410,12 @@ class SwarmObserver:
             report_worker(self._reports, station.namespace, message, self._clock.now_s())
             if message.on_duty and place is not None:
                 station.worker_m, station.worker_s = place, self._clock.now_s()
+
+    def _on_condition(self, station: _Station, told: WorkerCondition) -> None:
+        with self._lock:
+            self._reports.add_condition(
+                station.namespace, told.battery, told.code, told.reason, self._clock.now_s()
+            )
 
     def _on_stop(self, station: _Station, message: StopState) -> None:
         with self._lock:

@@ -29,6 +29,7 @@ from swarm_consensus.features.missions.client.pages import MissionPages
 from swarm_consensus.features.missions.client.values import report_from
 from swarm_consensus.msg import MissionState
 from swarm_consensus.msg import TaskState as TaskStateMessage
+from swarm_consensus.views.live.work_explanations import WorkExplanations
 from swarm_consensus.views.values import MissionLine, TaskLine, WorkView
 from swarm_consensus.views.work import Line, MissionCopy, TaskCopy, WorkCopy, work_view
 
@@ -136,6 +137,7 @@ class WorkFollower:
         # The boot in which each robot has caught up; before that, it publishes old changes again.
         self._caught_up: dict[str, int] = {}
         self._view = WorkView()
+        self._explanations = WorkExplanations()
 
     def follow(self, robot: str, client: SwarmClient, topics: Mapping[str, str]) -> None:
         """
@@ -172,6 +174,7 @@ class WorkFollower:
         while self._subscriptions:
             self._node.destroy_subscription(self._subscriptions.pop())
         self.robot, self.client, self._status = '', None, None
+        self._explanations = WorkExplanations()
         self._resync()
 
     def on_status(self, status: RobotStatus) -> None:
@@ -195,13 +198,17 @@ class WorkFollower:
             index = 0 if self._status is None else self._status.applied_index
             self._tasks.step(self._node, self.client, self.robot, index)
             self._missions.step(self._node, self.client, self.robot, index)
+            self._explanations.step(self._node, self.client, self._view)
         # The view names a robot only when both lists were read, so that "no tasks" is true.
         robot = self._missions.robot and self._tasks.robot
         problems = dict.fromkeys(filter(None, (self._tasks.problem, self._missions.problem)))
         problem = NOT_HEARD if robot and self.client is None else '; '.join(problems)
-        changed = self._task_copy.changed or self._mission_copy.changed
+        changed = (
+            self._task_copy.changed or self._mission_copy.changed or self._explanations.changed
+        )
         if changed or (robot, problem) != (self._view.robot, self._view.problem):
-            self._view = work_view(robot, self._task_copy, self._mission_copy, problem)
+            plain = work_view(robot, self._task_copy, self._mission_copy, problem)
+            self._view = self._explanations.added_to(plain)
             self._publish(self._view)
 
     def _resync(self) -> None:

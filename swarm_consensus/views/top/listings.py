@@ -227,7 +227,7 @@ def tasks(found: Iterable[TaskLine]) -> Listing:
                 'task': each.task,
                 'status': each.status,
                 'robots': ', '.join(each.robots),
-                'reason': each.reason,
+                'reason': '; '.join(filter(None, (each.why, each.reason))),
             },
             'dim' if each.ended else '',
             each.robots,

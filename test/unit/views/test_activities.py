@@ -61,6 +61,9 @@ def activity(duty: DutyRow = ON, work: WorkView = NO_WORK, **row: object) -> Rob
         (activity(DutyRow(WorkerDuty.SILENT), STARTED), 'unavailable', 'worker silent'),
         (activity(DutyRow(WorkerDuty.OFF)), 'unavailable', 'off duty'),
         (activity(DutyRow(WorkerDuty.PAUSED)), 'unavailable', 'paused'),
+        (activity(DutyRow(WorkerDuty.OFF, code='lid')), 'unavailable', 'off duty: lid'),
+        (activity(work=replace(OPEN, suspects={'r1': 'it failed'})), 'unavailable', 'suspect'),
+        (activity(replace(ON, refusal='Nav2 is inactive: why')), 'unavailable', 'Nav2 inactive'),
         (activity(replace(ON, refusal='new words')), 'unavailable', 'takes no tasks'),
     ],
 )
@@ -95,6 +98,8 @@ def test_stale_reports_and_defaults_are_not_shown_as_measurements() -> None:
     assert reports.duty('/r1', 1.0) == DutyRow(WorkerDuty.ON, task='a', battery=0.5)
     details = reports.details('/r1', ['/r1'], 1.0)
     assert (details.range_m, details.version, details.clock_s) == (None, '', 101.0)
+    reports.add_condition('/r1', -1.0, 'lid', 'open', 0.0)
+    assert (reports.duty('/r1', 1.0).battery, reports.duty('/r1', 1.0).reason) == (0.5, 'open')
     assert reports.duty('/r1', SILENT_S + 1) == DutyRow(WorkerDuty.SILENT)
     assert reports.details('/r1', ['/r1'], SILENT_S + 1).clock_s is None
     assert activity(replace(ON, battery=0.5), heard=False).battery is None

@@ -46,6 +46,7 @@ from swarm_consensus.features.missions.client.pages import MissionPages
 from swarm_consensus.features.objects.client import AsyncioObjects
 from swarm_consensus.features.recall.client import AsyncioMemories
 from swarm_consensus.features.stop.client import AsyncioFleet
+from swarm_consensus.features.tasks.client.explanations import TaskTexts, if_available, obstacle
 from swarm_consensus.features.tasks.client.methods import AsyncioTasks
 from swarm_consensus.inference.errors import FrameError
 
@@ -136,7 +137,7 @@ class SwarmTools:
 
     async def read_tasks(self, ended: bool = False, cursor: str = '') -> Result:
         """
-        Read the robots' tasks: which are open, who is assigned, and why any failed.
+        Read the robots' tasks: why open ones wait, who is assigned and why, and why any failed.
 
         Args:
             ended: whether to include tasks that have ended.
@@ -144,7 +145,17 @@ class SwarmTools:
         """
         after = position_of('tasks', cursor, '')
         found = await answered(self._tasks.list(ended=ended, after=after))
-        return page('tasks', ((each.task, plain(each)) for each in found.tasks), found.more)
+        entries = {each.task: plain(each) for each in found.tasks}
+        notes = []
+        if live := [each for each in found.tasks if not each.status.ended]:
+            explained = await if_available(self._tasks.explain(after=after))
+            texts = TaskTexts.of(explained.tasks)
+            for each in live:
+                if why := texts.why(each.task, each.status, each.holders):
+                    entries[each.task]['why'] = plain(why)
+            if not explained.status.answered:
+                notes.append(f'the tasks are not explained: {quoted(explained.reason)}')
+        return noted(page('tasks', entries.items(), found.more), *notes)
 
     async def read_missions(self, cursor: str = '') -> Result:
         """
@@ -330,7 +341,10 @@ class SwarmTools:
         """
         place = {'at': at} if at else {'x': x, 'y': y}
         asked = self._tasks.add(task, **place, capabilities=needs or (), data=data)
-        return await done(asked)
+        result = await done(asked)
+        if needs and (why := obstacle(await if_available(self._tasks.explain(task)))):
+            result['waits_because'] = plain(why)
+        return result
 
     async def cancel_task(self, task: str, why: str = '') -> Result:
         """Cancel a task; it ends as soon as the assigned robots have stopped."""

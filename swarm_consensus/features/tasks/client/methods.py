@@ -30,6 +30,8 @@ from swarm_consensus.core.ros.same_fields import from_message, to_message
 from swarm_consensus.core.settings.size_limits import VALUE
 from swarm_consensus.features.keyvalue.client.methods import KeyValueMethods
 from swarm_consensus.features.keyvalue.client.values import KeyRange
+from swarm_consensus.features.tasks.client.duty import DutyReason, condition_message
+from swarm_consensus.features.tasks.client.explanations import WorkExplanation
 from swarm_consensus.features.tasks.client.worker import (
     AssignedTask,
     Handler,
@@ -38,6 +40,7 @@ from swarm_consensus.features.tasks.client.worker import (
     WorkerCalls,
 )
 from swarm_consensus.features.tasks.messages import (
+    ExplainRequest,
     TaskAtObjectRequest,
     TaskRequest,
     TasksRequest,
@@ -54,9 +57,16 @@ from swarm_consensus.features.tasks.protocol.operations import (
 )
 from swarm_consensus.features.tasks.protocol.record import TaskStatus, data_key
 from swarm_consensus.msg import Task as TaskMessage
-from swarm_consensus.msg import TaskOrder, WorkerState
+from swarm_consensus.msg import TaskOrder, WorkerCondition, WorkerState
 from swarm_consensus.msg import TaskState as TaskStateMessage
-from swarm_consensus.srv import AddTask, AddTaskWithData, CancelTask, ListTasks, ReportTask
+from swarm_consensus.srv import (
+    AddTask,
+    AddTaskWithData,
+    CancelTask,
+    ExplainWork,
+    ListTasks,
+    ReportTask,
+)
 
 # Matches the number of orders that consensus_node keeps.
 ORDERS_DEPTH = 20
@@ -125,7 +135,7 @@ class TaskList(Answer):
 
 class Tasks(ClientMethods):
     """
-    `SwarmClient` methods to add, cancel and list tasks (docs/tasks.md).
+    `SwarmClient` methods to add, cancel, list and explain tasks (docs/tasks.md).
 
     An acknowledged task is in the swarm's log, so it ends with a recorded reason even if robots die
     or are cut off. A robot's orders are published on its `task_order` topic.
@@ -296,6 +306,39 @@ class Tasks(ClientMethods):
             retry=Resend.READ,
         )
 
+    def explain(
+        self,
+        task: str = '',
+        *,
+        prefix: str = '',
+        after: str = '',
+        count_max: int = 1000,
+        timeout: float = 2.0,
+    ) -> PollingFuture[WorkExplanation]:
+        """
+        Read why each open task waits, why the others went to their robots, and the workers' states.
+
+        The filters are those of `list`; `count_max=0` reads only the workers.
+
+        :returns: the `WorkExplanation`.
+        :raises ValueError: as for `list`.
+        """
+        request = ExplainRequest(0, carried(task), carried(prefix), carried(after), count_max)
+        return self._connection.ask(
+            ExplainWork,
+            'explain_work',
+            lambda: to_message(ExplainWork.Request(), request, task=task),
+            value=lambda _: request,
+            result=lambda x: WorkExplanation(
+                Status.DECIDED, '', x.applied_index, x.tasks, x.workers, x.more
+            ),
+            convert=partial(from_message, WorkExplanation),
+            otherwise=lambda why: WorkExplanation(Status.UNKNOWN, why),
+            timeout=timeout,
+            retry=Resend.READ,
+            optional=True,
+        )
+
     def changes(self, prefix: str = '', *, past: bool = False) -> WatchIterator[TaskState]:
         """
         Iterate over the states of all tasks that have not ended, and then over each change.
@@ -339,7 +382,9 @@ class Tasks(ClientMethods):
         payload: float = 0.0,
         capabilities: Sequence[str] = (),
         range: float | Callable[[], float] = 1e9,
-        paused: Callable[[], bool] | None = None,
+        paused: Callable[[], bool | str | DutyReason | None] | None = None,
+        off_duty: Callable[[], bool | str | DutyReason | None] | None = None,
+        battery: float | Callable[[], float | None] | None = None,
     ) -> PollingFuture[None]:
         """
         Execute the tasks that the swarm assigns to this robot, until the call is cancelled.
@@ -363,12 +408,23 @@ class Tasks(ClientMethods):
         :param range: remaining driving range in m, or a function that returns it.
         :param paused: function called before `position`; True means that the robot is temporarily
             unable to work. It hands back its task, and a mission that holds the robot waits for it.
+            A non-empty string or a `DutyReason` means the same, and says why.
+        :param off_duty: like `paused`, and called after it, but takes the robot off duty.
+        :param battery: charge from 0 to 1, or a function that returns it; None or NaN if unknown.
+            It is only reported: use `off_duty` and `range` to act on it.
         :raises ValueError: when awaited, if a value is out of its range.
         """
 
-        def state() -> WorkerState:
-            if paused is not None and paused():
-                return pause_to_message()
+        def state() -> tuple[WorkerState, WorkerCondition]:
+            if why := paused is not None and paused():
+                message = pause_to_message()
+            elif why := off_duty is not None and off_duty():
+                message = WorkerState(on_duty=False)
+            else:
+                message = located()
+            return message, condition_message(battery() if callable(battery) else battery, why)
+
+        def located() -> WorkerState:
             at = position() if callable(position) else position
             if at is None:
                 return WorkerState(on_duty=False)
@@ -402,6 +458,10 @@ class Tasks(ClientMethods):
         """Publish the robot's availability and position."""
         return self._connection.publish('worker', state)
 
+    def _tell_condition(self, condition: WorkerCondition) -> PollingFuture[None]:
+        """Publish the robot's battery level and its reason for a pause."""
+        return self._connection.publish('worker_condition', condition)
+
     def _stop_time(self) -> PollingFuture[float | None]:
         """Query how many seconds the robot may take to stop; None if unknown."""
         return self._connection.ask(
@@ -431,7 +491,7 @@ async def _serve(
     calls: WorkerCalls,
     loop: Loop,
     handler: Handler,
-    state: Callable[[], WorkerState],
+    state: Callable[[], tuple[WorkerState, WorkerCondition]],
     moved: Callable[[AssignedTask], object] | None,
 ) -> None:
     await TaskWorker(calls, loop, handler, state, moved).run()
@@ -444,10 +504,12 @@ class AsyncioTasks(Twin):
     data = awaited(Tasks.data)
     cancel = awaited(Tasks.cancel)
     list = awaited(Tasks.list)
+    explain = awaited(Tasks.explain)
     changes = iterated(Tasks.changes)
     serve = played(Tasks.serve)
     _orders = iterated(Tasks._orders)
     _tell = awaited(Tasks._tell)
+    _tell_condition = awaited(Tasks._tell_condition)
     _stop_time = awaited(Tasks._stop_time)
     _report = awaited(Tasks._report)
 

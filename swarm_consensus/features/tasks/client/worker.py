@@ -20,7 +20,7 @@ from swarm_consensus.core.client.watches import WatchIterator
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.keyvalue.client.values import KeyRange
 from swarm_consensus.features.tasks.protocol.operations import REASON_CHARACTERS_MAX, ReportKind
-from swarm_consensus.msg import TaskOrder, WorkerState
+from swarm_consensus.msg import TaskOrder, WorkerCondition, WorkerState
 from swarm_consensus.srv import ReportTask
 
 # Interval for reporting the robot's position.
@@ -37,6 +37,7 @@ REPORT_PERIOD_S = 0.5
 LAST_WORD_S = 0.1
 # Number of ended awards to remember: orders may arrive late, and a rebooted robot asks again.
 ENDED_MAX = 100
+WORKER_ENDED = 'the worker of the robot has ended'
 
 
 @value
@@ -102,6 +103,9 @@ class WorkerCalls(Protocol):
     def _tell(self, state: WorkerState) -> Awaitable[None]:
         """Publish the robot's availability and position."""
 
+    def _tell_condition(self, condition: WorkerCondition) -> Awaitable[None]:
+        """Publish the robot's battery level and its reason for a pause."""
+
     def _stop_time(self) -> Awaitable[float | None]:
         """Query how many seconds the robot may take to stop."""
 
@@ -148,7 +152,7 @@ class TaskWorker:
     Implements the task protocol for one robot.
 
     :param handler: carries out a task.
-    :param state: returns the robot's current state to publish.
+    :param state: returns the robot's current state and condition to publish.
     :param moved: called with a running task whenever its position changes.
     """
 
@@ -157,7 +161,7 @@ class TaskWorker:
         calls: WorkerCalls,
         loop: Loop,
         handler: Handler,
-        state: Callable[[], WorkerState],
+        state: Callable[[], tuple[WorkerState, WorkerCondition]],
         moved: Callable[[AssignedTask], object] | None = None,
     ) -> None:
         self._calls = calls
@@ -166,6 +170,8 @@ class TaskWorker:
         self._state = state
         self._moved = moved
         self._stop_s: float | None = None
+        # The topic is optional: a worker that has never had a condition does not publish it.
+        self._has_condition = False
         self._works: dict[int, _Work] = {}
         # Report (task, kind, reason) of each ended award.
         self._ended: dict[int, tuple[str, int, str]] = {}
@@ -184,12 +190,14 @@ class TaskWorker:
         await self._loop.sleep(LAST_WORD_S)
 
     async def _go_off_duty(self) -> None:
+        if self._has_condition:
+            await self._calls._tell_condition(WorkerCondition(reason=WORKER_ENDED))
         await self._calls._tell(WorkerState(on_duty=False))
 
     async def _stop_all(self) -> None:
         works = tuple(self._works.values())
         for work in works:
-            work.stop('the worker of the robot has ended')
+            work.stop(WORKER_ENDED)
         await ended(self._loop, *[work.job for work in works if work.job is not None])
 
     async def _learn(self) -> None:
@@ -200,7 +208,11 @@ class TaskWorker:
 
     async def _tell(self) -> None:
         while True:
-            await self._calls._tell(self._state())
+            state, condition = self._state()
+            self._has_condition |= condition != WorkerCondition()
+            if self._has_condition:
+                await self._calls._tell_condition(condition)
+            await self._calls._tell(state)
             await self._report_again()
             await self._loop.sleep(TELL_PERIOD_S)
 

@@ -220,7 +220,7 @@ def _unfinished(lines: Sequence[Line], count_max: int) -> list[Line]:
 
 
 def _task_words(line: TaskLine) -> tuple[str, ...]:
-    return line.task, line.reason, *line.robots
+    return line.task, line.why, line.reason, *line.robots
 
 
 def _mission_words(line: MissionLine) -> tuple[str, ...]:

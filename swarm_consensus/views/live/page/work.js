@@ -56,7 +56,7 @@ page('tasks', 'Tasks', (element) => listPage(element, {
   headings: ['Task', 'Status', 'Robots', 'Since', 'Total time', 'Place', 'Details'],
   key: (task) => task.task,
   cells: (task) => [link('task', task.task), status(task), taskRobots(task), time(task.since_s), total(task),
-    make('span', place(task), 'nowrap'), lines([task.reason, failures(task)])],
+    make('span', place(task), 'nowrap'), lines([task.why, task.reason, failures(task)])],
 }));
 
 page('missions', 'Missions', (element) => listPage(element, {
@@ -116,6 +116,7 @@ detail('task', (element, id) => sheet(element, id, {
     ['Status', status(task)],
     ['Robots', taskRobots(task)],
     ['Place', place(task)],
+    [{ OPEN: 'Why it waits', STOPPING: 'Why it stops' }[task.status] ?? 'Why this robot', task.why],
     ['Reason', task.reason],
     ['Failures', failures(task)],
     ...times(task),

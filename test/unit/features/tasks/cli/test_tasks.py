@@ -7,7 +7,7 @@ import asyncio
 
 import pytest
 
-from swarm_consensus.client import Status, TaskList, TaskState, TaskStatus
+from swarm_consensus.client import Status, TaskList, TaskState, TaskStatus, WorkExplanation
 from swarm_consensus.features.tasks import cli as tasks
 
 
@@ -61,6 +61,9 @@ class PagedClient:
     @property
     def tasks(self) -> PagedClient:
         return self
+
+    async def explain(self, task: str, **more: object) -> WorkExplanation:
+        return WorkExplanation(Status.DECIDED, '')
 
     async def list(self, task: str, *, prefix: str, after: str, **more: object) -> TaskList:
         self.asked += 1

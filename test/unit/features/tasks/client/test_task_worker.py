@@ -15,7 +15,7 @@ from swarm_consensus.core.client.loops import AsyncioLoop
 from swarm_consensus.features.keyvalue.protocol.operations import Item
 from swarm_consensus.features.tasks.client import worker as task_worker
 from swarm_consensus.features.tasks.client.worker import ReportAnswer, TaskWorker
-from swarm_consensus.msg import Task, TaskOrder, WorkerState
+from swarm_consensus.msg import Task, TaskOrder, WorkerCondition, WorkerState
 from swarm_consensus.srv import ReportTask
 
 DONE, FAILED, STOPPED = (
@@ -78,6 +78,10 @@ class Robot:
                 await asyncio.sleep(0)
 
 
+def on_duty() -> tuple[WorkerState, WorkerCondition]:
+    return WorkerState(on_duty=True), WorkerCondition()
+
+
 def play(
     handler: Callable[[AssignedTask], Any],
     act: Callable[[Robot], Any],
@@ -87,8 +91,7 @@ def play(
     robot: Any = Robot()
 
     async def main() -> list[Any]:
-        state = WorkerState(on_duty=True)
-        worker = TaskWorker(robot, AsyncioLoop(), handler, lambda: state, moved)
+        worker = TaskWorker(robot, AsyncioLoop(), handler, on_duty, moved)
         serving = asyncio.create_task(worker.run())
         await act(robot)
         before = list(robot.reports)
@@ -373,7 +376,7 @@ def test_stop_racing_with_handler_start_cancels_handler() -> None:
         begun.append(task.award)
         await asyncio.sleep(60)
 
-    worker = TaskWorker(robot, Loop(), work, lambda: WorkerState(on_duty=True))
+    worker = TaskWorker(robot, Loop(), work, on_duty)
 
     async def main() -> None:
         serving = asyncio.create_task(worker.run())
@@ -399,7 +402,7 @@ def test_worker_coroutine_can_be_closed_after_event_loop_ends(ending: bool) -> N
         begun.append(task.task)
         await asyncio.sleep(60)
 
-    worker = TaskWorker(robot, AsyncioLoop(), work, lambda: WorkerState(on_duty=True)).run()
+    worker = TaskWorker(robot, AsyncioLoop(), work, on_duty).run()
 
     async def main() -> None:
         serving = asyncio.create_task(worker)
