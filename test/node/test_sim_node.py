@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 from diagnostic_msgs.msg import DiagnosticArray
-from geometry_msgs.msg import PoseWithCovarianceStamped, Twist
+from geometry_msgs.msg import PoseWithCovarianceStamped, Twist, TwistStamped
 from lifecycle_msgs.msg import Transition
 from nav2_msgs.action import NavigateToPose
 from nav_msgs.msg import OccupancyGrid, Odometry
@@ -124,6 +124,21 @@ def test_sim_node_publishes_floor_plan_poses_and_routes(processes: ProcessGroup)
         # The route leads around the wall between start and goal.
         assert cell(4.45, 1.0) == 100 and not any(cell(*each) for each in route)
         assert route[-1] == (9.0, 1.0) and max(y for _, y in route) > 2.2
+
+
+def test_base_accepts_both_types_of_velocity(processes: ProcessGroup) -> None:
+    start(processes, camera_rate=0.0)
+    with NodeProbe('/') as probe:
+        odometry = probe.collect(Odometry, '/a/odom')
+        stamped, plain = TwistStamped(), Twist()
+        stamped.twist.angular.z, plain.angular.z = 1.0, -1.0
+        for command, sign in ((stamped, 1), (plain, -1)):
+            with NodeProbe('/a') as driver:
+                wheels = driver.publisher(type(command), 'cmd_vel')
+                driver.wait_for_subscriber(wheels)
+                while not (odometry and sign * odometry[-1].twist.twist.angular.z > 0.5):
+                    wheels.publish(command)
+                    probe.turn(0.1)
 
 
 def test_late_subscriber_receives_static_sensor_transforms(processes: ProcessGroup) -> None:

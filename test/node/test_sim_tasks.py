@@ -93,6 +93,6 @@ def test_simulated_robots_detect_objects_and_drive_to_each(
     )
     process.wait_for_output('ready after')
     outside = asyncio.run(carried_out())
-    assert outside.status is TaskStatus.FAILED and 'is outside the map' in outside.reason
+    assert outside.status is TaskStatus.FAILED and 'outside bounds' in outside.reason
     process.wait_for_output('has visited object_')
     assert process.interrupt() == 0

@@ -17,7 +17,7 @@ HISTORY = 50
 
 
 class GazeboBodies:
-    """The navigator's view of Gazebo (`navigation.Bodies`), and the input of the localization."""
+    """The navigator's view of Gazebo (`trip.Bodies`), and the input of the localization."""
 
     def __init__(self) -> None:
         self._truth: dict[str, deque[tuple[float, Pose]]] = {}

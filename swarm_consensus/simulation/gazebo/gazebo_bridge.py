@@ -24,6 +24,7 @@ from swarm_consensus.simulation.gazebo.bindings import Bindings
 from swarm_consensus.simulation.gazebo.bridge_config import GZ_TO_ROS, Entry
 from swarm_consensus.simulation.gazebo.conversions import CONVERSIONS
 from swarm_consensus.simulation.manifest import GAZEBO_BRIDGE
+from swarm_consensus.simulation.node.velocity_input import VELOCITY_TYPES, VelocityInput
 
 PARAMETERS = (Parameter('config_file', '', 'The topics to carry, as YAML.', required=True),)
 DEPTH = 10
@@ -58,29 +59,33 @@ class _Route:
         qos = _PROFILES.get(entry.get('qos_profile', ''))
         for key in sorted(entry.keys() - _KEYS - ({'qos_profile'} if qos else set())):
             node.get_logger().warning(f'{self._topic}: {key} has no effect without ros_gz_bridge')
-        self._subscription = None
+        self._subscription: Any = None
         if direction == GZ_TO_ROS:
             qos = qos or entry.get('publisher_queue', DEPTH)
             self._publisher = node.create_lifecycle_publisher(self._ros_type, self._topic, qos)
         else:
             self._publisher = self._gz_node.advertise(entry['gz_topic_name'], self._gz_type)
-            self._subscription = node.create_subscription(
-                self._ros_type,
-                self._topic,
-                lambda message: self._forward(message, self._gz_type()),
-                qos or entry.get('subscriber_queue', DEPTH),
-            )
+            qos = qos or entry.get('subscriber_queue', DEPTH)
+            arguments = self._ros_type, self._topic, self._to_gazebo, qos
+            if ros_name in VELOCITY_TYPES:
+                self._subscription = VelocityInput(node, *arguments)
+            else:
+                self._subscription = node.create_subscription(*arguments)
 
     def follow_demand(self) -> None:
         """Subscribe to a lazy topic only while it has ROS subscribers, to avoid rendering."""
         if self._subscription is None:
             self._subscribe(not self._entry.get('lazy') or self._publisher.get_subscription_count())
+        elif isinstance(self._subscription, VelocityInput):
+            self._subscription.follow()
 
     def close(self) -> None:
         """Destroy the route's publisher or subscription."""
         if self._subscription is None:
             self._subscribe(False)
             self._node.destroy_publisher(self._publisher)
+        elif isinstance(self._subscription, VelocityInput):
+            self._subscription.destroy()
         else:
             self._node.destroy_subscription(self._subscription)
 
@@ -94,6 +99,9 @@ class _Route:
             self._gz_node.unsubscribe(topic)
         elif not self._gz_node.subscribe_raw(topic, self._from_gazebo, kind, self._options):
             self._node.get_logger().error(f'cannot subscribe to the Gazebo topic "{topic}"')
+
+    def _to_gazebo(self, message: Any) -> None:
+        self._forward(message, self._gz_type())
 
     def _from_gazebo(self, data: bytes, _info: object) -> None:
         with self._lock:

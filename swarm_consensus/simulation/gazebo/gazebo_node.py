@@ -90,7 +90,7 @@ class GazeboNode(WorldNode):
             self._latched.append((publisher, String(data=robot_model.description(model))))
             truth = f'{namespace}/{robot_model.GROUND_TRUTH}'
             self._subscribe(Odometry, truth, partial(self._on_truth, robot), qos)
-            if self._navigation is not None:
+            if self._navigation:
                 on_scan = partial(self._on_scan, robot)
                 self._subscribe(LaserScan, f'{namespace}/scan', on_scan, qos, raw=True)
         if self._map_frame:
@@ -102,13 +102,12 @@ class GazeboNode(WorldNode):
         """Publish the static frames."""
         for publisher, message in self._latched:
             publisher.publish(message)
-        self._unbraked = set(self._robots)
+        self._unbraked = set(self._navigation)
 
     def deactivate(self) -> None:
         """Stop the robots: Gazebo keeps running, and its drives hold the last command."""
-        if self._navigation is not None:
-            for robot in self._robots:
-                self._navigation.brake(robot)
+        for navigation in self._navigation.values():
+            navigation.brake()
 
     def _on_clock(self, message: Clock) -> None:
         before_s, self._now_s = self._now_s, _seconds(message.clock)
@@ -118,14 +117,13 @@ class GazeboNode(WorldNode):
                 'poses, and keep their tasks and maps'
             )
             self._bodies = GazeboBodies()
-            if self._navigation is not None:
-                self._navigation.replan()
+            for navigation in self._navigation.values():
+                navigation.replan()
         if self._is_active and self._tick.due(self._now_s):
             self._advance(self._bodies, self._places.__getitem__, self._now_s)
             self._localize()
-            if self._navigation is not None:
-                # A crashed predecessor of this node may have left the robots driving.
-                self._unbraked = {r for r in self._unbraked if not self._navigation.brake(r)}
+            # A crashed predecessor of this node may have left the robots driving.
+            self._unbraked = {r for r in self._unbraked if not self._navigation[r].brake()}
 
     def _on_truth(self, robot: str, message: Odometry) -> None:
         place, turn = message.pose.pose.position, message.pose.pose.orientation
@@ -180,7 +178,7 @@ class GazeboNode(WorldNode):
         for robot in self._places:
             if not self._bodies.has_pose(robot, self._now_s):
                 return f'Gazebo reports no pose of {robot}: its model was removed or did not load'
-            if self._navigation is not None and not self._bodies.is_current(robot, self._now_s):
+            if self._navigation and not self._bodies.is_current(robot, self._now_s):
                 return f'no scan of {robot} arrives, so the navigator cannot drive it'
         return ''
 

@@ -1,1 +1,1 @@
-"""A model of Nav2 for the simulations and the tests. Only `server` imports ROS."""
+"""A model of Nav2 without ROS, for the simulations and the tests."""

@@ -22,8 +22,8 @@ TEXTS = {
     BLOCKED: 'Controller patience exceeded',
     NO_PROGRESS: 'Failed to make progress',
     CONTROLLER_TIMEOUT: 'Behavior Tree action client timed out waiting.',
-    START_OUTSIDE: 'Start Coordinates were outside bounds',
-    GOAL_OUTSIDE: 'Goal Coordinates were outside bounds',
+    START_OUTSIDE: 'Start Coordinates was outside bounds',
+    GOAL_OUTSIDE: 'Goal Coordinates was outside bounds',
     PLANNER_TIMEOUT: 'Behavior Tree action client timed out waiting.',
     NO_PATH: 'Failed to create plan with tolerance of: 0.500000',
 }
@@ -31,7 +31,7 @@ RECOVERABLE, RETRIES = (BLOCKED, NO_PROGRESS, NO_PATH), 6
 REST: Velocity = (0.0, 0.0)
 # Clear both costmaps, spin, wait, back up: the counted recoveries, velocity and duration of each.
 RECOVERIES = ((2, REST, 0.0), (1, (0.0, 1.0), 1.57), (1, REST, 5.0), (1, (-0.15, 0.0), 2.0))
-PLAN_S, FAILED_PLAN_S, REACHED_RAD = 1.0, 0.6, 0.25
+PLAN_S, FAILED_PLAN_S = 1.0, 0.6
 # The robot must move this far in this time; a recovery motion has the same time.
 PROGRESS_M, ALLOWANCE_S = 0.5, 10.0
 # The localization is stamped 1 s ahead. Zeros follow the end of a goal for 1 s.
@@ -74,18 +74,20 @@ class Nav2Model:
     """
     The Nav2 of one robot. It starts active; all times are seconds on one clock.
 
-    :param reached_m: the goal tolerance.
+    :param reached_m: the goal tolerance, with `reached_rad`.
     :ivar goal: id of the active goal.
     :ivar course: the path that the controller follows.
     """
 
-    def __init__(self, chassis: Chassis, reached_m: float = 0.25) -> None:
+    def __init__(
+        self, chassis: Chassis, reached_m: float = 0.25, reached_rad: float = 0.25
+    ) -> None:
         self.state = Nav2State.ACTIVE
         self.goal: Hashable | None = None
         self.course: Course | None = None
         self.recoveries = 0
         self._chassis = chassis
-        self._reached_m = reached_m
+        self._reached_m, self._reached_rad = reached_m, reached_rad
         self._target: Pose = (0.0, 0.0, 0.0)
         self._tree: _Behaviour | None = None
         self._results: list[Nav2Result] = []
@@ -109,6 +111,11 @@ class Nav2Model:
         if self.course is None:
             self._tree, self._survived = self._navigate(), 0
         return True
+
+    def restart_goal(self) -> None:
+        """Start the active goal anew, after the clock was reset."""
+        if self.goal is not None:
+            self._tree, self.course = self._navigate(), None
 
     def cancel(self, goal: Hashable) -> None:
         """Cancel a goal. Its result has the code of the last error that it recovered from."""
@@ -239,7 +246,7 @@ class Nav2Model:
             # The end of the path counts, even if it belongs to a preempted goal.
             there = there or math.dist(here, self.course.end) <= self._reached_m
             off = math.remainder(yaw - pose[2], math.tau)
-            if there and abs(off) <= REACHED_RAD:
+            if there and abs(off) <= self._reached_rad:
                 return 0
             if not self._chassis.has_scan(now_s):
                 yield REST

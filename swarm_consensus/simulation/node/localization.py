@@ -13,7 +13,7 @@ from rclpy.qos import QoSProfile
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.simulation.embedded.arena import Arena, Pose
 from swarm_consensus.simulation.node import messages
-from swarm_consensus.simulation.node.navigation import Bodies
+from swarm_consensus.simulation.node.trip import Bodies
 from swarm_consensus.simulation.node.world import Timer
 
 # These names leave `map` and `amcl_pose` to the user's own nodes.

@@ -77,6 +77,10 @@ class Map:
         apart[~self.free] = np.inf
         return int(apart.argmin())
 
+    def to_free_m(self, x_m: float, y_m: float) -> float:
+        """Return the distance from a position to the nearest free cell."""
+        return math.dist(self._centres[self.cell(x_m, y_m)], (x_m, y_m))
+
     def aim(
         self, x_m: float, y_m: float, to_x_m: float, to_y_m: float, plan: Plan | None = None
     ) -> tuple[float, float]:

@@ -18,7 +18,7 @@ import time
 import traceback
 from typing import Any, cast
 
-from geometry_msgs.msg import Twist
+from geometry_msgs.msg import Twist, TwistStamped
 from nav_msgs.msg import Odometry
 from sensor_msgs.msg import CameraInfo, Image, LaserScan
 from tf2_msgs.msg import TFMessage
@@ -28,11 +28,13 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
+from swarm_consensus.features.stop.node.velocity_topics import twist_of
 from swarm_consensus.simulation.embedded.odometry import WheelOdometry
 from swarm_consensus.simulation.embedded.physics import Physics, missing
 from swarm_consensus.simulation.node import messages
 from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS, SimulationSettings
 from swarm_consensus.simulation.node.settings import arena_from, namespaces_from
+from swarm_consensus.simulation.node.velocity_input import FOLLOW_S, VelocityInput
 from swarm_consensus.simulation.node.world import Timer, WorldThread
 from swarm_consensus.simulation.node.world_node import DEPTH, REPORT_S, WorldNode
 
@@ -109,7 +111,9 @@ class SimNode(WorldNode):
                 ),
             )
             on_command = functools.partial(self._on_command, robot)
-            self._subscribe(Twist, f'{namespace}/cmd_vel', on_command, DEPTH)
+            base = VelocityInput(self, Twist, f'{namespace}/cmd_vel', on_command, DEPTH)
+            self._entities.callback(base.destroy)
+            self._entities.callback(self.destroy_timer, self.create_timer(FOLLOW_S, base.follow))
 
     def activate(self) -> None:
         """Resume simulation time."""
@@ -140,7 +144,8 @@ class SimNode(WorldNode):
 
     # -- from ROS to the world ----------------------------------------------------------------
 
-    def _on_command(self, robot: str, command: Twist) -> None:
+    def _on_command(self, robot: str, message: Twist | TwistStamped) -> None:
+        command = twist_of(message)
         speed, turn = command.linear.x, command.angular.z
         if not (math.isfinite(speed) and math.isfinite(turn)):
             if robot not in self._said:

@@ -99,7 +99,7 @@ def with_tasks_at_objects(swarm: Swarm) -> Swarm:
 
 def _in_world(spec: NodeSpec, twist: bool) -> NodeSpec:
     if spec.executable == VELOCITY_GATE and twist:
-        # The simulated wheels accept only `Twist`, regardless of the real robots.
+        # ros_gz_bridge accepts only `Twist`, regardless of the real robots.
         return replace(spec, parameters={**spec.parameters, 'message': 'twist'})
     if spec.executable != CONSENSUS_NODE:
         return spec

@@ -7,8 +7,6 @@ from contextlib import ExitStack
 from typing import Any
 
 from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
-from geometry_msgs.msg import Twist
-from nav_msgs.msg import Path
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rosgraph_msgs.msg import Clock
 from tf2_msgs.msg import TFMessage
@@ -20,9 +18,11 @@ from swarm_consensus.simulation.embedded.arena import Arena, Place
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 from swarm_consensus.simulation.node import messages
 from swarm_consensus.simulation.node.localization import TrueLocalization
-from swarm_consensus.simulation.node.navigation import Bodies, Navigation
+from swarm_consensus.simulation.node.navigation import Navigation
 from swarm_consensus.simulation.node.pace import Pace
 from swarm_consensus.simulation.node.parameters import SimulationSettings
+from swarm_consensus.simulation.node.pilot import Map
+from swarm_consensus.simulation.node.trip import Bodies
 from swarm_consensus.simulation.node.world import Timer
 
 # QoS profiles that rclpy uses for /clock and tf2 uses for /tf_static.
@@ -42,13 +42,13 @@ class WorldNode(ManagedNode):
     def __init__(self, name: str) -> None:
         super().__init__(name)
         self._entities = ExitStack()
-        self._navigation: Navigation | None = None
+        self._navigation: dict[str, Navigation] = {}
         self._pace = Pace(1.0)
 
     def release(self) -> None:
         """Destroy the ROS entities."""
         self._entities.close()
-        self._navigation = None
+        self._navigation = {}
 
     def _create_services(
         self, given: SimulationSettings, arena: Arena, namespaces: Mapping[str, str]
@@ -70,16 +70,12 @@ class WorldNode(ManagedNode):
             else None
         )
         if topic := given.navigator:
-            wheels = {
-                robot: self._publisher(Twist, f'{namespace}/{topic}', DEPTH)
-                for robot, namespace in namespaces.items()
-            }
-            plans = {
-                robot: self._publisher(Path, f'{namespace}/plan', DEPTH)
-                for robot, namespace in namespaces.items()
-            }
-            self._navigation = Navigation(self, arena, self._map_frame, namespaces, wheels, plans)
-            self._entities.callback(self._navigation.destroy)
+            ways = Map(arena)
+            for robot, namespace in namespaces.items():
+                self._navigation[robot] = Navigation(
+                    self, ways, self._map_frame, robot, namespace, topic, self._publisher
+                )
+                self._entities.callback(self._navigation[robot].destroy)
 
     def _publisher(self, kind: type, topic: str, qos: QoSProfile | int) -> Any:
         publisher = self.create_lifecycle_publisher(kind, topic, qos)
@@ -108,8 +104,8 @@ class WorldNode(ManagedNode):
                 self._links.publish(messages.radio_links(at, self._robots, self._radio.links))
         if self._localization is not None:
             self._localization.step(bodies, now_s)
-        if self._navigation is not None:
-            self._navigation.step(bodies, now_s)
+        for navigation in self._navigation.values():
+            navigation.step(bodies, now_s)
 
     def _report(self, now_s: float, problem: str = '') -> None:
         wanted, reached = self._pace.factor, max(0.0, self._pace.reached(now_s))

@@ -13,12 +13,15 @@ from typing import Any
 
 from geometry_msgs.msg import TransformStamped
 from nav2_msgs.action import NavigateToPose
-from rclpy.action import ActionServer, CancelResponse, GoalResponse
+from rclpy.action import GoalResponse
 from rclpy.node import Node
 from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.msg import KeyValueItem, Task, TaskOrder, WorkerState
+from swarm_consensus.simulation.nav2.course import Polyline, Pose
+from swarm_consensus.simulation.nav2.model import REST, GoalEnd, Nav2Model, Nav2State
+from swarm_consensus.simulation.node.nav2_server import FEEDBACK_HZ, UNKNOWN, Nav2Server
 from swarm_consensus.srv import Range, ReportTask
 
 PERIOD_S = 0.03
@@ -72,92 +75,87 @@ class Body:
         return step
 
 
-class FaultyNavigator:
+class FaultyNavigator(Nav2Server):
     """
-    A `navigate_to_pose` action server with injectable faults.
+    The simulation's Nav2 (`nav2`) on a `Body`, with a fault for each goal.
 
     - `rejects`: rejects the goal. `aborts` and `dead`: aborts or dies halfway.
     - `hangs`: the robot stands still and the goal never finishes.
     - `deaf`: ignores cancellation, keeps driving and sends no result.
-    - `lies`: reports success without moving.
+    - `lies`: reports success without moving. `walled`: finds no path.
     - `blocked`: it reports a recovery, and aborts with START_OCCUPIED once `give_up` is set.
     """
 
     def __init__(self, node: Node, body: Body) -> None:
         self.faults: list[str] = []
         self.goals: list[tuple[float, float]] = []
-        self._node = node
-        self._body = body
         self.give_up = False
+        self._body = body
         self._fault = ''
-        self._handle: Any = None
         self._begun = (0.0, 0.0)
-        self._server: ActionServer | None = None
-        self.serve()
+        self.nav2 = Nav2Model(self, reached_m=1e-6, reached_rad=math.pi)
+        super().__init__(node, '', self.nav2)
         node.create_timer(body.period_s, self._tick)
+        self._timer = node.create_timer(1 / FEEDBACK_HZ, self._on_feedback)
 
     def serve(self) -> None:
-        """Start the action server, or restart it after `die`."""
-        if self._server is None:
-            self._server = ActionServer(
-                self._node,
-                NavigateToPose,
-                'navigate_to_pose',
-                lambda handle: NavigateToPose.Result(),
-                goal_callback=self._take,
-                handle_accepted_callback=self._accepted,
-                cancel_callback=lambda handle: CancelResponse.ACCEPT,
-            )
+        """Restart Nav2 after `die`."""
+        if self.nav2.state is Nav2State.DOWN:
+            self._fault = ''
+            self.nav2.start(time.monotonic(), 0.0)
+            self.nav2.resume()
+            self.sync()
 
     def die(self) -> None:
-        """Destroy the server and its state; the base stops because it gets no more commands."""
-        if self._server is not None:
-            self._server.destroy()
-            self._server = self._handle = self._body.aim = None
+        """Destroy the server without a result; the base stops because it gets no commands."""
+        self._body.aim = None
+        self.destroy()
 
-    def _take(self, goal: NavigateToPose.Goal) -> GoalResponse:
+    def pose(self, now_s: float) -> Pose:
+        return self._body.x_m, self._body.y_m, 0.0
+
+    def has_scan(self, now_s: float) -> bool:
+        return self._fault != 'blocked'
+
+    def on_map(self, place: tuple[float, float]) -> bool:
+        return True
+
+    def plan(self, start: Pose, goal: Pose, now_s: float) -> Polyline | None:
+        end = start if self._fault == 'lies' else goal
+        return None if self._fault == 'walled' else Polyline([start[:2], end[:2]])
+
+    def _on_feedback(self) -> None:
+        self.publish_feedback(self.pose(0.0))
+        if self.nav2.goal is None:
+            self._timer.cancel()
+
+    def _admit(self, request: NavigateToPose.Goal) -> GoalResponse:
         self._fault = self.faults.pop(0) if self.faults else ''
-        self.goals.append((goal.pose.pose.position.x, goal.pose.pose.position.y))
-        return GoalResponse.REJECT if self._fault == 'rejects' else GoalResponse.ACCEPT
-
-    def _accepted(self, handle: Any) -> None:
-        if self._handle is not None and self._fault != 'deaf':
-            # As in Nav2, a new goal preempts the previous one, which aborts without a message.
-            self._end('abort', '')
-        # The goal is executed only when it ends, so no callback has to block.
-        self._handle = handle
         self._begun = self._body.x_m, self._body.y_m
-        if self._fault not in ('hangs', 'lies', 'blocked'):
-            self._body.aim = self.goals[-1]
+        self.goals.append((request.pose.pose.position.x, request.pose.pose.position.y))
+        return GoalResponse.REJECT if self._fault == 'rejects' else super()._admit(request)
 
     def _tick(self) -> None:
-        handle = self._handle
-        if handle is None or self._fault == 'hangs':
-            return
-        here = self._body.x_m, self._body.y_m
-        half = math.dist(self._begun, here) >= 0.5 * math.dist(self._begun, self.goals[-1])
-        if self._fault == 'dead' and half:
-            self.die()
-        elif self._fault == 'aborts' and half:
-            # 9000 is UNKNOWN, for which Jazzy has no constant.
-            self._end('abort', 'no path was found', 9000)
-        elif self._fault == 'blocked':
-            handle.publish_feedback(NavigateToPose.Feedback(number_of_recoveries=1))
-            if self.give_up:
-                self._end('abort', '', 205)
-        elif handle.is_cancel_requested and self._fault != 'deaf':
-            self._end('canceled', '')
-        elif self._fault == 'lies' or (self._body.there and self._fault != 'deaf'):
-            self._end('succeed', '')
-
-    def _end(self, how: str, message: str, code: int = 0) -> None:
-        handle, self._handle, self._body.aim = self._handle, None, None
-
-        def finish(goal: Any) -> NavigateToPose.Result:
-            getattr(goal, how)()
-            return NavigateToPose.Result(error_code=code, error_msg=message)
-
-        handle.execute(finish)
+        nav2, fault = self.nav2, self._fault
+        if nav2.goal is not None:
+            if self._timer.is_canceled():
+                self._timer.reset()
+            way_m = math.dist(self._begun, (self._body.x_m, self._body.y_m))
+            half = way_m >= 0.5 * math.dist(self._begun, self.goals[-1])
+            if fault in ('hangs', 'deaf'):
+                self._body.aim = self.goals[-1] if fault == 'deaf' else None
+                return
+            if fault == 'dead' and half:
+                self.die()
+            elif fault == 'aborts' and half:
+                nav2.end(GoalEnd.ABORTED, UNKNOWN, 'no path was found')
+            elif fault == 'blocked':
+                nav2.recoveries = max(1, nav2.recoveries)
+                if self.give_up:
+                    nav2.end(GoalEnd.ABORTED, 205)
+        # The body needs no steering: it moves straight to the end of the path.
+        driving = self.step(time.monotonic()) not in (None, REST)
+        self._body.aim = nav2.course.end if driving and nav2.course else None
 
 
 class Orders:

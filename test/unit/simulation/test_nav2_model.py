@@ -56,7 +56,7 @@ def test_goal_ends_as_in_nav2(fault, code, after_s, recoveries):
     assert (robot.now_s, robot.nav2.recoveries) == (pytest.approx(after_s, abs=1), recoveries)
 
 
-@pytest.mark.parametrize(('after_s', 'end_m'), [(11.1, 5.75), (9.1, 7.75)])
+@pytest.mark.parametrize(('after_s', 'end_m'), [(11.4, 5.75), (9.1, 7.75)])
 def test_new_goal_succeeds_at_the_old_one_if_that_is_near(after_s, end_m):
     robot = Robot()
     robot.run(after_s)

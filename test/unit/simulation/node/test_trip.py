@@ -6,37 +6,41 @@ import math
 
 import pytest
 
-from swarm_consensus.simulation.embedded.arena import Arena, Thing, rooms
+from swarm_consensus.simulation.embedded.arena import Arena, Thing, Wall, rooms
 from swarm_consensus.simulation.embedded.physics import Physics, missing
+from swarm_consensus.simulation.nav2.model import REST, Nav2Model
 from swarm_consensus.simulation.node.pilot import Map, Pose
-from swarm_consensus.simulation.node.trip import BESIDE_M, PATIENCE_S, REACHED_M, REACHED_RAD, Trip
+from swarm_consensus.simulation.node.trip import BESIDE_M, ArenaChassis
 
 pytestmark = pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there')
 CRATE = Thing('crate', 2.0, 2.5, 0.0, (1.0, 0.0, 0.0))
 ARENA = Arena(rooms(), (CRATE,), {'a': (1.0, 1.0, 0.0)})
 
 
-def drive(place: Pose) -> tuple[Trip, Pose]:
-    """Drive to `place`, for at most two minutes."""
-    with Physics(ARENA) as physics:
-        trip = Trip(Map(ARENA), place, physics.time_s)
-        while trip.outcome is None and physics.time_s < 120.0:
-            scan = physics.scan('a')
-            physics.drive('a', *trip.drive(physics.pose('a'), scan, physics.time_s))
+def drive(place: Pose, arena: Arena = ARENA, held: bool = False) -> tuple[int, Pose, float]:
+    """Drive to `place`, and return the error code, the last pose and the time."""
+    with Physics(arena) as physics:
+        chassis = ArenaChassis(Map(arena), 'a')
+        chassis.bodies, nav2 = physics, Nav2Model(chassis)
+        nav2.send('goal', place, 0.0)
+        while nav2.goal is not None and not (held and nav2.recoveries):
+            velocity = nav2.step(physics.time_s)
+            physics.drive('a', *(REST if held else velocity))
             physics.run(0.1)
-        return trip, physics.pose('a')
+        nav2.cancel('goal')
+        return nav2.take_results()[0].code, physics.pose('a'), physics.time_s
 
 
 def test_robot_reaches_a_goal_pose_in_another_room() -> None:
-    trip, (x_m, y_m, yaw) = drive((8.5, 6.5, 1.0))
-    assert trip.outcome == ''
-    assert math.dist((x_m, y_m), (8.5, 6.5)) < REACHED_M + 0.05
-    assert abs(yaw - 1.0) < REACHED_RAD + 0.1
+    code, (x_m, y_m, yaw), _ = drive((8.5, 6.5, 1.0))
+    assert code == 0
+    assert math.dist((x_m, y_m), (8.5, 6.5)) < 0.3
+    assert abs(yaw - 1.0) < 0.35
 
 
 def test_occupied_goal_is_reached_by_stopping_beside_it() -> None:
-    trip, (x_m, y_m, _) = drive((CRATE.x_m, CRATE.y_m, 0.0))
-    assert trip.outcome == ''
+    code, (x_m, y_m, _), _ = drive((CRATE.x_m, CRATE.y_m, 0.0))
+    assert code == 0
     assert math.dist((x_m, y_m), (CRATE.x_m, CRATE.y_m)) < BESIDE_M + 0.05
 
 
@@ -54,23 +58,12 @@ def test_robot_detours_around_a_narrow_gap(
 ) -> None:
     things = (Thing('ball', *thing, 0.0, (1.0, 0.0, 0.0)),)
     arena = Arena(rooms(), things, {'a': start, 'waits': (6.02, 3.65, 2.0)})
-    with Physics(arena) as physics:
-        trip = Trip(Map(arena), (*goal, 0.0), physics.time_s)
-        while trip.outcome is None:
-            scan = physics.scan('a')
-            physics.drive('a', *trip.drive(physics.pose('a'), scan, physics.time_s))
-            physics.run(0.1)
-        assert trip.outcome == ''
-        assert physics.time_s < 25.0
+    code, _, time_s = drive((*goal, 0.0), arena)
+    assert code == 0 and time_s < 25.0
 
 
-def test_unreachable_goal_is_reported() -> None:
-    trip, _ = drive((10.5, 4.0, 0.0))
-    assert trip.outcome == 'the place 10.50, 4.00 is outside the map'
-    # Simulate a robot that is stuck.
-    stuck = Trip(Map(ARENA), (8.5, 6.5, 0.0), 0.0)
-    with Physics(ARENA) as physics:
-        scan = physics.scan('a')
-    for second in range(round(PATIENCE_S) + 2):
-        stuck.drive((1.0, 1.0, 0.0), scan, float(second))
-    assert stuck.outcome == 'the robot has made no progress for 20 s'
+def test_unreachable_goal_ends_with_the_code_of_nav2() -> None:
+    assert drive((10.5, 4.0, 0.0))[0] == 204
+    assert drive((8.5, 6.5, 0.0), held=True)[0] == 105
+    block = Arena((*rooms(), Wall(6.0, 4.0, 10.0, 8.0)), (), ARENA.starts)
+    assert drive((8.5, 6.5, 0.0), block)[0] == 208
