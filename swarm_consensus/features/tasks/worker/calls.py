@@ -13,12 +13,11 @@ from typing import Any, Protocol
 import uuid
 
 from action_msgs.msg import GoalStatus
-from rclpy.action import ActionClient
-from rclpy.action.client import ClientGoalHandle
 from rclpy.client import Client
 
-from swarm_consensus.core.ros.action_client import goal_id
 from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
+from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Told, error_text
+from swarm_consensus.features.tasks.worker.goal_client import GoalClient
 
 # A server counts as gone after this long; discovery may lose it briefly.
 AWAY_S = 2.0
@@ -29,8 +28,6 @@ RENEW_S = 3.0
 # Result requests stay open until the goal ends, so the interval grows to this fraction of the
 # goal's age.
 RENEW_SHARE = 0.25
-
-Told = Callable[[CallEnd, str], object]
 
 _ENDS = {
     GoalStatus.STATUS_SUCCEEDED: CallEnd.SUCCEEDED,
@@ -45,10 +42,6 @@ class WorkCall(Protocol):
     @property
     def over(self) -> bool:
         """Whether the call has ended."""
-
-    @property
-    def served(self) -> bool:
-        """Whether the server is available."""
 
     def cancel(self) -> None:
         """Request cancellation; safe to call repeatedly."""
@@ -82,76 +75,58 @@ class ActionCall:
     An action goal from sending to result; create it in the executor thread.
 
     :param told: called with the outcome and the server's reason.
-    :param feedback: called with each feedback message.
     :ivar goal_id: id of the goal.
-    :ivar error_code: error code of the result; 0 if there is none.
+    :ivar error: `error_code` and `error_msg` of the result; 0 and '' if it has none.
     """
 
-    def __init__(
-        self,
-        client: ActionClient,
-        presence: ServerPresence,
-        goal: Any,
-        told: Told,
-        feedback: Callable[[Any], None] | None = None,
-    ) -> None:
-        self.error_code = 0
+    def __init__(self, client: GoalClient, presence: ServerPresence, goal: Any, told: Told) -> None:
+        self.error = 0, ''
         self.over = False
         self._client = client
         self._presence = presence
         self._told = told
-        self._cancelled = False
+        self._cancelled = self._accepted = False
         self._sent_s = self._asked_s = time.monotonic()
         self.goal_id = uuid.uuid4().bytes
-        self._id = goal_id(self.goal_id)
-        self._handle: Any = None
-        client.send_goal_async(goal, feedback, goal_uuid=self._id).add_done_callback(self._answered)
-
-    @property
-    def served(self) -> bool:
-        return self._presence.there
+        client.send(self.goal_id, goal).add_done_callback(self._answered)
 
     def cancel(self) -> None:
         self._cancelled = True
-        # Cancel by id, since the goal may be accepted before the response arrives.
-        handle = self._handle or ClientGoalHandle(self._client, self._id, None)
-        handle.cancel_goal_async()
+        # The goal may have been accepted although the response has not arrived.
+        self._client.cancel(self.goal_id)
 
     def look(self) -> None:
         if self.over:
             return
         now_s = time.monotonic()
-        if not self.served:
+        if not self._presence.there:
             self._end(CallEnd.LOST, '')
-        elif self._handle is None:
+        elif not self._accepted:
             if now_s - self._sent_s > ANSWER_S:
                 self._end(CallEnd.LOST, 'it has neither accepted nor rejected the goal')
         elif now_s - self._asked_s > max(RENEW_S, RENEW_SHARE * (now_s - self._sent_s)):
             self._ask()
 
     def _answered(self, future: Any) -> None:
-        handle = future.result()
-        if not handle.accepted:
+        self._accepted = future.result().accepted
+        if not self._accepted:
             self._end(CallEnd.REJECTED, '')
             return
-        self._handle = handle
         if self._cancelled or self.over:
-            handle.cancel_goal_async()
+            self.cancel()
         if not self.over:
             self._ask()
 
     def _ask(self) -> None:
         self._asked_s = time.monotonic()
-        self._handle.get_result_async().add_done_callback(self._ended)
+        self._client.result(self.goal_id).add_done_callback(self._ended)
 
     def _ended(self, future: Any) -> None:
         response = future.result()
-        # NavigateToPose has this field in Jazzy and Kilted; other actions may too.
-        reason = getattr(response.result, 'error_msg', '')
-        code = self.error_code = getattr(response.result, 'error_code', 0)
-        if code:
-            reason = f'{reason} (error_code {code})'.strip()
-        self._end(_ENDS.get(response.status, CallEnd.LOST), reason)
+        # NavigateToPose has these fields in Jazzy and Kilted; other actions may too.
+        result = response.result
+        self.error = getattr(result, 'error_code', 0), getattr(result, 'error_msg', '')
+        self._end(_ENDS.get(response.status, CallEnd.LOST), error_text(*self.error))
 
     def _end(self, end: CallEnd, reason: str) -> None:
         if not self.over:
@@ -172,15 +147,11 @@ class WorkServiceCall:
         self._told = told
         client.call_async(request).add_done_callback(self._answered)
 
-    @property
-    def served(self) -> bool:
-        return self._presence.there
-
     def cancel(self) -> None:
         pass
 
     def look(self) -> None:
-        if not self.served:
+        if not self._presence.there:
             self._end(CallEnd.LOST, '')
 
     def _answered(self, future: Any) -> None:

@@ -21,6 +21,7 @@ from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
 from rclpy.clock import Clock, ClockType
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from sensor_msgs.msg import BatteryState
+from std_msgs.msg import String
 
 from swarm_consensus.core.client.attributes import methods_of
 from swarm_consensus.core.client.base_client import BaseClient
@@ -31,24 +32,22 @@ from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.silent_topics import findings_value, missing_transform
 from swarm_consensus.core.ros.simulated_time import SimulatedClock
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
+from swarm_consensus.features.tasks.client.duty import DutyReason
 from swarm_consensus.features.tasks.client.methods import Tasks
 from swarm_consensus.features.tasks.client.worker import AssignedTask, TaskEnd
 from swarm_consensus.features.tasks.node.departure import DepartureDeadline
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
-from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
+from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings, Refusal
 from swarm_consensus.features.tasks.protocol.execution.execution import (
-    DRIVE,
-    CallEnd,
-    ExecutionInput,
     ExecutionOutcome,
     ExecutionPlan,
-    StartCall,
-    TaskExecution,
+    ExecutionResult,
 )
-from swarm_consensus.features.tasks.protocol.execution.motion import MotionHistory
+from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Told
+from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.worker.calls import WorkCall
-from swarm_consensus.features.tasks.worker.localization import RobotLocation, RobotLocator
+from swarm_consensus.features.tasks.worker.localization import RobotLocator
 from swarm_consensus.features.tasks.worker.navigator import Navigator
 from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS
 from swarm_consensus.features.tasks.worker.validation import validate_worker
@@ -66,7 +65,7 @@ LEAVE_S = 5.0
 DIAGNOSTICS_DEPTH = 10
 # Period of the log message about a robot that does not stop.
 REPEAT_S = 10.0
-TAKEN_OVER = 'another client has sent the robot a navigation goal'
+STARTING = Refusal('starting', 'it is starting')
 # Best effort is compatible with any reliability that the driver uses.
 BATTERY = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
 # Matches the publisher in consensus_node, so late subscribers receive the state.
@@ -85,22 +84,15 @@ class ActiveTask:
     """
     A task in progress.
 
-    :ivar works: the works for the task's capabilities, in order.
-    :ivar calls: the calls, by number.
-    :ivar over: future that completes when the execution has a result.
-    :ivar goals: positions to which the robot was sent.
+    :ivar calls: the calls to work servers.
+    :ivar over: future that completes when there is a result.
     """
 
-    def __init__(
-        self, task: AssignedTask, works: Sequence[Work], execution: TaskExecution, over: Any
-    ) -> None:
+    def __init__(self, task: AssignedTask, over: PollingFuture[None]) -> None:
         self.task = task
-        self.works = works
-        self.execution = execution
         self.over = over
-        self.calls: dict[int, WorkCall] = {}
-        self.newest = DRIVE
-        self.goals: list[tuple[float, float]] = []
+        self.result: ExecutionResult | None = None
+        self.calls: list[WorkCall] = []
 
 
 class NavWorker(ManagedNode):
@@ -121,11 +113,9 @@ class NavWorker(ManagedNode):
         self._client: BaseClient | None = None
         self._serving: Any = None
         self._run: ActiveTask | None = None
-        self._located: RobotLocation | str = ''
-        self._refusal: str | None = None
+        self._refusal: Refusal | None = STARTING
         self._active_s = math.inf
-        # Reason why the robot must not move; '' if it may.
-        self._held = ''
+        self._holding = False
 
     # -- lifecycle --------------------------------------------------------------------------------
 
@@ -137,7 +127,7 @@ class NavWorker(ManagedNode):
             raise StartError(str(error)) from None
         self._now_ns = self._steady_clock()
         self._works = {work.capability: work for work in works}
-        self._duty = Duty(
+        duty = Duty(
             DutySettings(
                 reserve=values['battery_reserve'],
                 charged=values['battery_charged'],
@@ -146,7 +136,6 @@ class NavWorker(ManagedNode):
                 unit=values['battery_unit'],
             )
         )
-        self._motion = MotionHistory(self._now_ns())
         group = MutuallyExclusiveCallbackGroup()
         self._work_clients = WorkClients(self, works, group)
         self._entities.append(self._work_clients.destroy)
@@ -159,8 +148,11 @@ class NavWorker(ManagedNode):
             round(values['localization_timeout'] * SECOND),
         )
         self._entities.append(self._localization.destroy)
-        self._navigator = Navigator(self, group, self._now_ns)
+        self._navigator = Navigator(self, group, self._now_ns, values['map_frame'])
         self._entities.append(self._navigator.destroy)
+        self._core = WorkerCore(self._now_ns(), duty, self._navigator.driver)
+        self._gate = self.create_publisher(String, 'hold_motion', 1)
+        self._entities.append(lambda: self.destroy_publisher(self._gate))
         battery = self.create_subscription(
             BatteryState, 'battery_state', self._on_battery, BATTERY, callback_group=group
         )
@@ -198,7 +190,7 @@ class NavWorker(ManagedNode):
 
     def release(self) -> None:
         if self._run is not None:
-            for call in self._run.calls.values():
+            for call in self._run.calls:
                 call.cancel()
         if self._client is not None:
             self._client.close()
@@ -217,27 +209,28 @@ class NavWorker(ManagedNode):
     # -- task admission ----------------------------------------------------------------------------
 
     def _on_battery(self, message: BatteryState) -> None:
-        self._duty.battery(self._now_ns(), message.percentage, message.charge, message.capacity)
+        fields = message.percentage, message.charge, message.capacity
+        self._core.duty.battery(self._now_ns(), *fields)
 
     def _on_stop(self, message: StopState) -> None:
-        self._held = f'it must not move: {message.reason}' if message.held else ''
-        if self._held and self._run is not None:
-            # Stop now, without waiting for the swarm to learn that the robot takes no tasks.
-            self._run.execution.stop(self._now_ns())
+        self._core.hold(self._now_ns(), message.reason if message.held else None)
 
     def _look(self) -> None:
         """Poll all state that can change without notification."""
         assert self._navigator is not None
         self._navigator.look()
         if self._run is not None:
-            for call in self._run.calls.values():
+            for call in self._run.calls:
                 call.look()
+        self._step()
+        if self._core.gate_hold or self._holding:
+            self._hold_gate()
         if self._active_s == math.inf:
             return
         # A running navigator may still have a goal of an earlier worker, which must be cancelled
         # first.
         waited_s = time.monotonic() - self._active_s
-        if self._serving is None and self._navigator.idle(waited_s > DISCOVERY_S):
+        if self._serving is None and self._navigator.driver.idle(waited_s > DISCOVERY_S):
             self._serve()
         self._report()
 
@@ -249,12 +242,14 @@ class NavWorker(ManagedNode):
             self._carry_out,
             position=self._position,
             paused=self._paused,
+            off_duty=self._off_duty,
+            battery=lambda: self._core.duty.level(self._now_ns()),
             moved=self._follow,
             speed=values['speed'],
             rate=values['rate'],
             payload=values['payload'],
             capabilities=list(dict.fromkeys([*values['capabilities'], *self._works])),
-            range=lambda: self._duty.range_m(NUMBER_MAX),
+            range=lambda: self._core.duty.range_m(NUMBER_MAX),
         )
         self._serving.add_done_callback(functools.partial(self._served, client))
 
@@ -272,62 +267,51 @@ class NavWorker(ManagedNode):
         if not serving.cancelled() and (error := serving.exception()) is not None:
             self.give_up(f'the robot cannot take tasks: {error}')
 
-    def _paused(self) -> bool:
-        """Update the refusal, and return whether it is temporary."""
-        refusal = self._find_refusal()
-        if refusal != self._refusal:
-            if bool(refusal) != bool(self._refusal) or self._refusal is None:
-                self.get_logger().info(
-                    f'the robot takes no tasks: {refusal}' if refusal else 'the robot takes tasks'
-                )
-            self._refusal = refusal
-        # Only an empty battery takes the robot off duty, and only once it has stopped.
-        return bool(refusal) and (self._run is not None or not self._duty.needs_charge)
+    def _paused(self) -> DutyReason | None:
+        """Update the refusal, and return it if it is temporary."""
+        self._core.locate(self._now_ns(), self._localization.find())
+        before, refusal = self._refusal, self._core.refusal(self._now_ns())
+        self._refusal = refusal
+        if (refusal and refusal.code) != (before and before.code):
+            self.get_logger().info(
+                f'the robot takes no tasks: {refusal.text}' if refusal else 'the robot takes tasks'
+            )
+        return None if self._core.off_duty else self._off_duty()
+
+    def _off_duty(self) -> DutyReason | None:
+        """Return the refusal; `serve` calls this and `_position` after `_paused`."""
+        refusal = self._refusal
+        return None if refusal is None else DutyReason(refusal.code, refusal.text)
 
     def _position(self) -> tuple[float, float] | None:
-        """Return the robot's position while it accepts tasks; `serve` calls it after `_paused`."""
-        if self._refusal or isinstance(self._located, str):
-            return None
-        return self._located.x_m, self._located.y_m
-
-    def _find_refusal(self) -> str:
-        """Return why the robot currently refuses tasks, or '' if it accepts them."""
-        assert self._navigator is not None
-        self._locate()
-        if self._held:
-            return self._held
-        if isinstance(self._located, str):
-            return self._located
-        busy = self._run is not None
-        return self._navigator.refusal(busy) or self._duty.refusal(self._now_ns())
-
-    def _locate(self) -> None:
-        self._located = located = self._localization.find()
-        if not isinstance(located, str) and located.stamp_ns is not None:
-            self._motion.see(self._now_ns(), located.stamp_ns, *located.smooth)
+        located = self._core.located
+        return None if isinstance(located, str) else (located.x_m, located.y_m)
 
     def _report(self) -> None:
-        refusal = 'it is starting' if self._refusal is None else self._refusal
+        core, refusal, name = self._core, self._refusal, self.get_fully_qualified_name()
         task = '' if self._run is None else self._run.task.task
         level, text = DiagnosticStatus.OK, 'takes tasks'
-        if self._run is not None and self._run.execution.overdue:
-            level, text = DiagnosticStatus.ERROR, f'keeps its task: {self._run.execution.overdue}'
+        if core.overdue:
+            level, text = DiagnosticStatus.ERROR, f'keeps its task: {core.overdue}'
             self.get_logger().error(f"{text}; task '{task}'", throttle_duration_sec=REPEAT_S)
         elif refusal:
-            level, text = DiagnosticStatus.WARN, f'takes no tasks: {refusal}'
+            level, text = DiagnosticStatus.WARN, f'takes no tasks: {refusal.text}'
         values = [KeyValue(key='task', value=task)]
-        if (battery := self._duty.level(self._now_ns())) is not None:
+        if (battery := core.duty.level(self._now_ns())) is not None:
             values.append(KeyValue(key='battery', value=f'{battery:.2f}'))
-        if level == DiagnosticStatus.WARN and refusal == self._located:
+        if level == DiagnosticStatus.WARN and refusal and refusal.code == 'not_localized':
             values.append(findings_value([missing_transform(text)]))
+        # Views read a warning of the worker as a refusal, so these findings have their own status.
+        found = core.findings(self._now_ns())
         message = DiagnosticArray(
             status=[
+                DiagnosticStatus(level=level, name=f'{name}: worker', message=text, values=values),
                 DiagnosticStatus(
-                    level=level,
-                    name=f'{self.get_fully_qualified_name()}: worker',
-                    message=text,
-                    values=values,
-                )
+                    level=DiagnosticStatus.WARN if found else DiagnosticStatus.OK,
+                    name=f'{name}: navigation',
+                    message=found[0].text if found else 'not stuck',
+                    values=[findings_value(found)] if found else [],
+                ),
             ]
         )
         message.header.stamp = self.get_clock().now().to_msg()
@@ -337,48 +321,26 @@ class NavWorker(ManagedNode):
 
     async def _carry_out(self, task: AssignedTask) -> TaskEnd:
         """Execute a task; this is the handler for `serve`."""
-        if refusal := self._find_refusal():
-            # The swarm may still assign tasks for up to a second, until it learns of the refusal.
-            return TaskEnd(ReportKind.STOPPED, refusal)
-        assert self._navigator is not None
-        if self._navigator.taken_over:
-            # A mission may have just sent a goal; refuse tasks while it controls the robot.
-            self._duty.went_wrong(self._now_ns(), TAKEN_OVER)
-            return TaskEnd(ReportKind.STOPPED, TAKEN_OVER)
+        core, run = self._core, ActiveTask(task, PollingFuture(self))
         works = [self._works[name] for name in task.capabilities if name in self._works]
-        execution = TaskExecution(self._plan(task, works), self._now_ns())
-        run = self._run = ActiveTask(task, works, execution, PollingFuture(self))
-        self._steps.reset()
-        stopped = False
-        while execution.result is None:
+        core.locate(self._now_ns(), self._localization.find())
+        start = functools.partial(self._start_work, run, works)
+        place = task.x, task.y, task.z
+        run.result = core.begin(self._now_ns(), place, self._plan(task, works), start)
+        if run.result is None:
+            self._run = run
+            self._steps.reset()
+        while run.result is None:
             try:
                 await run.over
             except asyncio.CancelledError:
-                stopped = True
-                execution.stop(self._now_ns())
-        self._run = None
-        result = execution.result
-        if result.outcome is ExecutionOutcome.DONE:
-            self._duty.went_well()
-        elif self._held:
-            return TaskEnd(ReportKind.STOPPED, self._held)
-        elif not stopped:
-            self._duty.went_wrong(self._now_ns(), result.reason)
-            self.get_logger().warning(f"task '{task.task}': {result.reason}")
-        # If the swarm stopped the robot, it already has a better reason.
-        reason = '' if stopped else result.reason
-        if result.outcome is not ExecutionOutcome.DONE and isinstance(self._located, str):
-            reason = f'{result.reason}; the robot was not seen to stop: {self._located}'
-        return TaskEnd(_KINDS[result.outcome], reason)
+                core.stop(self._now_ns())
+        return TaskEnd(_KINDS[run.result.outcome], run.result.reason)
 
     def _follow(self, task: AssignedTask) -> None:
-        """Follow a task whose object has moved far enough to justify a new goal."""
-        run = self._run
-        if run is None or run.task.award != task.award:
-            return
-        run.task = task
-        if run.goals and math.dist(run.goals[-1], (task.x, task.y)) > self._near_m / 2:
-            run.execution.follow()
+        if self._run is not None and self._run.task.award == task.award:
+            self._run.task = task
+            self._core.move(self._now_ns(), (task.x, task.y, task.z))
 
     def _plan(self, task: AssignedTask, works: Sequence[Work]) -> ExecutionPlan:
         values: Mapping[str, Any] = self._settings.values
@@ -395,72 +357,35 @@ class NavWorker(ManagedNode):
         )
 
     def _step(self) -> None:
-        run = self._run
-        if run is None:
-            self._steps.cancel()
+        self._core.locate(self._now_ns(), self._localization.find())
+        result = self._core.step(self._now_ns())
+        if self._core.gate_hold and not self._holding:
+            self.get_logger().error(f'closing the gate: {self._core.gate_hold}')
+            self._hold_gate()
+        if result is None or (run := self._run) is None:
             return
-        assert self._navigator is not None
-        self._locate()
-        way_m = None
-        if not isinstance(self._located, str):
-            here = self._located.x_m, self._located.y_m
-            way_m = math.dist(here, (run.task.x, run.task.y))
-        now_ns = self._now_ns()
-        call = run.calls.get(run.newest)
-        sight = ExecutionInput(
-            way_m=way_m,
-            resting=self._motion.resting(now_ns),
-            moved_ns=self._motion.moved_ns,
-            served=call is None or call.served,
-            turned_ns=self._motion.turned_ns,
-            recovered_ns=self._navigator.recovered_ns,
-            taken_over=self._navigator.taken_over,
-        )
-        for effect in run.execution.step(now_ns, sight):
-            if isinstance(effect, StartCall):
-                self._begin(run, effect.call)
-            elif effect.call in run.calls:
-                run.calls[effect.call].cancel()
-        if run.execution.result is not None and not run.over.done():
+        self._steps.cancel()
+        self._run, run.result = None, result
+        if result.reason:
+            self.get_logger().warning(f"task '{run.task.task}': {result.reason}")
+        if not run.over.done():
             run.over.set_result(None)
 
-    def _begin(self, run: ActiveTask, number: int) -> None:
-        """Start the navigation goal or a work call."""
-        assert self._navigator is not None
-        run.newest = number
+    def _hold_gate(self) -> None:
+        """Close the gate, renew the hold, or release it."""
+        self._holding = bool(self._core.gate_hold)
+        self._gate.publish(String(data=self._core.gate_hold))
 
-        task, goals = run.task, len(run.goals) + 1
-
-        def told(end: CallEnd, reason: str) -> None:
-            # Ignore the result of a goal that has been replaced.
-            if number != DRIVE or len(run.goals) == goals:
-                run.execution.ended(number, end, reason)
-
-        if number == DRIVE:
-            run.goals.append((task.x, task.y))
-            yaw = 0.0
-            if not isinstance(self._located, str):
-                dx, dy = task.x - self._located.x_m, task.y - self._located.y_m
-                # Face the direction of travel; a robot that is already there keeps its heading.
-                near = math.hypot(dx, dy) < self._near_m
-                yaw = self._located.yaw if near else math.atan2(dy, dx)
-            frame = str(self._settings.values['map_frame'])
-            stamp = self.get_clock().now().to_msg()
-            place = task.x, task.y, task.z
-            run.calls[number] = self._navigator.drive(frame, stamp, place, yaw, told)
-            return
-        arguments = {name: getattr(task, name) for name in ARGUMENTS}
-        arguments['data'] = task.data.decode(errors='replace')
-        work = run.works[number - 1]
-        call = self._work_clients.begin(work.capability, arguments, told)
-        if call is not None:
-            run.calls[number] = call
-
-    @property
-    def _near_m(self) -> float:
-        near_m = self._settings.values['place_tolerance']
-        assert isinstance(near_m, float)
-        return near_m
+    def _start_work(
+        self, run: ActiveTask, works: Sequence[Work], index: int, told: Told
+    ) -> Callable[[], object]:
+        arguments = {name: getattr(run.task, name) for name in ARGUMENTS}
+        arguments['data'] = run.task.data.decode(errors='replace')
+        call = self._work_clients.begin(works[index].capability, arguments, told)
+        if call is None:
+            return lambda: None
+        run.calls.append(call)
+        return call.cancel
 
 
 def main(arguments: Sequence[str] | None = None) -> int:

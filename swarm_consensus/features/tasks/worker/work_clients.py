@@ -7,16 +7,16 @@ from typing import Any
 
 from rclpy.callback_groups import CallbackGroup
 
-from swarm_consensus.core.ros.action_client import ActionClient
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
+from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Told
 from swarm_consensus.features.tasks.worker.calls import (
     ActionCall,
     ServerPresence,
-    Told,
     WorkCall,
     WorkServiceCall,
 )
+from swarm_consensus.features.tasks.worker.goal_client import GoalClient
 from swarm_consensus.features.tasks.worker.validation import message_of, type_of
 from swarm_consensus.features.tasks.worker.works import CallKind, Work
 
@@ -67,7 +67,7 @@ class WorkClients:
         call: type[ActionCall | WorkServiceCall]
         client: Any
         if work.way is CallKind.ACTION:
-            client = ActionClient(node, kind, work.name, callback_group=self._group)
+            client = GoalClient(node, kind, work.name, self._group)
             self._destroy.append(client.destroy)
             call, presence = ActionCall, ServerPresence(client.server_is_ready)
         else:

@@ -58,6 +58,11 @@ Place = tuple[float, float, float]
 Told = Callable[[CallEnd, str], object]
 
 
+def error_text(code: int, text: str) -> str:
+    """Return the `error_code` and `error_msg` of a result as one text."""
+    return f'{text} (error_code {code})'.strip() if code else text
+
+
 class NavigatorPort(Protocol):
     """The requests to a navigator. The answers go to `Nav2Driver`."""
 
@@ -130,7 +135,7 @@ class Nav2Driver:
         told = self._goals.pop(goal, None)
         if told is None or goal != self._goal:
             return
-        reason = f'{text} (error_code {code})'.strip() if code else text
+        reason = error_text(code, text)
         if end is CallEnd.ABORTED:
             end, reason = self._judge_abort(now_ns, code, reason)
         else:

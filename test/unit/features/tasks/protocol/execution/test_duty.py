@@ -102,3 +102,23 @@ def test_unset_battery_fields_are_ignored_and_configured_unit_is_used(
     duty = Duty(DutySettings(unit=unit))
     duty.battery(0, *fields)
     assert refusal in duty.refusal(0)
+
+
+@pytest.mark.parametrize(
+    ('readings', 'ratio', 'level'),
+    [
+        ([0.99, 24.3, 24.3, 24.3, 24.3, 0.97], 0.0, 0.97),
+        ([0.99, *[24.3] * 60, 0.97] * 2, 0.0, 0.97),
+        ([0.45, 15.0, 15.0, 15.0], 0.0, 0.45),
+        ([24.3, 24.3, 24.3, 0.97], 0.95, 0.97),
+        ([1.0], 0.02, 0.01),
+        ([1.0, *range(2, 80), *range(80, 0, -1)], 0.0, None),
+        ([24.3, 24.3, 24.3, 0.97, 0.97], 0.0, None),
+    ],
+)
+def test_battery_unit_follows_continuity_and_charge(readings, ratio, level) -> None:
+    duty = Duty(DutySettings())
+    for second, reading in enumerate(readings):
+        duty.battery(second * SECOND, reading, ratio, 1.0)
+    assert duty.level(second * SECOND) == level
+    assert ('set battery_unit' in duty.refusal(second * SECOND)) is (level is None)

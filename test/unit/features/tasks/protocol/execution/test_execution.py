@@ -118,10 +118,11 @@ def test_unsuccessful_work_fails_task(end: CallEnd) -> None:
     assert play.result == ExecutionResult(ExecutionOutcome.FAILED, f'scan {end.value}')
 
 
-def test_navigator_success_far_from_goal_fails_task() -> None:
+def test_third_success_far_from_goal_fails_task() -> None:
     play = Play(WORKS)
-    play.go(ON_ITS_WAY)
-    play.end(DRIVE, CallEnd.SUCCEEDED)
+    for _ in range(3):
+        assert play.go(ON_ITS_WAY) == [StartCall(DRIVE)]
+        play.end(DRIVE, CallEnd.SUCCEEDED)
     assert play.go(ExecutionInput(way_m=5.0, resting=True, moved_ns=0)) == []
     assert play.result == ExecutionResult(
         ExecutionOutcome.FAILED, 'the navigator has ended 5.0 m from the place'

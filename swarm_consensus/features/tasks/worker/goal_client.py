@@ -1,0 +1,67 @@
+"""An action client whose feedback is polled, since a callback at Nav2's 100 Hz is expensive."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from action_msgs.msg import GoalInfo
+from action_msgs.srv import CancelGoal
+from rclpy.callback_groups import CallbackGroup
+from rclpy.node import Node
+from rclpy.qos import QoSProfile, ReliabilityPolicy
+
+from swarm_consensus.core.ros.action_client import goal_id
+
+NEWEST = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
+
+
+class GoalClient:
+    """Calls the services of an action. Each request returns a future."""
+
+    def __init__(self, node: Node, kind: Any, name: str, group: CallbackGroup) -> None:
+        self._node, self._types = node, kind.Impl
+        prefix = f'{node.resolve_topic_name(name)}/_action'
+        self._send, self._result, self._cancel = self._clients = [
+            node.create_client(service, f'{prefix}/{part}', callback_group=group)
+            for service, part in (
+                (kind.Impl.SendGoalService, 'send_goal'),
+                (kind.Impl.GetResultService, 'get_result'),
+                (CancelGoal, 'cancel_goal'),
+            )
+        ]
+        self._feedback = node.create_subscription(
+            kind.Impl.FeedbackMessage, f'{prefix}/feedback', lambda _: None, NEWEST
+        )
+        # rclpy has no public way to keep a subscription from the executor.
+        node._subscriptions.remove(self._feedback)
+
+    def server_is_ready(self) -> bool:
+        """Return whether the server has been discovered."""
+        return all(client.service_is_ready() for client in self._clients)
+
+    def send(self, uuid: bytes, goal: Any) -> Any:
+        """Send a goal."""
+        request = self._types.SendGoalService.Request(goal_id=goal_id(uuid), goal=goal)
+        return self._send.call_async(request)
+
+    def result(self, uuid: bytes) -> Any:
+        """Request the result of a goal."""
+        return self._result.call_async(self._types.GetResultService.Request(goal_id=goal_id(uuid)))
+
+    def cancel(self, uuid: bytes = bytes(16)) -> Any:
+        """Cancel a goal; the default means the goals of all clients."""
+        info = GoalInfo(goal_id=goal_id(uuid))
+        return self._cancel.call_async(CancelGoal.Request(goal_info=info))
+
+    def take_feedback(self) -> Any:
+        """Return the newest feedback message of any goal since the last call, or None."""
+        with self._feedback.handle:
+            found = self._feedback.handle.take_message(self._types.FeedbackMessage, False)
+        return found and found[0]
+
+    def destroy(self) -> None:
+        """Destroy the clients and the subscription."""
+        self._node._subscriptions.append(self._feedback)
+        self._node.destroy_subscription(self._feedback)
+        for client in self._clients:
+            self._node.destroy_client(client)
