@@ -1,8 +1,10 @@
-"""nav2_gated.launch.py remaps Nav2's outputs to the gate, but not its internal topics."""
+"""The launch files for Nav2 remap its outputs to the gate, but not its internal topics."""
 
 from __future__ import annotations
 
 from pathlib import Path
+import runpy
+import shutil
 
 import pytest
 import rclpy
@@ -56,3 +58,37 @@ def test_only_the_publishers_to_the_base_are_remapped(repository: Path, tmp_path
         node.destroy_node()
     context.shutdown()
     assert found == TOPICS
+
+
+@pytest.mark.usefixtures('ros_environment')
+def test_simulated_nav2_gets_the_frames_of_its_robot(repository, tmp_path, monkeypatch) -> None:
+    path = repository / 'launch' / 'nav2_sim.launch.py'
+    programs = [each[:2] for each in runpy.run_path(str(path))['SERVERS']]
+    index = tmp_path / 'share' / 'ament_index' / 'resource_index' / 'packages'
+    index.mkdir(parents=True)
+    for package, name in (*programs, ('nav2_lifecycle_manager', 'lifecycle_manager')):
+        (index / package).touch()
+        (tmp_path / 'lib' / package).mkdir(parents=True)
+        (tmp_path / 'lib' / package / name).symlink_to(shutil.which('true'))
+    monkeypatch.setenv('AMENT_PREFIX_PATH', str(tmp_path), prepend=':')
+    found = {}
+    context = rclpy.Context()
+    rclpy.init(context=context)
+
+    def inspect(event, _) -> None:
+        node = rclpy.create_node(Path(event.cmd[0]).name, context=context, cli_args=event.cmd[1:])
+        frame = node.declare_parameter('robot_base_frame', '').value
+        found[node.get_name()] = (*map(node.resolve_topic_name, ('cmd_vel', '/tf')), frame)
+        assert node.get_parameter('use_sim_time').value
+        node.destroy_node()
+
+    source = PythonLaunchDescriptionSource(str(path))
+    example = IncludeLaunchDescription(source, launch_arguments=[('robot', 'a')])
+    service = LaunchService(noninteractive=True)
+    started = RegisterEventHandler(OnProcessStart(on_start=inspect))
+    service.include_launch_description(LaunchDescription([started, example]))
+    assert service.run() == 0
+    context.shutdown()
+    assert len(found) == 7
+    assert found['behavior_server'] == ('/a/cmd_vel_nav', '/tf', 'a/base_link')
+    assert found['collision_monitor'][0] == '/a/cmd_vel_in'
