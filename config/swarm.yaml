@@ -126,8 +126,12 @@ topics:
   #cmd_vel: cmd_vel
   # Topic. Velocities of the controller, to velocity_gate.
   #cmd_vel_in: cmd_vel_in
+  # Topic. Why velocity_gate must hold this robot; empty to release it.
+  #hold_motion: hold_motion
   # Topic. Availability and position of this robot's worker.
   #worker: worker
+  # Topic. Battery level of this robot's worker, and its reason for a pause.
+  #worker_condition: worker_condition
   # Topic. Tasks that this robot has to do.
   #task_order: task_order
   # Topic. The battery of this robot, for nav_worker.
@@ -211,6 +215,8 @@ topics:
   #cancel_task: cancel_task
   # Service. List tasks.
   #list_tasks: list_tasks
+  # Service. Explain why tasks wait or were awarded, and list the workers.
+  #explain_work: explain_work
   # Service. Report the result of a task of this robot.
   #report_task: report_task
   # Service. Begin, signal, cancel and forget missions.
@@ -234,6 +240,8 @@ topics:
   #list_keys: list_keys
   # Service. Read the data for a backup.
   #backup: backup
+  # Service. Acknowledge a finding about past events.
+  #acknowledge_finding: acknowledge_finding
   # Action. Wait for the decision on a subject.
   #decide: decide
   # Action. Drive this robot to a place; Nav2 offers it.

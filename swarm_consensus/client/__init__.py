@@ -37,6 +37,7 @@ from swarm_consensus.features.event_log.client.values import (
     RecordsGoneError,
     StreamList,
 )
+from swarm_consensus.features.findings.client import FindingOutcome
 from swarm_consensus.features.keyvalue.client.values import (
     KeyChange,
     KeyEvent,
@@ -71,8 +72,16 @@ from swarm_consensus.features.shared_state.protocol.kinds import SharedKind
 from swarm_consensus.features.shared_state.protocol.operations import SharedItem
 from swarm_consensus.features.stop.client import FleetMotion, ReleasedStops
 from swarm_consensus.features.stop.protocol.messages import Motion, RobotMotion
+from swarm_consensus.features.tasks.client.duty import DutyReason
+from swarm_consensus.features.tasks.client.explanations import WorkExplanation
 from swarm_consensus.features.tasks.client.methods import TaskList, TaskOutcome, TaskState
 from swarm_consensus.features.tasks.client.worker import AssignedTask, TaskEnd
+from swarm_consensus.features.tasks.protocol.explanations import (
+    TaskCause,
+    TaskExplanation,
+    WorkerActivity,
+    WorkerSummary,
+)
 from swarm_consensus.features.tasks.protocol.operations import ReportKind, TaskResultStatus
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 
@@ -85,6 +94,7 @@ __all__ = [
     'Contribution',
     'Decision',
     'FleetMotion',
+    'FindingOutcome',
     'Item',
     'KeyChange',
     'KeyEvent',
@@ -138,6 +148,12 @@ __all__ = [
     'SwarmClientError',
     'TopicRefusedError',
     'TaskEnd',
+    'DutyReason',
+    'TaskCause',
+    'TaskExplanation',
+    'WorkExplanation',
+    'WorkerActivity',
+    'WorkerSummary',
     'TaskList',
     'TaskOutcome',
     'TaskResultStatus',

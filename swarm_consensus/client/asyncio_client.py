@@ -5,6 +5,7 @@ from __future__ import annotations
 from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
 from swarm_consensus.features.access.client import AsyncioKeyMethods
 from swarm_consensus.features.event_log.client.methods import AsyncioEventLog
+from swarm_consensus.features.findings.client import AsyncioFindingMethods
 from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods
 from swarm_consensus.features.missions.client.methods import AsyncioMissionMethods
 from swarm_consensus.features.models.client import AsyncioModelMethods
@@ -16,7 +17,11 @@ from swarm_consensus.features.tasks.client.methods import AsyncioTasks
 
 
 class AsyncioSwarmClient(
-    AsyncioBaseClient, AsyncioKeyValueMethods, AsyncioMissionMethods, AsyncioModelMethods
+    AsyncioBaseClient,
+    AsyncioKeyValueMethods,
+    AsyncioMissionMethods,
+    AsyncioModelMethods,
+    AsyncioFindingMethods,
 ):
     """
     Asyncio client that accesses the swarm through one robot's consensus_node.

@@ -20,6 +20,7 @@ from swarm_consensus.core.client.decisions import DecisionMethods
 from swarm_consensus.features.access.client import KeyMethods
 from swarm_consensus.features.event_log.client.methods import EventLog
 from swarm_consensus.features.event_log.client.shared_log import SharedLog
+from swarm_consensus.features.findings.client import FindingMethods
 from swarm_consensus.features.keyvalue.client.locks import Election, Lock
 from swarm_consensus.features.keyvalue.client.methods import KeyValueMethods
 from swarm_consensus.features.missions.client.methods import MissionMethods
@@ -54,6 +55,7 @@ GROUPS: tuple[tuple[str, str, type], ...] = (
     ('Shared streams', 'shared', SharedLog),
     ('Memories', 'swarm.memory', Memories),
     ('Missions', 'swarm', MissionMethods),
+    ('Findings', 'swarm', FindingMethods),
     ('Members', 'swarm', AdministrationMethods),
     ('Keys', 'swarm.keys', KeyMethods),
     ('Shared models', 'swarm', ModelMethods),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from swarm_consensus.core.client.base_client import BaseClient
 from swarm_consensus.features.access.client import KeyMethods
 from swarm_consensus.features.event_log.client.methods import EventLog
+from swarm_consensus.features.findings.client import FindingMethods
 from swarm_consensus.features.keyvalue.client.methods import KeyValueMethods
 from swarm_consensus.features.missions.client.methods import MissionMethods
 from swarm_consensus.features.models.client import ModelMethods
@@ -15,7 +16,7 @@ from swarm_consensus.features.stop.client import Fleet
 from swarm_consensus.features.tasks.client.methods import Tasks
 
 
-class RobotClient(BaseClient, KeyValueMethods, MissionMethods, ModelMethods):
+class RobotClient(BaseClient, KeyValueMethods, MissionMethods, ModelMethods, FindingMethods):
     """
     The methods of `SwarmClient`.
 

@@ -16,6 +16,7 @@ FEATURES = (
     'access',
     'backup',
     'metrics',
+    'findings',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

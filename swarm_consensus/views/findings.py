@@ -37,7 +37,7 @@ def swarm_findings(
     found = list(_contradictions(statuses))
     for name, status in sorted(statuses.items()):
         found += [
-            replace(each, robots=() if each.code in _COMMON else each.robots or (name,))
+            replace(each, robots=() if _is_common(each) else each.robots or (name,))
             for each in (reported[name] if name in reported else robot_findings(status))
             # Several robots report a lagging one, each in its own words; see below.
             if each.code != 'no-progress'
@@ -51,6 +51,10 @@ def swarm_findings(
     problems = sorted(progress_problems(statuses).items())
     found += [replace(no_progress(problem), robots=(name,)) for name, problem in problems]
     return merged(without_symptoms(found))
+
+
+def _is_common(finding: Finding) -> bool:
+    return finding.shared or finding.code in _COMMON
 
 
 def _contradictions(statuses: Mapping[str, RobotStatus]) -> Iterator[Finding]:

@@ -61,6 +61,7 @@ def changes(swarm, leases=(0, 0), steps=''):
         'swarm.signal_mission': lambda: swarm.signal_mission('signalled', 'go', **WAIT),
         'swarm.cancel_mission': lambda: swarm.cancel_mission('cancelled', **WAIT),
         'swarm.forget_mission': lambda: swarm.forget_mission('forgotten', **WAIT),
+        'swarm.acknowledge': lambda: swarm.acknowledge('tasks-failed', **WAIT),
         'swarm.run_mission': lambda: swarm.run_mission(
             'run', 'ten_steps', {'folder': steps, 'takes': 0.0}, begin_timeout=WAIT_S
         ),
@@ -102,6 +103,10 @@ async def prepare(swarm):
         swarm.fleet.release(**WAIT),
     ):
         (await step).raise_for_status()
+    await swarm.tasks.add('late', 1.0, 2.0, closes_in=0.01, **WAIT)
+    while not (await swarm.tasks.list('late', ended=True, **WAIT)).tasks[0].status.ended:
+        await asyncio.sleep(0.1)
+    await swarm.acknowledge('missing', **WAIT)
     await swarm.fleet.motion(timeout=0.1)
     await swarm.tasks.cancel('missing', **WAIT)
     await swarm.transfer_leadership('robot_1', **WAIT)

@@ -30,6 +30,7 @@ NUMBERS = count()
 # Valid arguments by their `dest`. NEW becomes a name that no earlier command has used.
 NEW = 'NEW'
 COMMANDS: dict[str, dict[str, str]] = {
+    'acknowledge': {'code': 'tasks-failed'},
     'approve': {},
     'backup': {'archive': NEW, 'robot': ROBOT},
     'check': {'file': 'swarm.yaml'},

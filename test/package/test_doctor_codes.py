@@ -1,4 +1,4 @@
-"""Each finding in the doctor's manual has a test with a real swarm."""
+"""Each finding in the doctor's manual has a test with a real or a simulated swarm."""
 
 from __future__ import annotations
 
@@ -16,5 +16,7 @@ def test_every_doctor_finding_code_has_a_test(repository: Path) -> None:
     codes = set(re.findall(r'`([a-z-]+)`', ' '.join(cells)))
     assert {'robot-absent', 'node-problem', *NOT_OF_THE_DOCTOR} <= codes
     files = (repository / 'test' / 'node' / 'operations').glob('test_doctor*.py')
-    tests = ''.join(each.read_text() for each in files)
+    # The findings about work take minutes to show, so they are tested on virtual time.
+    work = (repository / 'test' / 'unit' / 'features').glob('*/**/test_work*.py')
+    tests = ''.join(each.read_text() for each in (*files, *work))
     assert sorted(x for x in codes - NOT_OF_THE_DOCTOR if f"'{x}'" not in tests) == []

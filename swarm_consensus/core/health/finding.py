@@ -7,7 +7,7 @@ docs/doctor.md lists every code.
 from __future__ import annotations
 
 from collections.abc import Iterable
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass, field, replace
 from enum import StrEnum
 import json
 import re
@@ -30,6 +30,9 @@ class Finding:
     :param text: what is wrong, in one line.
     :param fix: what to do; '' if the text says it.
     :param robots: the robots that report it or were examined; () for the swarm or this machine.
+    :param shared: whether every robot derives it from the log; there is at most one for each code.
+    :param event: for a finding about past events, the growing number of the newest; otherwise 0.
+        Only such a finding can be acknowledged.
     """
 
     code: str
@@ -37,6 +40,9 @@ class Finding:
     fix: str = ''
     severity: Severity = Severity.WARNING
     robots: tuple[str, ...] = ()
+    # Recordings compare the repr with that of earlier releases.
+    shared: bool = field(default=False, repr=False)
+    event: int = field(default=0, repr=False)
 
     def __str__(self) -> str:
         return f'{self.text}: {self.fix}' if self.fix else self.text
@@ -44,11 +50,14 @@ class Finding:
     @property
     def identity(self) -> tuple[str, str]:
         """The code, and the text without its measured values. Names and addresses stay."""
+        if self.shared:
+            return self.code, ''
         return self.code, re.sub(r'(?<![\w.])(?<!domain )\d+(?:\.\d+)?(?!\.?\d)', '', self.text)
 
     def to_json(self) -> dict[str, Any]:
-        """Return the fields as JSON data."""
-        return {**asdict(self), 'severity': self.severity.value, 'robots': list(self.robots)}
+        """Return the fields as JSON data; `shared` and `event` only if they are set."""
+        data = {k: v for k, v in asdict(self).items() if v or k not in ('shared', 'event')}
+        return {**data, 'severity': self.severity.value, 'robots': list(self.robots)}
 
 
 def findings_to_text(findings: Iterable[Finding]) -> str:
@@ -70,10 +79,12 @@ def findings_from_text(text: str) -> tuple[Finding, ...]:
                 str(each['fix']),
                 Severity(each['severity']),
                 tuple(map(str, each['robots'])),
+                bool(each.get('shared')),
+                int(each.get('event', 0)),
             )
             for each in json.loads(text)
         )
-    except (KeyError, TypeError, RecursionError) as error:
+    except (KeyError, TypeError, OverflowError, RecursionError) as error:
         raise ValueError(f'invalid findings: {error!r}') from None
 
 
@@ -83,5 +94,6 @@ def merged(findings: Iterable[Finding]) -> tuple[Finding, ...]:
     for each in findings:
         key = each.identity
         first = found.get(key, each)
-        found[key] = replace(first, robots=tuple(dict.fromkeys((*first.robots, *each.robots))))
+        robots = tuple(dict.fromkeys((*first.robots, *each.robots)))
+        found[key] = replace(each if each.event > first.event else first, robots=robots)
     return tuple(sorted(found.values(), key=lambda each: each.severity is not Severity.ERROR))

@@ -15,6 +15,7 @@ from swarm_consensus.core.membership.protocol.swim import MemberView
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.raft.status import LogConflict, RaftStatus
 from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.findings import FeatureFindings
 from swarm_consensus.core.runtime.formats import Formats
 from swarm_consensus.core.runtime.membership_service import MembershipService
 from swarm_consensus.core.runtime_types.events import (
@@ -118,6 +119,8 @@ class Reporter:
         self._dropped = core.deciding.dropped
         self._swim = swim
         self._features = features
+        self._findings = core.shared(FeatureFindings)
+        self._findings.features = features.all
         self._sight = core.deciding.sight
         self._formats = formats
         self._format = formats.in_force
@@ -207,6 +210,9 @@ class Reporter:
             of_features.update(feature.dropped())
             fields.update(feature.status())
             findings += fields.pop('findings', ())
+        # Without a quorum the replicated state may be stale, and contradict the other robots.
+        current = status.has_quorum or handover
+        findings += [x for x in self._findings.current(now_ns) if current or not x.shared]
         limited = self._limited_senders(outputs)
         outputs.append(
             StatusReport(

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, ClassVar
 
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime_types.events import FrameArrived, Output
 from swarm_consensus.core.state.replicated import Applied, Event
@@ -116,6 +117,10 @@ class Feature:
     def status(self) -> dict[str, Any]:
         """Return this feature's fields of `RobotStatus`."""
         return {}
+
+    def findings(self, now_ns: int) -> Iterable[Finding]:
+        """Return the problems of this feature's work; called about every 2 s (findings.py)."""
+        return ()
 
     def idle_ticks(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until a timer may be due."""

@@ -74,8 +74,23 @@ groups:
           summary: '{{ $labels.robot }} reports {{ $labels.code }}.'
           description: '`swarm doctor` says how to fix it.'
 
+      # All robots report these, and have already waited for them to pass.
+      - alert: SwarmWorkNotDone
+        expr: count by (swarm, code) (swarm_consensus_findings{code=~"task-impossible|(tasks|mission)-(failed|stalled)"})
+        labels: {severity: warning}
+        annotations:
+          summary: 'Work of {{ $labels.swarm }} does not get done: {{ $labels.code }}.'
+          description: '`swarm doctor` names the task or mission. `swarm acknowledge` clears a failure.'
+
+      - alert: SwarmWorkerImpaired
+        expr: swarm_consensus_findings{code=~"worker-(silent|suspect|paused)"} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.robot }} reports {{ $labels.code }}.'
+          description: '`swarm doctor` gives the reason.'
+
       - alert: SwarmWarning
-        expr: count by (swarm, code) (swarm_consensus_findings{severity="warning"})
+        expr: count by (swarm, code) (swarm_consensus_findings{severity="warning", code!~"task-impossible|(tasks|mission)-(failed|stalled)|worker-(silent|suspect|paused)"})
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -12,6 +12,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 import hashlib
 
+from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
@@ -52,6 +53,7 @@ from swarm_consensus.features.missions.protocol.operations import (
 )
 from swarm_consensus.features.missions.protocol.rows import ActivityState, MissionRow
 from swarm_consensus.features.missions.runtime.activities import ActivityHost
+from swarm_consensus.features.missions.runtime.findings import MissionFindings
 from swarm_consensus.features.missions.runtime.lease import MissionLease
 from swarm_consensus.features.missions.runtime.observer import MissionObserver
 from swarm_consensus.features.missions.runtime.requests import MISSIONS, MissionRequests
@@ -167,6 +169,7 @@ class MissionFeature(Feature):
         self._lease = MissionLease(proposals, config.of(MissionSettings).mission_lease_ns)
         self._activities = ActivityHost(core, registry, self._lease)
         self._pauses = MissionPauses(core, self._interpreter)
+        self._findings = MissionFindings(core)
         self._orphan_goals = 0
         self._interlock = core.interlock
         core.interlock.on_change = self._activities.stop_changed
@@ -194,6 +197,10 @@ class MissionFeature(Feature):
         self._mine: set[str] = set()
         self._replayed = 0
         self.dormant = not state.missions.used
+
+    def findings(self, now_ns: int) -> Iterator[Finding]:
+        """Yield the findings about failed and stalled missions."""
+        return self._findings.findings(now_ns)
 
     def idle_ticks(self, now_ns: int) -> int:
         """Return 1 while work is pending, otherwise the ticks until the next lease renewal."""

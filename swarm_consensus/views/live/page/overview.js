@@ -1,6 +1,7 @@
 // The state of the connection, and the column beside the map: headline, findings, robots, decisions.
 
-import { byId, chip, folding, make, update } from './elements.js';
+import { ApiError, mayChange, post, watchAccess } from './api.js';
+import { button, byId, chip, folding, make, update } from './elements.js';
 import { byName, clock, counted, duration, percent } from './format.js';
 import { badge, link } from './router.js';
 import { collection, connected, failed, updatedAt, watch } from './store.js';
@@ -83,7 +84,24 @@ function section(id, title, items, ...after) {
   update(byId(id), make('h3', title), make('ul', items), after);
 }
 
-function findingItem({ key, text, fix, severity, robots }) {
+// The result of acknowledging, by code and event. A newer event has none yet.
+const acknowledgements = new Map();
+
+async function acknowledge(code, event) {
+  let note;
+  try {
+    const { status, reason } = await post('/api/finding/acknowledge', { code, event });
+    note = status === 'DECIDED' ? 'Acknowledged.' : `Not confirmed: ${reason}`;
+  } catch (error) {
+    if (!(error instanceof ApiError)) throw error;
+    note = `Not confirmed: ${error.message}`;
+  }
+  acknowledgements.set(`${code} ${event}`, note);
+  draw();
+}
+
+function findingItem({ key, code, text, fix, severity, robots, event }) {
+  const note = acknowledgements.get(`${code} ${event}`);
   const names = robots.slice(0, NAMES_SHOWN).map((robot, index) => [index > 0 && ', ', link('robot', robot)]);
   const more = robots.length > NAMES_SHOWN && ` and ${robots.length - NAMES_SHOWN} more`;
   return make('li', [
@@ -91,6 +109,8 @@ function findingItem({ key, text, fix, severity, robots }) {
     robots.length > 0 && [names, more, ': '],
     text,
     fix && make('p', `Fix: ${fix}`, 'fix'),
+    event > 0 && mayChange() && button('Acknowledge', () => acknowledge(code, event), '', { 'aria-label': `Acknowledge ${code}` }),
+    note && make('p', note, 'fix', { role: 'status' }),
   ], `notice ${severity === 'error' ? 'bad' : 'warn'}`, { 'data-key': key });
 }
 
@@ -162,4 +182,5 @@ function draw() {
 
 export function startOverview() {
   watch(['connection', 'swarm', 'findings', 'robots', 'activities', 'decisions'], draw);
+  watchAccess(draw);
 }

@@ -56,6 +56,7 @@ ASK: dict[str, Callable[[SwarmClient], Future]] = {
     'signal_mission': lambda client: client.signal_mission('m', 'go', timeout=3),
     'cancel_mission': lambda client: client.cancel_mission('m', timeout=3),
     'forget_mission': lambda client: client.forget_mission('m', timeout=3),
+    'acknowledge': lambda client: client.acknowledge('tasks-failed', timeout=3),
     'query_mission': lambda client: client.query_mission('m', 'where', timeout=3),
     'missions': lambda client: client.missions(timeout=3),
     'mission': lambda client: client.mission('m', timeout=3),

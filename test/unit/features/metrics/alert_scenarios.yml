@@ -97,3 +97,14 @@ a stop:
   series: {stops a: 0 1 1}
   until: 20s
   alerts: [SwarmStopped]
+work does not get done:
+  series:
+    findings a code="task-impossible" severity="warning": 1x70
+    findings a code="tasks-stalled" severity="warning": 1x70
+    findings a code="mission-failed" severity="warning": 1x70
+  until: 11m
+  alerts: [SwarmWorkNotDone]
+a worker is paused:
+  series: {'findings a code="worker-paused" severity="warning"': 1x70}
+  until: 11m
+  alerts: [SwarmWorkerImpaired]

@@ -1,0 +1,49 @@
+"""Collects the findings of the features, and reads which past events are acknowledged."""
+
+from __future__ import annotations
+
+from collections.abc import Hashable, Iterable, Sequence
+from typing import TypeVar
+
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.runtime.features import Feature
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.state.replicated import ReplicatedState
+
+KeyT = TypeVar('KeyT', bound=Hashable)
+
+PERIOD_NS = 2 * SECOND
+# The key of a code holds the number of its last acknowledged event.
+ACKNOWLEDGED_PREFIX = 'swarm_consensus/acknowledged/'
+
+
+def acknowledged(state: ReplicatedState, code: str) -> int:
+    """Return the last acknowledged `Finding.event` of a code, or 0."""
+    item = state.keyvalue.get(ACKNOWLEDGED_PREFIX + code)
+    return int(item.value) if item is not None and item.value.isdigit() else 0
+
+
+def first_seen(before: dict[KeyT, int], keys: Iterable[KeyT], now_ns: int) -> dict[KeyT, int]:
+    """Return since when each key has been present in consecutive calls, given the last result."""
+    return {key: before.get(key, now_ns) for key in keys}
+
+
+def and_more(count: int, noun: str) -> str:
+    """Return the end of a text that describes one of `count` things."""
+    return f' (and {count - 1} more {noun}{"s" * (count > 2)})' if count > 1 else ''
+
+
+class FeatureFindings:
+    """The results of `Feature.findings`, cached for `PERIOD_NS`; get it from `Core.shared`."""
+
+    def __init__(self) -> None:
+        self.features: Sequence[Feature] = ()
+        self._found: list[Finding] = []
+        self._due_ns = 0
+
+    def current(self, now_ns: int, *, fresh: bool = False) -> Sequence[Finding]:
+        """Return the findings; `fresh` bypasses the cache."""
+        if fresh or now_ns >= self._due_ns:
+            self._due_ns = now_ns + PERIOD_NS
+            self._found = [x for feature in self.features for x in feature.findings(now_ns)]
+        return self._found

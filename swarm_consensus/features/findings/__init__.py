@@ -1,0 +1,1 @@
+"""Acknowledgement of findings about past events."""

@@ -1,0 +1,30 @@
+"""Acknowledge a finding about past events, such as a failed mission."""
+
+from __future__ import annotations
+
+import argparse
+import sys
+from typing import Any
+
+from swarm_consensus.core.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.cli.printing import escaped
+
+GROUP = 'operate'
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the verb."""
+    parser.add_argument('code', help='code of the finding, such as mission-failed or tasks-failed')
+    add_robot_arguments(parser, timeout=5.0)
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Run the verb."""
+
+    async def acknowledge(client: Any) -> int:
+        outcome = await client.acknowledge(arguments.code, timeout=arguments.timeout)
+        if not outcome.done:
+            print(escaped(f'{outcome.status.name}: {outcome.reason}'), file=sys.stderr)
+        return 0 if outcome.done else 1
+
+    return ask(arguments, acknowledge)

@@ -1,0 +1,29 @@
+"""The service `acknowledge_finding` of consensus_node."""
+
+from __future__ import annotations
+
+from functools import partial
+
+from swarm_consensus.core.base.calls import duration_ns
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.features.findings.messages import AcknowledgeRequest
+from swarm_consensus.features.keyvalue.messages import KeyValueResponse
+from swarm_consensus.srv import AcknowledgeFinding
+
+
+class FindingServices(NodePart):
+    """Node part for acknowledgements."""
+
+    def __init__(self, context: PartContext) -> None:
+        super().__init__(context)
+        self._serve(AcknowledgeFinding, 'acknowledge_finding', self._on_acknowledge)
+
+    async def _on_acknowledge(
+        self, request: AcknowledgeFinding.Request, response: AcknowledgeFinding.Response
+    ) -> AcknowledgeFinding.Response:
+        fields = request.code, request.event, request.request_id, duration_ns(request.timeout)
+        answer = await self._requests.change(
+            lambda key: AcknowledgeRequest(key, *fields), partial(KeyValueResponse, 0)
+        )
+        response.status, response.reason = int(answer.status), answer.reason
+        return response
