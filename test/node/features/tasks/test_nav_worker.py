@@ -19,8 +19,9 @@ from swarm_testing.nav_robot import Body, FaultyNavigator, Orders
 from swarm_testing.node_probe import NodeProbe
 
 from swarm_consensus.features.tasks.node.convert import is_pause
-from swarm_consensus.features.tasks.worker.nav_worker import STOP, TAKEN_OVER, NavWorker
-from swarm_consensus.msg import StopState
+from swarm_consensus.features.tasks.protocol.execution.worker_core import RUNAWAY, TAKEN_OVER
+from swarm_consensus.features.tasks.worker.nav_worker import STOP, NavWorker
+from swarm_consensus.msg import StopState, WorkerCondition
 from swarm_consensus.srv import ReportTask
 
 DONE, FAILED, STOPPED = (
@@ -175,6 +176,19 @@ def test_worker_yields_to_a_navigation_goal_from_an_operator(scene: Scene) -> No
     person.destroy()
 
 
+def test_paused_nav2_returns_the_task_and_is_reported_until_it_resumes(scene: Scene) -> None:
+    conditions = scene.probe.collect(WorkerCondition, 'worker_condition')
+    scene.probe.wait_for(lambda: scene.orders.on_duty)
+    scene.orders.give('t', 4000.0)
+    scene.probe.wait_for(lambda: scene.body.x_m > 1.0)
+    scene.navigator.nav2.pause()
+    scene.probe.wait_for(lambda: scene.orders.free and not scene.orders.on_duty)
+    scene.probe.wait_for(lambda: conditions and conditions[-1].code == 'nav2_inactive')
+    assert scene.orders.reports[-1][1] == STOPPED
+    scene.navigator.nav2.resume()
+    assert scene.carried_out('t', scene.body.x_m + 2.0) == (DONE, '')
+
+
 def test_battery_state_latched_before_startup_is_used(scene: Scene) -> None:
     scene.worker.trigger_deactivate()
     scene.worker.trigger_cleanup()
@@ -217,7 +231,7 @@ def test_task_runs_once_after_an_initial_navigation_failure(
     scene: Scene, fault: str, kind: int, reason: str
 ) -> None:
     """No work is done after a failed drive, and the robot takes tasks again once it can drive."""
-    scene.navigator.faults.append(fault)
+    scene.navigator.faults += [fault] * (3 if fault == 'lies' else 1)
     said = scene.carried_out('t', 5.0, capabilities=['grip'])
     assert said[0] == kind and reason in said[1], said
     assert scene.grips == []
@@ -237,13 +251,16 @@ def test_task_runs_once_after_an_initial_navigation_failure(
 
 def test_worker_reports_stopped_only_when_the_robot_is_stationary(scene: Scene) -> None:
     scene.navigator.faults.append('deaf')
+    holds = scene.probe.collect(String, 'hold_motion')
     scene.probe.wait_for(lambda: scene.orders.on_duty)
-    scene.orders.give('t', 12.0, capabilities=['grip'])
+    scene.orders.give('t', 24.0, capabilities=['grip'])
     scene.probe.wait_for(lambda: scene.body.x_m > 1.0)
     scene.orders.stop()
     scene.probe.wait_for(lambda: scene.orders.free)
     assert scene.orders.reports == [('t', STOPPED, 'it was cancelled')]
-    assert scene.orders.ended_at == [(12.0, 0.0)] and scene.grips == []
+    assert scene.orders.ended_at == [(24.0, 0.0)] and scene.grips == []
+    scene.probe.wait_for(lambda: holds and not holds[-1].data)
+    assert holds[0].data == RUNAWAY
     scene.probe.wait_for(lambda: not scene.orders.on_duty)
 
 
@@ -271,7 +288,7 @@ def test_robot_fault_returns_the_task_once_the_robot_is_stationary(scene: Scene)
     scene.navigator.faults.append('blocked')
     scene.probe.wait_for(lambda: scene.orders.on_duty)
     scene.orders.give('t', 4000.0)
-    scene.probe.wait_for(lambda: navigator.recovered_ns)
+    scene.probe.wait_for(lambda: navigator.driver.recovered_ns)
 
     def push() -> None:
         scene.body.x_m += 0.2
@@ -288,4 +305,4 @@ def test_robot_fault_returns_the_task_once_the_robot_is_stationary(scene: Scene)
     # The worker also yields to goals of Nav2's other navigator.
     other = scene.probe.publisher(GoalStatusArray, 'navigate_through_poses/_action/status', STOP)
     other.publish(GoalStatusArray(status_list=[GoalStatus(status=GoalStatus.STATUS_EXECUTING)]))
-    scene.probe.wait_for(lambda: navigator.taken_over)
+    scene.probe.wait_for(lambda: navigator.driver.taken_over)
