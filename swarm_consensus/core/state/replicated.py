@@ -64,6 +64,8 @@ from swarm_consensus.features.tasks.protocol.data import forget_data
 from swarm_consensus.features.tasks.protocol.objects import apply_with_keys
 from swarm_consensus.features.tasks.protocol.operations import TaskResult, TaskResultStatus
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
+from swarm_consensus.features.tasks.protocol.roster import WorkerRoster
+from swarm_consensus.features.tasks.protocol.roster_values import RosterCommand
 
 if TYPE_CHECKING:
     from swarm_consensus.features.missions.protocol.table import Missions
@@ -152,6 +154,11 @@ class ReplicatedState:
         state = self._further[kind]
         assert isinstance(state, kind)
         return state
+
+    @property
+    def roster(self) -> WorkerRoster:
+        """Return the workers; tasks and workers change together."""
+        return self.of(WorkerRoster)
 
     @property
     def missions(self) -> Missions:
@@ -247,7 +254,7 @@ class ReplicatedState:
         if counted:
             if self._missions is not None:
                 self._missions.elapse(leases.time_ms, leases.__contains__)
-            tasks = self.tasks.elapse(self.index, leases.time_ms)
+            tasks = self.roster.elapse_with_book(self.tasks, self.index, leases.time_ms)
             if tasks:
                 events = [*events, *self._forget_data(tasks)]
             for state in self._further.values():
@@ -274,6 +281,9 @@ class ReplicatedState:
                 self.index, command.operation, leases.time_ms, leases.__contains__
             )
             return Applied(command.request_id, done, done.status is MissionResultStatus.DONE)
+        if isinstance(command, RosterCommand):
+            noted, fresh = self.roster.apply_command(self.tasks, leases.time_ms, command)
+            return Applied(command.request_id, noted, fresh)
         if isinstance(command, OperationCommand):
             state = self._further[self._type_of[type(command)]]
             outcome, fresh = state.apply(self.index, leases.time_ms, command)
@@ -283,7 +293,9 @@ class ReplicatedState:
                 self.tasks, self.keyvalue, self.index, command.operation
             )
         else:
-            answer, tasks = self.tasks.apply(self.index, leases.time_ms, command.operation)
+            answer, tasks = self.roster.apply_to_book(
+                self.tasks, self.index, leases.time_ms, command.operation
+            )
             events = self._forget_data(tasks)
         changed = answer.status is TaskResultStatus.DONE
         return Applied(command.request_id, answer, changed, events, tasks)

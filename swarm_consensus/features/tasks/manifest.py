@@ -9,6 +9,7 @@ from swarm_consensus.core.manifest import (
     ClientAttribute,
     Diagnostic,
     Executable,
+    LogCommandKind,
     Manifest,
     MessageKind,
     NodeSettings,
@@ -45,7 +46,10 @@ MANIFEST = Manifest(
             requests=('messages:TaskInput',),
             requests_at_boot=('messages:DrainRequest',),
             receives=True,
-            needed=lambda core: core.state.tasks.needs_time or bool(core.state.tasks.records()),
+            needed=lambda core: (
+                core.state.tasks.needs_time
+                or bool(core.state.roster.rows or core.state.tasks.records())
+            ),
             status=lambda config: {'task_problems': (), 'bids_bent': 0},
         ),
         RuntimePart(
@@ -62,6 +66,7 @@ MANIFEST = Manifest(
         _message(114, 'protocol.allocation.messages:BidsKnown'),
         _message(115, 'protocol.allocation.messages:BidTerms'),
     ),
+    commands=(LogCommandKind(17, 'protocol.roster:WorkerRoster', format=19),),
     verbs=(Verb('tasks', 'cli'),),
     client=ClientAttribute('tasks', 'client.methods:Tasks', 'client.methods:AsyncioTasks'),
     part=Part('node.interface:TaskInterface'),
@@ -75,7 +80,7 @@ MANIFEST = Manifest(
             NAV_WORKER,
             'worker.nav_worker',
             validator='worker.validation:validate_worker',
-            publishes=('worker', 'diagnostics'),
+            publishes=('worker', 'worker_condition', 'diagnostics'),
             subscribes=('stop_state', 'task_order', 'battery_state', 'tf', 'tf_static'),
             services=('range', 'report_task', 'navigate_to_pose'),
         ),
@@ -89,6 +94,14 @@ MANIFEST = Manifest(
             'worker',
             'WorkerState',
             "Availability and position of this robot's worker.",
+            IN,
+            rank=19,
+            stations=newest(_READ, publish=(_WORK,)),
+        ),
+        topic(
+            'worker_condition',
+            'WorkerCondition',
+            "Battery level of this robot's worker, and its reason for a pause.",
             IN,
             rank=19,
             stations=newest(_READ, publish=(_WORK,)),
@@ -148,6 +161,14 @@ MANIFEST = Manifest(
             rank=19,
             stations=offer(_READ),
             channel=ChannelValues('TasksRequest', 'TasksResponse', idempotent=True),
+        ),
+        service(
+            'explain_work',
+            'ExplainWork',
+            'Explain why tasks wait or were awarded, and list the workers.',
+            rank=19,
+            stations=offer(_READ),
+            channel=ChannelValues('ExplainRequest', 'ExplainResponse', idempotent=True),
         ),
         # Not on the local channel, where a report would overtake an earlier message on `worker`.
         service(

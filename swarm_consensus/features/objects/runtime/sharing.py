@@ -32,7 +32,9 @@ from swarm_consensus.features.tasks.messages import ObjectPlace, ObjectPlacesUpd
 
 # Interval for checking unchanged tracks for pages that are due.
 REPEAT_NS = 500_000_000
-PLACES_S, MOVED_M = 0.5, 0.1
+# Each report of positions lists all objects, so a large map is reported less often.
+PLACES_S, PLACES_S_MAX, PLACES_PER_S = 0.1, 0.5, 500
+MOVED_M = 0.1
 OLD_FORMAT = (
     'the tracks of this robot are not shared: coordinates beyond 2,147 km need format '
     f'{WIDE_PAGE_FORMAT}. Update all robots and unset `format_max`, or move the origin of the map'
@@ -138,7 +140,7 @@ class MapSharing:
 
 
 class ObjectPlaces:
-    """Reports ID changes immediately, and movements at most every PLACES_S."""
+    """Reports ID changes immediately, and movements at a limited rate."""
 
     def __init__(self) -> None:
         self._told: dict[str, ObjectPlace] = {}
@@ -149,7 +151,8 @@ class ObjectPlaces:
         """Return an update for tasks at objects, or None if nothing has changed."""
         if objects is None or (now_s < self._due_s and objects.identities == self._identities):
             return None
-        self._identities, self._due_s = objects.identities, now_s + PLACES_S
+        period_s = min(max(PLACES_S, len(objects.identities) / PLACES_PER_S), PLACES_S_MAX)
+        self._identities, self._due_s = objects.identities, now_s + period_s
         places = {}
         for identity, position in zip(objects.identities, objects.positions.tolist(), strict=True):
             name = object_name(identity.id)

@@ -3,13 +3,19 @@
 from __future__ import annotations
 
 from swarm_consensus.core.ros.same_fields import fields_of, to_message
-from swarm_consensus.features.tasks.messages import TaskEnded, TaskRenewal, TaskStop
+from swarm_consensus.features.tasks.messages import (
+    TaskEnded,
+    TaskRenewal,
+    TaskStop,
+    WorkerConditionUpdate,
+)
 from swarm_consensus.features.tasks.protocol import operations
-from swarm_consensus.features.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX, Worker
+from swarm_consensus.features.tasks.protocol.explanations import UNKNOWN
 from swarm_consensus.features.tasks.protocol.operations import ATTEMPTS_MAX, AddTask, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.msg import Task as TaskMessage
-from swarm_consensus.msg import TaskOrder, TaskState, WorkerState
+from swarm_consensus.msg import TaskOrder, TaskState, WorkerCondition, WorkerState
 from swarm_consensus.srv import AddTask as AddTaskService
 from swarm_consensus.srv import AddTaskWithData, CancelTask, ReportTask
 
@@ -78,6 +84,15 @@ def worker_from_message(robot: str, message: WorkerState) -> Worker | None:
         message.payload,
         tuple(message.capabilities),
         message.range,
+    )
+
+
+def condition_from_message(message: WorkerCondition) -> WorkerConditionUpdate:
+    """Convert a `WorkerCondition`; long texts are cut, and a level outside 0..1 is unknown."""
+    return WorkerConditionUpdate(
+        message.battery if 0 <= message.battery <= 1 else UNKNOWN,
+        message.code[:ID_CHARACTERS_MAX],
+        message.reason[: operations.REASON_CHARACTERS_MAX],
     )
 
 

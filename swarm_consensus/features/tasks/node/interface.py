@@ -8,8 +8,15 @@ from typing import TYPE_CHECKING
 from swarm_consensus.core.node.node_part import LazyPart, PartContext
 from swarm_consensus.core.ros.qos import reliable_qos
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
-from swarm_consensus.msg import TaskOrder, TaskState, WorkerState
-from swarm_consensus.srv import AddTask, AddTaskWithData, CancelTask, ListTasks, ReportTask
+from swarm_consensus.msg import TaskOrder, TaskState, WorkerCondition, WorkerState
+from swarm_consensus.srv import (
+    AddTask,
+    AddTaskWithData,
+    CancelTask,
+    ExplainWork,
+    ListTasks,
+    ReportTask,
+)
 
 if TYPE_CHECKING:
     from swarm_consensus.features.tasks.node.services import TaskServices
@@ -34,10 +41,12 @@ class TaskInterface(LazyPart['TaskServices']):
         )
         self._serve(CancelTask, 'cancel_task', on_change)
         self._serve(ListTasks, 'list_tasks', self._forward(lambda part: part.on_list))
+        self._serve(ExplainWork, 'explain_work', self._forward(lambda part: part.on_explain))
         self._serve(ReportTask, 'report_task', self._forward(lambda part: part.on_report))
 
         self._events = self._advertise(TaskState, 'task_events', reliable_qos(EVENTS_DEPTH))
         self._orders = self._advertise(TaskOrder, 'task_order', reliable_qos(ORDERS_DEPTH))
+        self._subscribe(WorkerCondition, 'worker_condition', self._on_condition, reliable_qos(1))
         self._subscribe(WorkerState, 'worker', self._on_worker, reliable_qos(1))
         # During a name conflict, the state may be that of the other robot's worker.
         on_worker = context.name_conflicts.guard_subscription(self._on_worker)
@@ -55,6 +64,9 @@ class TaskInterface(LazyPart['TaskServices']):
     def leave(self, *, heard: bool) -> Callable[[], bool]:
         """Always hand back tasks: the log may still assign some from the previous boot."""
         return self.load().leave(heard=heard)
+
+    def _on_condition(self, message: WorkerCondition) -> None:
+        self.load().on_condition(message)
 
     def _on_worker(self, message: WorkerState) -> None:
         self.load().on_worker(message)

@@ -17,9 +17,11 @@ from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.tasks.messages import (
     DrainRequest,
     DrainResponse,
+    ExplainRequest,
     TaskAtObjectRequest,
     TaskChanged,
     TaskGo,
@@ -36,8 +38,15 @@ from swarm_consensus.features.tasks.node import convert as task_convert
 from swarm_consensus.features.tasks.node.departure import DepartureDeadline
 from swarm_consensus.features.tasks.protocol.operations import AddTaskAtObject
 from swarm_consensus.features.tasks.settings import TaskSettings
-from swarm_consensus.msg import WorkerState
-from swarm_consensus.srv import AddTask, AddTaskWithData, CancelTask, ListTasks, ReportTask
+from swarm_consensus.msg import TaskExplanation, WorkerCondition, WorkerState, WorkerSummary
+from swarm_consensus.srv import (
+    AddTask,
+    AddTaskWithData,
+    CancelTask,
+    ExplainWork,
+    ListTasks,
+    ReportTask,
+)
 
 # Margin added to the runtime's timeout for handing back tasks, which it meets unless its disk
 # hangs.
@@ -112,6 +121,11 @@ class TaskServices(NodePart):
         for record in self._positions:
             record(None if worker is None else (message.x, message.y, message.z))
 
+    def on_condition(self, message: WorkerCondition) -> None:
+        """Pass the worker's battery level and reason to the runtime."""
+        if self._driver is not None:
+            self._driver.put(task_convert.condition_from_message(message))
+
     def submit(self, request: TaskWithDataRequest, respond: Callable[[TaskResponse], None]) -> None:
         """Serve `add_task_with_data` on the local channel."""
         if isinstance(request, TaskAtObjectRequest) and not self._has_objects:
@@ -154,6 +168,24 @@ class TaskServices(NodePart):
         response.index = answer.applied_index
         response.tasks = [task_convert.state_to_message(each) for each in answer.records]
         response.more = answer.more
+        return response
+
+    async def on_explain(
+        self, request: ExplainWork.Request, response: ExplainWork.Response
+    ) -> ExplainWork.Response:
+        """Serve `explain_work`."""
+        answer = await self._ask(
+            lambda key: ExplainRequest(
+                key, request.task, request.prefix, request.after, request.count_max
+            )
+        )
+        if answer is None:
+            response.status, response.reason = int(Status.REFUSED), INACTIVE
+            return response
+        response.status = int(Status.DECIDED)
+        response.index, response.more = answer.applied_index, answer.more
+        response.tasks = [to_message(TaskExplanation(), each) for each in answer.tasks]
+        response.workers = [to_message(WorkerSummary(), each) for each in answer.workers]
         return response
 
     async def on_report(

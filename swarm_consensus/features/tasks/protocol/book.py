@@ -118,6 +118,10 @@ class TaskBook:
         """Return all tasks in the order of `BookImage`."""
         return (*[record for _, record in sorted(self._live.items())], *self._ended.values())
 
+    def newest_ended(self) -> Iterable[TaskRecord]:
+        """Return the ended tasks, newest first."""
+        return reversed(self._ended.values())
+
     def page(
         self, prefix: str = '', after: str = '', *, ended: bool, count_max: int
     ) -> tuple[tuple[TaskRecord, ...], bool]:
@@ -152,6 +156,10 @@ class TaskBook:
         """Return a live view of the names of the robots that are on duty."""
         return self._duties.keys()
 
+    def tasks_of(self, robot: str) -> tuple[str, ...]:
+        """Return the tasks that a robot holds, sorted by name."""
+        return tuple(sorted(self._duties[robot].tasks)) if robot in self._duties else ()
+
     def blocked(self, task: Task) -> bool:
         """Return whether the task's group has live tasks of a lower order."""
         group = self._groups.get(task.group, {}) if task.group else {}
@@ -159,12 +167,15 @@ class TaskBook:
 
     # -- operations -------------------------------------------------------------------------------
 
-    def apply(self, index: int, now_ms: int, operation: Operation) -> tuple[TaskResult, Changes]:
+    def apply(
+        self, index: int, now_ms: int, operation: Operation, *, retry: bool = False
+    ) -> tuple[TaskResult, Changes]:
         """
         Apply one operation.
 
         :param index: log index of the operation.
         :param now_ms: committed time.
+        :param retry: whether a failed task reopens even if it has no attempts left.
         :returns: the result and the changed tasks, in order.
         """
         self._index, self._now_ms, self._changes = index, now_ms, []
@@ -177,7 +188,7 @@ class TaskBook:
         elif isinstance(operation, Award):
             result = self._award(operation)
         else:
-            result = self._report(operation)
+            result = self._report(operation, retry)
         return result, self._changes
 
     def elapse(self, index: int, now_ms: int) -> Changes:
@@ -192,6 +203,11 @@ class TaskBook:
             record = self._live[name]
             if record.status is TaskStatus.OPEN and _too_late(record.task, now_ms):
                 self._change(record, TaskStatus.EXPIRED, 'nobody could begin it in time')
+        return self._changes
+
+    def give_up(self, record: TaskRecord) -> Changes:
+        """Fail an open task during `elapse`; return all tasks that this entry has changed."""
+        self._change(record, TaskStatus.FAILED, record.reason)
         return self._changes
 
     def move(
@@ -291,7 +307,7 @@ class TaskBook:
         )
         return self._result(TaskResultStatus.DONE, name)
 
-    def _report(self, report: Report) -> TaskResult:
+    def _report(self, report: Report, retry: bool) -> TaskResult:
         name, robot = report.task, report.robot
         record = self._live.get(name)
         if record is None:
@@ -317,7 +333,8 @@ class TaskBook:
         elif report.kind is ReportKind.FAILED and record.status is not TaskStatus.STOPPING:
             reason = report.reason or f"robot '{robot}' has failed"
             failures = record.failures + 1
-            then = TaskStatus.FAILED if failures >= record.attempts_max else TaskStatus.OPEN
+            final = failures >= record.attempts_max and not retry
+            then = TaskStatus.FAILED if final else TaskStatus.OPEN
             self._stop(replace(record, holders=left, failures=failures), then, reason)
         else:
             stopping = record.status is TaskStatus.STOPPING

@@ -7,13 +7,19 @@ the mission's history records the chosen robot.
 
 from __future__ import annotations
 
+from collections.abc import Callable
+
 from swarm_consensus.core.runtime.proposals import Proposals
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.state.replicated import Outcome, ReplicatedState
 from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
+from swarm_consensus.features.tasks.protocol.allocation.messages import Bids
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
-from swarm_consensus.features.tasks.protocol.operations import Award
+from swarm_consensus.features.tasks.protocol.explanations import UNKNOWN
+from swarm_consensus.features.tasks.protocol.operations import Award, TaskResult, TaskResultStatus
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
+from swarm_consensus.features.tasks.protocol.roster import distance_m
+from swarm_consensus.features.tasks.protocol.roster_values import DescribeAward
 from swarm_consensus.features.tasks.runtime.commands import TASKS
 from swarm_consensus.features.tasks.runtime.held_tasks import way_s
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
@@ -28,6 +34,8 @@ class TaskClaims:
     Task claims of one robot.
 
     :param bidder: the bidding protocol, which knows the current winners.
+    :param describe: called with the reason for each award that this robot has obtained.
+    :ivar rivals: the latest bids of other robots for each open task, withdrawn ones included.
     """
 
     def __init__(
@@ -38,7 +46,10 @@ class TaskClaims:
         proposals: Proposals,
         bidder: Bidder,
         searches: RobotSearches,
+        describe: Callable[[DescribeAward], None],
     ) -> None:
+        self._describe = describe
+        self.rivals: dict[str, dict[str, float]] = {}
         self._robot = robot
         self._settings = settings
         self._state = state
@@ -50,6 +61,13 @@ class TaskClaims:
         # The task and team that this robot would claim, and since when they have been unchanged.
         self._candidate: tuple[str, tuple[str, ...]] = ('', ())
         self._candidate_since_ns = 0
+
+    def heard(self, bids: Bids) -> None:
+        """Remember the bids of other robots, since a robot that is outbid withdraws its bid."""
+        for statement in bids.statements:
+            for name, bid in statement.bids:
+                if name in self._bidder.tasks and name in self._state.tasks.live:
+                    self.rivals.setdefault(name, {})[statement.robot] = bid
 
     def step(self, worker: Worker | None, duty_until_ns: int, clock_s: float, now_ns: int) -> None:
         """
@@ -65,6 +83,7 @@ class TaskClaims:
             self._candidate, self._candidate_since_ns = (name, winners), now_ns
         if (
             not name
+            or worker is None
             or self._claiming
             or now_ns < self._claim_at_ns
             or now_ns - self._candidate_since_ns < settings.settle_ns
@@ -80,8 +99,15 @@ class TaskClaims:
         if any(robot not in duties for robot in winners):
             return
 
+        bids = self.rivals.get(name, {}) | self._bidder.bids_for(name)
+        others = [(robot, bid) for robot, bid in sorted(bids.items()) if robot not in winners]
+        runner_up = max(others, key=lambda each: each[1], default=('', UNKNOWN))
+        reasons = bids[self._robot], distance_m(worker, record.task), *runner_up
+
         def ended(outcome: Outcome | None) -> None:
             self._claiming = False
+            if isinstance(outcome, TaskResult) and outcome.status is TaskResultStatus.DONE:
+                self._describe(DescribeAward(name, outcome.index, *reasons))
 
         self._claiming, self._claim_at_ns = True, now_ns + RETRY_NS
         team = tuple([(robot, duties[robot]) for robot in winners])

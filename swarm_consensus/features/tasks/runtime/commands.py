@@ -14,6 +14,11 @@ from swarm_consensus.features.tasks.protocol.operations import (
     TaskResult,
     TaskResultStatus,
 )
+from swarm_consensus.features.tasks.protocol.roster_values import (
+    RosterCommand,
+    RosterOperation,
+    RosterOutcome,
+)
 
 TASKS = OperationKind(task_command, TaskResponse, TaskResult, TaskResultStatus.DONE, REASONS)
 
@@ -29,6 +34,15 @@ def _at_object(
 ) -> ObjectTaskCommand:
     return ObjectTaskCommand(request_id, acked, base_index, operation)
 
+
+def _roster(
+    request_id: str, operation: RosterOperation, acked: int, base_index: int
+) -> RosterCommand:
+    return RosterCommand(request_id, acked, base_index, operation)
+
+
+# Only the runtime proposes these commands, so they have no responses.
+ROSTER = OperationKind(_roster, TaskResponse, RosterOutcome, TaskResultStatus.DONE, {})
 
 TASKS_WITH_DATA = OperationKind(
     _with_data, TaskResponse, TaskResult, TaskResultStatus.DONE, REASONS_WITH_DATA

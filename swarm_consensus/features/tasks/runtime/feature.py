@@ -15,9 +15,11 @@ their outcomes.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from dataclasses import asdict
 from typing import Any
 
+from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
 from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
@@ -27,29 +29,40 @@ from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.tasks.messages import (
     DrainRequest,
     DrainResponse,
+    ExplainRequest,
+    ExplainResponse,
     TaskChanged,
-    TaskEnded,
     TaskInput,
     TaskRequest,
     TasksRequest,
     TasksResponse,
+    WorkerConditionUpdate,
+    WorkerInput,
     WorkerPause,
     WorkerUpdate,
 )
 from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
 from swarm_consensus.features.tasks.protocol.allocation.errors import ScoringError
 from swarm_consensus.features.tasks.protocol.allocation.messages import Bids, BidsHash, Message
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.allocation.values import (
+    NUMBER_MAX,
+    ReservedTask,
+    Task,
+    Worker,
+)
 from swarm_consensus.features.tasks.protocol.operations import AddTaskWithData
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.runtime.claims import TaskClaims
 from swarm_consensus.features.tasks.runtime.commands import TASKS, TASKS_WITH_DATA
+from swarm_consensus.features.tasks.runtime.descriptions import WorkerDescriptions
 from swarm_consensus.features.tasks.runtime.duty import TaskDuty
+from swarm_consensus.features.tasks.runtime.explain import explainer
+from swarm_consensus.features.tasks.runtime.findings import TaskFindings, WorkerFindings
 from swarm_consensus.features.tasks.runtime.held_tasks import worker_to_come
 from swarm_consensus.features.tasks.runtime.late_reports import LateReports
 from swarm_consensus.features.tasks.runtime.reports import TaskReports
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
-from swarm_consensus.features.tasks.runtime.work import TaskWork
+from swarm_consensus.features.tasks.runtime.work import OFF_DUTY, PAUSED, TaskWork
 from swarm_consensus.features.tasks.settings import TaskSettings
 
 # Maximum number of tasks per page.
@@ -59,6 +72,9 @@ LOOK_NS = 100 * MILLISECOND
 # Shorter pauses are not reported to a mission. This covers the time that a worker needs after a
 # release.
 PAUSE_GRACE_NS = 3 * SECOND
+# Factor on the worth of a task that other robots retry. It goes first, because its result shows
+# whether the robot that could not do it is broken.
+RETRY_WORTH = 10.0
 
 
 class TaskFeature(Feature):
@@ -71,6 +87,7 @@ class TaskFeature(Feature):
     dormant = True
 
     def __init__(self, core: Core) -> None:
+        self._core = core
         self._config = config = core.config
         self._settings = settings = config.of(TaskSettings)
         self._state = state = core.state
@@ -85,13 +102,20 @@ class TaskFeature(Feature):
         self.bidder = Bidder(bidder_config, scoring, core.random_for('tasks'))
         self._reports = TaskReports(self.bidder, scoring)
         self._searches = core.shared(RobotSearches)
+        self._descriptions = WorkerDescriptions(core)
         self._claims = TaskClaims(
-            config.robot, settings, state, core.proposals, self.bidder, self._searches
+            config.robot,
+            settings,
+            state,
+            core.proposals,
+            self.bidder,
+            self._searches,
+            self._descriptions.propose,
         )
         boot = config.robot, core.incarnation
         self._duty = TaskDuty(*boot, settings, core.proposals)
         self._late = LateReports(*boot, state, core.proposals)
-        self._work = TaskWork(core, self._duty, self._late)
+        self._work = TaskWork(core, self._duty, self._late, self._descriptions)
         self._worker: Worker | None = None
         # Time of the last update from the user's node; None if there was none in this boot.
         self._worker_told_ns: int | None = None
@@ -104,6 +128,11 @@ class TaskFeature(Feature):
         self._handed_back = False
         self._lease_clock = core.lease_clock
         self._guest_told = False
+        self._task_findings, self._worker_findings = TaskFindings(core), WorkerFindings()
+        # Tasks that were offered to only some robots, and the log index of the last check.
+        self._reserved: set[str] = set()
+        self._reserved_index = 0
+        self._suspended = False
 
     def booted(self) -> None:
         """Take over the tasks of the restored book."""
@@ -116,7 +145,7 @@ class TaskFeature(Feature):
         if isinstance(request, DrainRequest):
             self._hand_back(request, now_ns, outputs)
             return
-        if self._log_members.guest and isinstance(request, (WorkerUpdate, WorkerPause, TaskEnded)):
+        if self._log_members.guest and isinstance(request, WorkerInput):
             # Duties are recorded in the log, in which a guest does not take part.
             if not self._guest_told:
                 self._guest_told = True
@@ -130,6 +159,10 @@ class TaskFeature(Feature):
             self._change(request, now_ns, outputs)
         elif isinstance(request, TasksRequest):
             outputs.append(self._records(request))
+        elif isinstance(request, ExplainRequest):
+            outputs.append(self._explain(request, now_ns))
+        elif isinstance(request, WorkerConditionUpdate):
+            self._descriptions.heard_condition(request, now_ns)
         elif isinstance(request, WorkerUpdate):
             self._told_worker(request.worker, now_ns, outputs)
         elif isinstance(request, WorkerPause):
@@ -157,6 +190,14 @@ class TaskFeature(Feature):
         )
         return TasksResponse(request.key, index, records, more)
 
+    def _explain(self, request: ExplainRequest, now_ns: int) -> ExplainResponse:
+        page = self._records(
+            TasksRequest(0, request.name, False, request.prefix, request.after, request.count_max)
+        )
+        work = explainer(self._core, now_ns)
+        tasks = tuple([work.explain(each) for each in page.records if not each.status.ended])
+        return ExplainResponse(request.key, page.applied_index, tasks, work.workers, page.more)
+
     def _hand_back(self, request: DrainRequest, now_ns: int, outputs: list[Output]) -> None:
         """
         Go off duty permanently before shutdown; a `DrainResponse` follows.
@@ -183,6 +224,9 @@ class TaskFeature(Feature):
                 self._paused_ns = now_ns
             self._duty.paused = paused
         self._worker_told_ns = now_ns
+        departing = self._departing_ns is not None
+        self._descriptions.heard(worker, paused and not departing, departing, now_ns)
+        self._worker_findings.note(worker is not None, paused, *self._descriptions.reason, now_ns)
         self._work.repeat_stops(worker is not None and self._worker is None, outputs)
         if worker is not None:
             if self._worker is None:
@@ -193,13 +237,15 @@ class TaskFeature(Feature):
         if self._worker is not None or self._duty.until_ns > 0 or self._work.held:
             self._duty.leave(now_ns)
         self._worker = None
-        self._work.stop_all('the robot is paused' if paused else 'the robot goes off duty', outputs)
+        self._work.stop_all(PAUSED if paused else OFF_DUTY, outputs)
 
     def receive(
         self, receipt: Receipt[object], message: Message, now_ns: int, outputs: list[Output]
     ) -> None:
         """Process a message from a peer's bidder."""
         self.dormant = False
+        if isinstance(message, Bids):
+            self._claims.heard(message)
         self.bidder.receive(receipt.sender, message)
 
     # -- the log ----------------------------------------------------------------------------------
@@ -220,7 +266,7 @@ class TaskFeature(Feature):
     def _take_over_book(self, outputs: list[Output]) -> None:
         """Reconcile the local task state with the book."""
         live = self._state.tasks.live
-        if not live and self.dormant:
+        if not live and self.dormant and not self._descriptions.watching:
             return
         known = [*self.bidder.tasks, *self._work.held]
         known = [name for name in known if name not in self._searches.tasks]
@@ -230,6 +276,7 @@ class TaskFeature(Feature):
         # Tasks that are missing from the book have been evicted.
         self.bidder.drop_tasks(gone)
         for name in gone:
+            self._claims.rivals.pop(name, None)
             self._work.lose(name, 'the task is forgotten', outputs)
         self._changed(list(live.values()), outputs, tell=False)
 
@@ -257,6 +304,7 @@ class TaskFeature(Feature):
                 self._work.lose(name, record.reason or 'it is with another robot', outputs)
             opened.pop(name, None)
             closed.pop(name, None)
+            self._claims.rivals.pop(name, None)
             if record.status is TaskStatus.OPEN and not self._state.tasks.blocked(record.task):
                 opened[name] = record.task
             else:
@@ -276,8 +324,33 @@ class TaskFeature(Feature):
                         opened[record.name] = record.task
         self.bidder.drop_tasks(closed, own)
         self.bidder.add_tasks(opened.values())
+        self._reserved_index = 0
         if self._worker is not None:
             self._reports.look_at_needs(opened.values(), self._worker, outputs)
+
+    def _apply_roster(self, now_ns: int, outputs: list[Output]) -> None:
+        """Restrict the bids for failed tasks, and suspend this robot's bids while it is suspect."""
+        state, roster = self._state, self._state.roster
+        if self._reserved_index == state.index:
+            return
+        self._reserved_index = state.index
+        contested, reserved = roster.contested(), set()
+        for name in sorted(contested | self._reserved):
+            record = state.tasks.live.get(name)
+            if record is None or name not in self.bidder.tasks:
+                continue
+            task, now_ms = record.task, state.keyvalue.leases.time_ms
+            if name in contested and (only := roster.preferred(state.tasks, record, now_ms)):
+                worth = min(task.worth * RETRY_WORTH, NUMBER_MAX)
+                task = ReservedTask(**asdict(task) | {'worth': worth}, only=only)
+                reserved.add(name)
+            self.bidder.add_tasks([task])
+        self._reserved = reserved
+        before, self._suspended = self._suspended, roster.suspended(self._config.robot)
+        if self._suspended and not before:
+            workers = explainer(self._core, now_ns).workers
+            (own,) = [each for each in workers if each.robot == self._config.robot]
+            outputs.append(Notice(f'this robot is suspect: {own.reason}', warning=True))
 
     def _holds(self, record: TaskRecord) -> bool:
         return self._config.robot in record.holders
@@ -288,14 +361,28 @@ class TaskFeature(Feature):
         """Return the status fields that describe task allocation problems."""
         return {'task_problems': self._reports.problems, 'bids_bent': self.bidder.bent}
 
+    def findings(self, now_ns: int) -> Iterator[Finding]:
+        """Yield the findings about the tasks, and about this robot's worker."""
+        work = explainer(self._core, now_ns)
+        yield from self._task_findings.waiting(work, now_ns)
+        yield from self._task_findings.failed()
+        own = next((each for each in work.workers if each.robot == self._config.robot), None)
+        yield from self._worker_findings.findings(own, now_ns)
+
     def idle_ticks(self, now_ns: int) -> int:
         """Return 1 while this robot has or expects a task; poll periodically while on duty."""
         departing = self._departing_ns is not None and not self._handed_back
         if self._work.held or self._duty.leaving or departing:
             return 1
         if self._worker is None:
-            return NEVER
-        bids_as_it_is = (self.bidder.worker is None) == bool(self._searches.holder)
+            tick_ns = self._config.tick_ns
+            return (
+                ticks_until(now_ns + LOOK_NS, now_ns, tick_ns)
+                if self._descriptions.watching
+                else NEVER
+            )
+        held_back = bool(self._searches.holder) or self._suspended
+        bids_as_it_is = (self.bidder.worker is None) == held_back
         if not (self.bidder.idle and self._searches.idle and bids_as_it_is):
             return 1
         due_ns = min(self._duty.due_ns, now_ns + LOOK_NS)
@@ -328,6 +415,8 @@ class TaskFeature(Feature):
         if not heard:
             # The worker cannot confirm that it has stopped, so the duty must be left to expire.
             self._worker = None
+        self._descriptions.step(now_ns < self._duty.until_ns, now_ns)
+        self._apply_roster(now_ns, outputs)
         self._duty.keep(heard, self._worker is not None, self._work.held.values(), now_ns)
         self._work.report(now_ns)
         self._work.begin_next(self._worker, now_ns, outputs)
@@ -379,8 +468,8 @@ class TaskFeature(Feature):
         self._searches.on_duty = self._worker is not None
         to_do = [mine for mine in self._work.held.values() if not mine.former]
         worker = worker_to_come(self._worker, to_do, now_ns)
-        if self._searches.holder:
-            # A mission holds the robot for an unknown time.
+        if self._searches.holder or self._suspended:
+            # The robot is unavailable for an unknown time.
             worker = None
         if worker != self.bidder.worker:
             self.bidder.set_worker(worker)

@@ -11,6 +11,10 @@ from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
 from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 
+# A task that is this late is expected to take as long again as it is late. Otherwise a stuck robot
+# would bid as if it were free now, and keep open tasks from idle robots.
+OVERDUE_S = 10.0
+
 
 @dataclass(slots=True)
 class HeldTask:
@@ -20,6 +24,7 @@ class HeldTask:
     :ivar going: whether the user's node was told to start.
     :ivar stop_told: whether the user's node was told to stop.
     :ivar stop_reason: reason for the stop request.
+    :ivar imposed: whether the stop request had a cause other than the worker.
     :ivar report: final report to submit; None until it is known.
     :ivar said: whether a report for the task is in flight.
     :ivar end_ns: estimated completion time, from distance and work; 0 if the task has not started.
@@ -30,6 +35,7 @@ class HeldTask:
     going: bool = False
     stop_told: bool = False
     stop_reason: str = ''
+    imposed: bool = False
     report: tuple[ReportKind, str] | None = None
     said: bool = False
     started: bool = False
@@ -44,8 +50,10 @@ def worker_to_come(worker: Worker | None, held: Iterable[HeldTask], now_ns: int)
         return None
     for mine in sorted(held, key=lambda each: each.record.award):
         task = mine.record.task
-        left_s = max(0.0, (mine.end_ns - now_ns) / SECOND) if mine.end_ns else None
-        if left_s is None:
+        if mine.end_ns:
+            late_s = (now_ns - mine.end_ns) / SECOND
+            left_s = late_s if late_s > OVERDUE_S else max(0.0, -late_s)
+        else:
             left_s = worker.free_in_s + needs_s(worker, mine.record)
         way_m = math.dist((worker.x_m, worker.y_m, worker.z_m), _place(mine.record))
         worker = Worker(

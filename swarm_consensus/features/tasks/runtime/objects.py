@@ -34,6 +34,8 @@ from swarm_consensus.features.tasks.runtime.commands import TASKS, TASKS_AT_OBJE
 # Minimum displacement that moves a task, since every move makes the robots rebid.
 MOVED_M = 0.25
 LOOK_NS = SECOND
+# Minimum time between two checks while objects move.
+FOLLOW_NS = SECOND // 10
 # Grace period, since an object may be missing from the map briefly.
 GONE_NS = 5 * SECOND
 # Maximum number of known ids listed in the error for an unknown id.
@@ -54,6 +56,7 @@ class TaskObjectFeature(Feature):
         # When this robot last knew the position of each task's object.
         self._known_ns: dict[str, int] = {}
         self._look_at_ns = 0
+        self._looked_ns = 0
         self._moving = False
 
     def handle(
@@ -64,6 +67,7 @@ class TaskObjectFeature(Feature):
             self._objects = request.objects
             self._places = {name: each for each in request.objects for name in each.aliases}
             self._places |= {each.id: each for each in request.objects}
+            self._look_at_ns = min(self._look_at_ns, self._looked_ns + FOLLOW_NS)
         else:
             self._add(request, now_ns, outputs)
 
@@ -102,7 +106,7 @@ class TaskObjectFeature(Feature):
         """Move tasks to follow their objects."""
         if now_ns < self._look_at_ns:
             return
-        self._look_at_ns = now_ns + LOOK_NS
+        self._looked_ns, self._look_at_ns = now_ns, now_ns + LOOK_NS
         leads = self._raft.role is Role.LEADER
         moves, known_ns = [], {}
         for record, name in tasks_at_objects(self._state.tasks, self._state.keyvalue):
@@ -123,6 +127,8 @@ class TaskObjectFeature(Feature):
 
     def _moved(self, outcome: Outcome | None) -> None:
         self._moving = False
+        # The object may have moved on while the proposal was in flight.
+        self._look_at_ns = min(self._look_at_ns, self._looked_ns + FOLLOW_NS)
 
     def _end(self, record: TaskRecord, name: str) -> None:
         """Cancel an open task whose object is gone; a holder may have removed the object itself."""

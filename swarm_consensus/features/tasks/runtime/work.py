@@ -15,7 +15,9 @@ from swarm_consensus.features.tasks.messages import TaskEnded, TaskGo, TaskRenew
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.features.tasks.protocol.operations import Report, ReportKind, TaskResult
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.tasks.protocol.roster_values import STOP_CODE, CountHandBack
 from swarm_consensus.features.tasks.runtime.commands import TASKS
+from swarm_consensus.features.tasks.runtime.descriptions import WorkerDescriptions
 from swarm_consensus.features.tasks.runtime.duty import TaskDuty
 from swarm_consensus.features.tasks.runtime.held_tasks import HeldTask, needs_s
 from swarm_consensus.features.tasks.runtime.late_reports import LateReports
@@ -25,6 +27,9 @@ from swarm_consensus.features.tasks.settings import TaskSettings
 # Delay before retrying a report that was not committed.
 RETRY_NS = SECOND // 4
 FORMER = 'its consensus_node was started anew'
+# Reasons for a stop that the worker has caused, used if it gives no reason of its own.
+PAUSED = 'the robot is paused'
+OFF_DUTY = 'the robot goes off duty'
 
 
 class TaskWork:
@@ -34,7 +39,11 @@ class TaskWork:
     :ivar held: tasks that the log has awarded to this robot, by name.
     """
 
-    def __init__(self, core: Core, duty: TaskDuty, late: LateReports) -> None:
+    def __init__(
+        self, core: Core, duty: TaskDuty, late: LateReports, descriptions: WorkerDescriptions
+    ) -> None:
+        self._descriptions = descriptions
+        self._interlock = core.interlock
         self._robot = core.config.robot
         self._incarnation = core.incarnation
         self._settings = core.config.of(TaskSettings)
@@ -64,6 +73,9 @@ class TaskWork:
             if boot != self._incarnation:
                 mine.former, mine.going, mine.started = boot, True, True
                 self._tell_to_stop(mine, FORMER, outputs)
+        if mine.record.task != record.task:
+            # The worker must learn at once that the task has moved.
+            self._renew_at_ns = 0
         mine.record = record
         if record.status is TaskStatus.STOPPING:
             self._tell_to_stop(mine, record.reason, outputs)
@@ -134,6 +146,9 @@ class TaskWork:
     def _tell_to_stop(self, mine: HeldTask, reason: str, outputs: list[Output]) -> None:
         if mine.stop_told or mine.report is not None:
             return
+        mine.imposed = reason not in (PAUSED, OFF_DUTY) or self._interlock.stopped
+        if reason in (PAUSED, OFF_DUTY):
+            reason = self._descriptions.given_reason or reason
         mine.stop_told, mine.stop_reason = True, reason
         if mine.going:
             outputs.append(TaskStop(mine.record.name, mine.record.award, reason))
@@ -147,7 +162,15 @@ class TaskWork:
         if mine is None or mine.record.award != told.award:
             self._late.note(told)
         elif mine.going:
-            mine.report = (told.kind, told.reason)
+            reason = told.reason
+            if told.kind is ReportKind.STOPPED:
+                code, text = self._descriptions.reason[0], self._descriptions.given_reason
+                # The worker's reason may have arrived after the STOP.
+                reason = text or reason if reason in ('', PAUSED, OFF_DUTY) else reason
+                excused = self._interlock.stopped or code in (STOP_CODE, 'shutdown')
+                if mine.report is None and not (excused or mine.imposed):
+                    self._descriptions.propose(CountHandBack(self._robot, told.task))
+            mine.report = (told.kind, reason)
 
     def report(self, now_ns: int) -> None:
         """Propose reports of started and ended tasks, retrying those that were not committed."""

@@ -162,6 +162,14 @@ class Bidder:
             self._update_field()
         return self.board.winners(task)
 
+    def bids_for(self, task: str) -> dict[str, float]:
+        """Return the bids for a task that this robot has received or computed, by robot."""
+        if self._assignment is None:
+            rows = {each.robot: each.bids for each in self.board.statements}
+        else:
+            rows = {robot: each.rows() for robot, each in self._assignment.bundles.items()}
+        return {robot: bid for robot, bids in rows.items() for name, bid in bids if name == task}
+
     @property
     def _only_relays(self) -> bool:
         return self._worker is None and self._config.method is Method.CBBA

@@ -92,6 +92,13 @@ class Task:
 
 
 @value
+class ReservedTask(Task):
+    """A task for which only the robots in `only` may bid; it is never sent or stored."""
+
+    only: tuple[str, ...] = ()
+
+
+@value
 class Worker:
     """
     A robot's capabilities and position.
@@ -128,6 +135,8 @@ class Worker:
 
     def suits(self, task: Task) -> bool:
         """Return whether the robot meets a task's requirements, regardless of position."""
+        if type(task) is ReservedTask and self.robot not in task.only:
+            return False
         return self.payload_kg >= task.payload_kg and set(task.capabilities) <= set(
             self.capabilities
         )

@@ -147,3 +147,15 @@ def test_task_is_cancelled_with_its_object_unless_awarded() -> None:
     swarm.world.put('r1', TaskEnded('fetch', held.award, ReportKind.DONE))
     swarm.run(1.0)
     assert record(swarm, 'fetch').status.name == 'DONE'
+
+
+def test_holder_follows_a_moving_object_closely() -> None:
+    swarm = begin()
+    swarm.world.put('r1', WorkerUpdate(Worker('r1', 0, 0)))
+    see(swarm, object_1=(0.0,))
+    add(swarm, 't', 'object_1')
+    swarm.run(1.0)
+    for step in range(1, 40):
+        see(swarm, object_1=(0.08 * step,))
+        swarm.run(0.1)
+        assert 0.08 * step - swarm.outputs('r1', TaskRenewal)[-1].record.task.x_m < 0.35

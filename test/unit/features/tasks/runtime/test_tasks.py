@@ -302,7 +302,8 @@ def test_failed_task_is_retried_until_attempts_are_exhausted() -> None:
     swarm.run(1.5)
     ask(swarm, leader, AddTask(Task('t', 0, 0), attempts_max=2))
     swarm.run(1.5)
-    for _ in range(2):
+    # The attempts are used up only once every robot has tried.
+    for _ in range(3):
         robot = who_goes(swarm, 't')[-1]
         report(swarm, robot, 't', ReportKind.FAILED, 'the door is locked')
         swarm.run(2.0)

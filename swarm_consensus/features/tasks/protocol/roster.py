@@ -1,0 +1,256 @@
+"""
+The worker roster: replicated descriptions of the workers, their failures, and who is suspect.
+
+A failure report does not say whether the robot or the task is at fault; only another robot's result
+does. A failed task therefore goes to robots that have not tried it, and a robot is suspect only
+once another has done a task that it could not do. docs/wire.md specifies the rules.
+
+The roster is empty before format 19, and then changes no result of the task book.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+import math
+from typing import Self
+
+from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.state.replicated_type import ReplicatedType
+from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.book import ROBOTS_MAX, Changes, TaskBook
+from swarm_consensus.features.tasks.protocol.operations import (
+    Operation,
+    Report,
+    ReportKind,
+    TaskResult,
+)
+from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.tasks.protocol.roster_values import (
+    STOP_CODE,
+    CountHandBack,
+    DescribeAward,
+    DescribeWorker,
+    RosterCommand,
+    RosterImage,
+    RosterOutcome,
+    RosterRow,
+    Setback,
+)
+
+ROSTER_FORMAT = 19
+# These limits are part of the state machine, so they are identical on every robot.
+SETBACKS_MAX = 8
+# Two failures or three hand-backs in a row make a robot suspect.
+FAILURE_WEIGHT, HAND_BACK_WEIGHT, SUSPECT_WEIGHT = 3, 2, 6
+SUSPENSION_MS, SUSPENSION_MS_MAX = 30_000, 600_000
+# How long a task without attempts left waits for a robot that is not on duty.
+ABSENCE_MS = 300_000
+
+
+class WorkerRoster(ReplicatedType):
+    """
+    Replicated state of the workers.
+
+    :ivar rows: the workers, by robot.
+    :ivar failures: the robots that have failed each live task.
+    :ivar awards: the reason for the latest award of each live task.
+    """
+
+    command = RosterCommand
+    outcome = RosterOutcome
+    image = RosterImage
+
+    def __init__(self) -> None:
+        self.rows: dict[str, RosterRow] = {}
+        self.failures: dict[str, tuple[str, ...]] = {}
+        self.awards: dict[str, DescribeAward] = {}
+
+    def suspended(self, robot: str) -> bool:
+        """Return whether a robot is suspect and must not take tasks at present."""
+        return robot in self.rows and bool(self.rows[robot].suspended_until_ms)
+
+    def contested(self) -> set[str]:
+        """Return the tasks for which `preferred` may name robots; some may have ended."""
+        rows = [row for row in self.rows.values() if len(row.setbacks) > 1]
+        return {*self.failures, *[each.task for row in rows for each in row.setbacks]}
+
+    def untried(self, task: Task, now_ms: int) -> list[str]:
+        """Return the robots that could do a task, have not failed it, and are not suspect."""
+        failed = self.failures.get(task.task, ())
+        return [
+            robot
+            for robot, row in sorted(self.rows.items())
+            if robot not in failed
+            and not row.suspensions
+            and (row.absent_ms < 0 or now_ms - row.absent_ms < ABSENCE_MS)
+            and (worker := row.description.worker) is not None
+            and worker.suits(task)
+            and distance_m(worker, task) <= worker.range_m
+            and in_time(worker, task, now_ms)
+        ]
+
+    def preferred(self, book: TaskBook, record: TaskRecord, now_ms: int) -> tuple[str, ...]:
+        """Return the only robots that may bid for a contested task; () if all may."""
+        untried = self.untried(record.task, now_ms)
+        present = [robot for robot in untried if robot in book.robots_on_duty]
+        sound = [robot for robot in present if not self.rows[robot].setbacks]
+        exhausted = record.failures >= record.attempts_max
+        for robots in (sound, present, untried if exhausted else []):
+            if len(robots) >= record.task.robots:
+                return tuple(robots)
+        return ()
+
+    # -- the task book -----------------------------------------------------------------------------
+
+    def apply_to_book(
+        self, book: TaskBook, index: int, now_ms: int, operation: Operation
+    ) -> tuple[TaskResult, Changes]:
+        """Apply an operation to the task book, and record its effect on the workers."""
+        retry = False
+        if self.rows and isinstance(operation, Report):
+            record, robot = book.live.get(operation.task), operation.robot
+            if record is not None and record.award == operation.award and robot in record.holders:
+                if operation.kind is ReportKind.DONE and robot in self.rows:
+                    row = self.rows[robot]
+                    self.rows[robot] = RosterRow(row.description, row.since_ms, row.absent_ms)
+                elif operation.kind is ReportKind.FAILED and record.status != TaskStatus.STOPPING:
+                    failed = self.failures.get(record.name, ())
+                    self.failures[record.name] = tuple(sorted({*failed, robot}))
+                    self._add_setback(robot, Setback(record.name, True), now_ms)
+                    retry = self._deserves_retry(record, now_ms)
+        result, changes = book.apply(index, now_ms, operation, retry=retry)
+        self._note_ends(changes, now_ms)
+        return result, changes
+
+    def elapse_with_book(self, book: TaskBook, index: int, now_ms: int) -> Changes:
+        """Advance committed time in the task book and here; return the changed tasks."""
+        changes = book.elapse(index, now_ms)
+        for robot, row in self.rows.items():
+            present = robot in book.robots_on_duty or row.description.code == STOP_CODE
+            if present != (row.absent_ms < 0):
+                row = self.rows[robot] = replace(row, absent_ms=-1 if present else now_ms)
+            if 0 < row.suspended_until_ms <= now_ms:
+                self.rows[robot] = replace(row, suspended_until_ms=0)
+        for name in sorted(self.failures.keys() & book.live.keys()):
+            record = book.live[name]
+            exhausted = record.status is TaskStatus.OPEN and record.failures >= record.attempts_max
+            if exhausted and not self._deserves_retry(record, now_ms):
+                changes = book.give_up(record)
+        self._note_ends(changes, now_ms)
+        return changes
+
+    def _deserves_retry(self, record: TaskRecord, now_ms: int) -> bool:
+        """Return whether a task stays open even if it has no attempts left."""
+        # A single attempt forbids repetition. The limit spares a large swarm an impossible task.
+        return (
+            record.attempts_max > 1
+            and len(self.failures[record.name]) < 2 * record.attempts_max
+            and len(self.untried(record.task, now_ms)) >= record.task.robots
+        )
+
+    def _note_ends(self, changes: Iterable[TaskRecord], now_ms: int) -> None:
+        for record in changes:
+            if not record.status.ended:
+                continue
+            name = record.name
+            self.failures.pop(name, None)
+            self.awards.pop(name, None)
+            for robot, row in self.rows.items():
+                if any(each.task == name for each in row.setbacks):
+                    # A task that no robot has done is no evidence against any.
+                    setbacks = [
+                        replace(each, confirmed=True) if each.task == name else each
+                        for each in row.setbacks
+                        if each.task != name or record.status is TaskStatus.DONE
+                    ]
+                    self.rows[robot] = _judged(replace(row, setbacks=tuple(setbacks)), now_ms)
+
+    def _add_setback(self, robot: str, setback: Setback, now_ms: int) -> None:
+        row = self.rows.get(robot)
+        if row is not None:
+            row = replace(row, setbacks=(*row.setbacks, setback)[-SETBACKS_MAX:])
+            on_probation = row.suspensions and not row.suspended_until_ms
+            self.rows[robot] = _suspended(row, now_ms) if on_probation else _judged(row, now_ms)
+
+    # -- commands and images -----------------------------------------------------------------------
+
+    def apply_command(
+        self, book: TaskBook, now_ms: int, command: RosterCommand
+    ) -> tuple[RosterOutcome, bool]:
+        """Apply a command; it replaces `apply`, which has no access to the task book."""
+        operation, applied = command.operation, True
+        if isinstance(operation, DescribeWorker):
+            applied = self._describe(operation, now_ms)
+        elif (record := book.live.get(operation.task)) is None:
+            applied = False
+        elif isinstance(operation, CountHandBack):
+            self._add_setback(operation.robot, Setback(operation.task, False), now_ms)
+        elif applied := record.award == operation.award:
+            self.awards[operation.task] = operation
+        return RosterOutcome(applied), applied
+
+    def _describe(self, description: DescribeWorker, now_ms: int) -> bool:
+        row = self.rows.get(description.robot)
+        if row is None and len(self.rows) >= ROBOTS_MAX:
+            return False
+        if row is None:
+            row = RosterRow(description, now_ms)
+        elif row.description.availability is not description.availability:
+            row = replace(row, since_ms=now_ms)
+        self.rows[description.robot] = replace(row, description=description)
+        return True
+
+    def expired(self, index: int) -> RosterOutcome:
+        """Return the outcome of a command whose result has expired."""
+        return RosterOutcome(False)
+
+    def to_image(self) -> RosterImage | None:
+        """Return the state image, or None if the roster is empty."""
+        if not self.rows and not self.awards:
+            return None
+        return RosterImage(
+            tuple([row for _, row in sorted(self.rows.items())]),
+            tuple(sorted(self.failures.items())),
+            tuple([award for _, award in sorted(self.awards.items())]),
+        )
+
+    @classmethod
+    def restored(cls, image: RosterImage, index: int) -> Self:
+        """
+        Restore the roster from an image.
+
+        :raises ImageError: the image has duplicates or is not sorted.
+        """
+        self = cls()
+        self.rows = {row.description.robot: row for row in image.rows}
+        self.failures = dict(image.failures)
+        self.awards = {award.task: award for award in image.awards}
+        if self.to_image() != image:
+            raise ImageError('the worker roster has duplicates or is out of order')
+        return self
+
+
+def distance_m(worker: Worker, task: Task) -> float:
+    """Return the straight distance from a worker to a task."""
+    # Unlike `math.dist`, these operations round identically on all platforms.
+    x, y, z = worker.x_m - task.x_m, worker.y_m - task.y_m, worker.z_m - task.z_m
+    return math.sqrt(x * x + y * y + z * z)
+
+
+def in_time(worker: Worker, task: Task, now_ms: int) -> bool:
+    """Return whether a worker that sets off now meets a task's closing time and deadline."""
+    begin_ms = now_ms + 1000 * distance_m(worker, task) / worker.speed_mps
+    end_ms = begin_ms + 1000 * task.work / worker.rate
+    return not (0 < task.closes_ms < begin_ms or 0 < task.deadline_ms < end_ms)
+
+
+def _judged(row: RosterRow, now_ms: int) -> RosterRow:
+    weight = sum(FAILURE_WEIGHT if each.failed else HAND_BACK_WEIGHT for each in row.setbacks)
+    suspect = weight >= SUSPECT_WEIGHT and any(each.confirmed for each in row.setbacks)
+    return _suspended(row, now_ms) if suspect and not row.suspensions else row
+
+
+def _suspended(row: RosterRow, now_ms: int) -> RosterRow:
+    length_ms = min(SUSPENSION_MS << min(row.suspensions, 16), SUSPENSION_MS_MAX)
+    return replace(row, suspensions=row.suspensions + 1, suspended_until_ms=now_ms + length_ms)

@@ -1,0 +1,216 @@
+"""Tests of retries on other robots, suspect robots, and the explanations of work."""
+
+from __future__ import annotations
+
+import pytest
+from swarm_testing.virtual_swarm import Swarm
+
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.tasks.messages import (
+    ExplainRequest,
+    ExplainResponse,
+    TaskEnded,
+    TaskGo,
+    TaskRequest,
+    TaskStop,
+    WorkerConditionUpdate,
+    WorkerPause,
+    WorkerUpdate,
+)
+from swarm_consensus.features.tasks.protocol import roster
+from swarm_consensus.features.tasks.protocol.allocation.config import Method
+from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.operations import AddTask, ReportKind
+from swarm_consensus.features.tasks.settings import TaskSettings
+
+FAILED, STOPPED = ReportKind.FAILED, ReportKind.STOPPED
+
+
+class Site:
+    """Robots 10 m apart whose workers end each task at once; `ends` says how, None for never."""
+
+    def __init__(self, robots=3, ends=None, **settings):
+        self.swarm = Swarm(robots, **settings)
+        self.ends, self.tried, self._read = dict(ends or {}), [], 0
+        self.says = {
+            name: [WorkerUpdate(Worker(name, 10.0 * place, 0.0))]
+            for place, name in enumerate(self.swarm.robots)
+        }
+        self.swarm.elect()
+        self.run(3)
+
+    def run(self, seconds):
+        swarm = self.swarm
+        for _ in range(2 * seconds):
+            for robot in filter(swarm.world.up, swarm.robots):
+                for message in self.says[robot]:
+                    swarm.world.put(robot, message)
+            told, self._read = swarm.told[self._read :], len(swarm.told)
+            for _, robot, order in told:
+                if isinstance(order, TaskStop):
+                    swarm.world.put(robot, TaskEnded(order.task, order.award, STOPPED))
+                elif isinstance(order, TaskGo):
+                    self.tried.append(robot)
+                    if kind := self.ends.get(robot, ReportKind.DONE):
+                        swarm.world.put(
+                            robot, TaskEnded(order.record.name, order.record.award, kind)
+                        )
+            swarm.run(0.5)
+
+    def add(self, name, seconds, attempts=3, x=0.0, **fields):
+        operation = AddTask(Task(name, x, 0.0, **fields), attempts)
+        self.swarm.world.put('r1', TaskRequest(0, operation, '', SECOND))
+        self.run(seconds)
+        return self.record(name).status.name
+
+    @property
+    def state(self):
+        return self.swarm.world.runtime('r1').state
+
+    def record(self, name):
+        return self.state.tasks.record(name)
+
+    def explain(self, name='', robot='r1'):
+        self.swarm.world.put(robot, ExplainRequest(0, name))
+        self.swarm.run(0.01)
+        return self.swarm.outputs(robot, ExplainResponse)[-1]
+
+    def states(self):
+        return [worker.state for worker in self.explain().workers]
+
+
+def failing(count, kind=FAILED):
+    return {f'r{number + 1}': kind for number in range(count)}
+
+
+@pytest.mark.parametrize('method', list(Method))
+def test_three_broken_robots_do_not_fail_a_task(method):
+    site = Site(5, failing(3), tasks=TaskSettings(method=method))
+    assert site.add('t', 8) == 'DONE'
+    assert site.tried == ['r1', 'r2', 'r3', 'r4']
+
+
+@pytest.mark.parametrize(
+    ('robots', 'attempts', 'tries'), [(1, 3, 3), (2, 3, 3), (5, 3, 5), (5, 2, 4), (3, 1, 1)]
+)
+def test_impossible_tasks_fail_and_make_no_robot_suspect(robots, attempts, tries):
+    site = Site(robots, failing(robots))
+    assert [site.add(name, 7, attempts) for name in 'ab'] == ['FAILED'] * 2
+    assert len(site.tried) == 2 * tries
+    site.ends = {'r1': FAILED} if robots > 1 and attempts > 1 else {}
+    assert site.add('c', 3, attempts) == 'DONE'
+    assert site.states() == ['idle'] * robots
+    assert not site.state.roster.failures and not site.state.roster.awards
+
+
+@pytest.mark.parametrize('returns', [True, False])
+def test_task_waits_a_limited_time_for_a_paused_robot(monkeypatch, returns):
+    monkeypatch.setattr(roster, 'ABSENCE_MS', 15_000)
+    site = Site(2, failing(1))
+    on_duty, site.says['r2'] = site.says['r2'], [WorkerPause()]
+    assert site.add('t', 8) == 'OPEN'
+    assert site.explain().tasks[0].text == 'r2 is paused; it has failed on r1'
+    if returns:
+        site.says['r2'] = on_duty
+    site.run(10)
+    assert site.record('t').status.name == ('DONE' if returns else 'FAILED')
+    assert site.tried.count('r1') == 3
+
+
+@pytest.mark.parametrize('kind', [FAILED, STOPPED])
+def test_suspect_survives_restarts_backs_off_and_returns_when_repaired(monkeypatch, kind):
+    monkeypatch.setattr(roster, 'SUSPENSION_MS', 12_000)
+    site = Site(3, {'r2': kind})
+    assert site.add('a', 4, x=10.0) == 'DONE'
+    assert site.states() == ['idle'] * 3
+    assert site.add('b', 3, x=10.0) == 'DONE'
+    assert site.states() == ['idle', 'suspect', 'idle']
+    copy = ReplicatedState()
+    restore_state(copy, encode_state(site.state))
+    assert copy.roster.suspended('r2') and copy.image() == site.state.image()
+    site.swarm.world.crash('r2')
+    site.swarm.world.start('r2')
+    site.run(3)
+    for name, wait_s, tries in (('c', 0, 0), ('d', 6, 1), ('e', 12, 0)):
+        site.run(wait_s)
+        site.tried.clear()
+        assert (site.add(name, 3, x=10.0), site.tried.count('r2')) == ('DONE', tries)
+    site.ends.clear()
+    site.run(9)
+    assert 'probation' in site.explain().workers[1].reason
+    assert site.add('f', 2, x=10.0) == 'DONE'
+    assert site.states() == ['idle'] * 3
+
+
+def test_open_tasks_say_why_they_wait():
+    site = Site(3, dict.fromkeys(('r1', 'r2', 'r3')))
+    site.says['r1'] = [WorkerUpdate(Worker('r1', 0, 0, capabilities=('gripper',), payload_kg=5))]
+    site.says['r2'] = [WorkerUpdate(Worker('r2', 0, 0, capabilities=('arm',), range_m=50))]
+    site.says['r3'] = [WorkerUpdate(Worker('r3', 0, 0, capabilities=('lift',)))]
+    site.run(1)
+    site.says['r3'] = [WorkerConditionUpdate(0.1, 'battery', 'low battery'), WorkerUpdate(None)]
+    site.add('first', 2, capabilities=('gripper',), group='g')
+    arm = {'capabilities': ('arm',)}
+    table = [
+        ('no_capability', {'capabilities': ('griper',)}, "the nearest name is 'gripper'"),
+        ('no_capability', {'capabilities': ('arm', 'lift')}, 'no single robot has arm, lift'),
+        ('payload', {'payload_kg': 9}, 'the most is 5 kg'),
+        ('team_too_small', {'robots': 2, **arm}, 'only r2'),
+        ('blocked', {'group': 'g', 'order': 1}, "group 'g'"),
+        ('not_open', {'opens_ms': 900_000, 'capabilities': ('gripper',)}, 'it opens in'),
+        ('out_of_range', {'x': 80.0, **arm}, 'r2 is 80 m away with a range of 50 m'),
+        ('too_late', {'x': 40.0, 'closes_ms': 30_000, **arm}, 'r2 cannot'),
+        ('unavailable', {'capabilities': ('lift',)}, 'r3 is off duty (low battery)'),
+        ('busy', {'capabilities': ('gripper',)}, 'r1 is busy'),
+    ]
+    for number, (code, fields, text) in enumerate(table):
+        site.add(f't{number}', 1, **fields)
+        (found,) = site.explain(f't{number}', 'r3').tasks
+        assert (found.code, text in found.text) == (code, True), found
+
+
+def test_award_and_hand_back_are_explained():
+    site = Site(3, dict.fromkeys(('r1', 'r2', 'r3')))
+    site.add('t', 2, x=3.0)
+    (found,) = site.explain(robot='r3').tasks
+    assert (found.robots, found.distance, found.runner_up) == (('r1',), 3.0, 'r2')
+    assert found.bid > found.runner_up_bid > 0
+    site.says = dict.fromkeys(site.says, (WorkerPause(),))
+    site.says['r1'] = [WorkerConditionUpdate(0.1, 'battery', 'low battery'), WorkerPause()]
+    site.run(2)
+    assert site.record('t').reason == 'low battery'
+    worker = site.explain(robot='r3').workers[0]
+    assert (worker.state, worker.code, worker.battery) == ('paused', 'battery', 0.1)
+
+
+def test_silent_workers_are_known_even_after_a_restart():
+    site = Site(5)
+    site.says |= {'r3': [WorkerPause()], 'r4': [WorkerUpdate(None)]}
+    site.run(1)
+    site.says |= {'r2': [], 'r3': [], 'r4': []}
+    for robot in ('r3', 'r5'):
+        site.swarm.world.crash(robot)
+    site.swarm.world.start('r3')
+    site.run(12)
+    assert site.states() == ['idle', 'silent', 'silent', 'off_duty', 'silent']
+
+
+def test_idle_worker_proposes_no_description_for_small_changes():
+    site = Site(1)
+    rows = []
+    for step in range(12):
+        condition = WorkerConditionUpdate(0.5 + 0.01 * (-1) ** step)
+        site.says['r1'] = [condition, WorkerUpdate(Worker('r1', 5.0 * step, 0))]
+        site.run(2)
+        rows.append(site.state.roster.rows['r1'].description)
+    assert rows[3].battery > 0 and len(set(rows[3:])) == 1
+
+
+def test_swarm_with_an_older_robot_keeps_the_released_rules_and_says_unknown():
+    site = Site(3, failing(1), own={'r3': {'format_max': 17}})
+    assert (site.add('t', 5), site.tried) == ('FAILED', ['r1'] * 3)
+    site.add('odd', 1, capabilities=('x',))
+    assert (site.explain().tasks[0].code, site.states()) == ('unknown', ['unknown'] * 3)
+    assert site.state.roster.to_image() is None
