@@ -80,7 +80,7 @@ MANIFEST = Manifest(
             NAV_WORKER,
             'worker.nav_worker',
             validator='worker.validation:validate_worker',
-            publishes=('worker', 'worker_condition', 'diagnostics'),
+            publishes=('worker', 'worker_condition', 'hold_motion', 'diagnostics'),
             subscribes=('stop_state', 'task_order', 'battery_state', 'tf', 'tf_static'),
             services=('range', 'report_task', 'navigate_to_pose'),
         ),

@@ -57,7 +57,7 @@ from swarm_consensus.msg import StopState
 
 SECOND = 1_000_000_000
 # Timer periods for task execution and for background checks.
-STEP_S, LOOK_S = 0.05, 0.5
+STEP_S, LOOK_S = 0.1, 0.5
 # Time to discover a navigator before the robot is assumed to be stationary.
 DISCOVERY_S = 3.0
 # Maximum wait at shutdown for the robot to stop and hand back its tasks.
@@ -222,7 +222,8 @@ class NavWorker(ManagedNode):
         if self._run is not None:
             for call in self._run.calls:
                 call.look()
-        self._step()
+        if self._run is None:
+            self._step()
         if self._core.gate_hold or self._holding:
             self._hold_gate()
         if self._active_s == math.inf:

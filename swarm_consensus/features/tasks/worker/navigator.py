@@ -11,7 +11,7 @@ from typing import Any
 
 from action_msgs.msg import GoalStatus, GoalStatusArray
 from geometry_msgs.msg import Point, Pose, PoseStamped, Quaternion
-from lifecycle_msgs.msg import State
+from lifecycle_msgs.msg import State, TransitionEvent
 from lifecycle_msgs.srv import GetState
 from nav2_msgs.action import NavigateToPose
 from rclpy.callback_groups import CallbackGroup
@@ -26,7 +26,7 @@ from swarm_consensus.features.tasks.worker.goal_client import GoalClient
 
 # Nav2 runs only one of its navigators at a time.
 NAVIGATORS = (NAME, 'navigate_through_poses')
-STATE_SERVICE = 'bt_navigator/get_state'
+STATE_SERVICE, TRANSITIONS = 'bt_navigator/get_state', 'bt_navigator/transition_event'
 # Discovery lists a killed server for 20 s, so it counts as gone after this many unanswered polls.
 SILENT_POLLS = 10
 # Requests for the state that are kept open, since a response may be late.
@@ -67,7 +67,7 @@ class Navigator:
         self._own: deque[bytes] = deque(maxlen=GOALS_MAX)
         # When each action was last seen with a goal of another client.
         self._others_s: dict[str, float] = {}
-        self._statuses = [
+        self._subscriptions = [
             node.create_subscription(
                 GoalStatusArray,
                 f'{name}/_action/status',
@@ -77,6 +77,11 @@ class Navigator:
             )
             for name in NAVIGATORS
         ]
+        self._subscriptions.append(
+            node.create_subscription(
+                TransitionEvent, TRANSITIONS, lambda _: self._poll_state(), 1, callback_group=group
+            )
+        )
 
     def _on_status(self, name: str, message: GoalStatusArray) -> None:
         others = any(
@@ -158,5 +163,5 @@ class Navigator:
             call.cancel()
         self._client.destroy()
         self._node.destroy_client(self._state)
-        for subscription in self._statuses:
+        for subscription in self._subscriptions:
             self._node.destroy_subscription(subscription)
