@@ -53,6 +53,9 @@ def _explains(cause: Finding, other: Finding) -> bool:
         return 'tasks_' in cause.text and 'by other settings' in other.text
     if (cause.code, other.code) == ('release-too-old', 'settings-not-compared'):
         return set(other.robots) <= set(cause.text.replace(',', ' ').split())
+    if (cause.code, other.code) == ('worker-paused', 'node-problem'):
+        _, refuses, reason = other.identity[1].partition(': takes no tasks: ')
+        return bool(refuses) and cause.identity[1].endswith(reason)
     if cause.code in _QUOTING and other.code in _QUOTING:
         order = list(_QUOTING)
         one, two = (x.identity[1].split(': ', _QUOTING[x.code])[-1] for x in (cause, other))

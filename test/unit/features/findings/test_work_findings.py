@@ -4,7 +4,8 @@ import pytest
 from swarm_testing.mission_swarm import MissionSwarm
 
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.health.finding import findings_from_text, findings_to_text
+from swarm_consensus.core.health.finding import Finding, findings_from_text, findings_to_text
+from swarm_consensus.core.health.symptoms import without_symptoms
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.findings.messages import AcknowledgeRequest
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
@@ -138,6 +139,23 @@ def test_a_robot_reports_its_worker(finding, text, states):
             fleet.add(f't{number}')
         fleet.work(2)
     only(fleet, finding, text, ('r1',))
+
+
+@pytest.mark.parametrize(('reason', 'count'), [('Nav2 is inactive', 1), ('the battery is low', 2)])
+def test_a_pause_explains_the_same_warning_of_the_worker_node(reason, count):
+    paused = Finding('worker-paused', 'paused for over 30 s: Nav2 is inactive', robots=('r1',))
+    node = Finding('node-problem', f'nav_worker: worker: takes no tasks: {reason}', robots=('r1',))
+    assert len(list(without_symptoms([paused, node]))) == count
+
+
+def test_a_robot_without_a_quorum_does_not_report_its_stale_state():
+    fleet = Fleet()
+    fleet.begin('r1', 'm', 'fail')
+    fleet.run(4)
+    assert any(each.shared for each in fleet.status('r1').status.findings)
+    fleet.world.crash('r2')
+    fleet.run(10)
+    assert not any(each.shared for each in fleet.status('r1').status.findings)
 
 
 def test_a_long_queue_a_late_task_a_patient_mission_and_a_stop_give_no_finding():
