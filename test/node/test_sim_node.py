@@ -126,6 +126,29 @@ def test_sim_node_publishes_floor_plan_poses_and_routes(processes: ProcessGroup)
         assert route[-1] == (9.0, 1.0) and max(y for _, y in route) > 2.2
 
 
+def test_navigator_feeds_the_gate_and_can_be_deactivated(processes: ProcessGroup) -> None:
+    start(processes, navigator='cmd_vel_in', camera_rate=0.0)
+    with NodeProbe('/a') as probe:
+        commands, feedback = probe.collect(TwistStamped, 'cmd_vel_in'), []
+        navigator = ActionClient(probe.node, NavigateToPose, 'navigate_to_pose')
+        goal = NavigateToPose.Goal()
+        goal.pose.pose.position.x, goal.pose.pose.position.y = 9.0, 1.0
+        probe.wait_for(navigator.server_is_ready)
+        for _ in range(2):
+            sent = navigator.send_goal_async(goal, feedback.append)
+            probe.wait_for(sent.done)
+            result = sent.result().get_result_async()
+            probe.wait_for(lambda: commands and feedback)
+            assert probe.change_state('/a/bt_navigator', Transition.TRANSITION_DEACTIVATE)
+            rejected = navigator.send_goal_async(goal)
+            probe.wait_for(result.done)
+            probe.wait_for(rejected.done)
+            assert (result.result().status, result.result().result.error_code) == (6, 0)
+            assert not rejected.result().accepted
+            assert probe.change_state('/a/bt_navigator', Transition.TRANSITION_ACTIVATE)
+            feedback.clear()
+
+
 def test_base_accepts_both_types_of_velocity(processes: ProcessGroup) -> None:
     start(processes, camera_rate=0.0)
     with NodeProbe('/') as probe:

@@ -15,7 +15,7 @@ Velocity = tuple[float, float]
 PASSED_M = 0.2
 
 
-class Course(Protocol):
+class PlannedPath(Protocol):
     """A planned path and its controller. `end` is the goal, or the nearest reachable position."""
 
     end: Place
@@ -37,12 +37,12 @@ class Chassis(Protocol):
     def on_map(self, place: Place) -> bool:
         """Return whether a position is within the bounds of the map."""
 
-    def plan(self, start: Pose, goal: Pose, now_s: float) -> Course | None:
+    def plan(self, start: Pose, goal: Pose, now_s: float) -> PlannedPath | None:
         """Return a path, or None if there is none or the robot is in a wall."""
 
 
 class Polyline:
-    """A `Course` through waypoints, of which the first is the start."""
+    """A `PlannedPath` through waypoints, of which the first is the start."""
 
     def __init__(self, points: Sequence[Place], speed_mps: float = 0.5) -> None:
         self.end = points[-1]

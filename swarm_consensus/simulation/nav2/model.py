@@ -13,7 +13,7 @@ import math
 from typing import Literal
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.simulation.nav2.course import Chassis, Course, Pose, Velocity, turn_rate
+from swarm_consensus.simulation.nav2.course import Chassis, PlannedPath, Pose, Velocity, turn_rate
 
 TF_ERROR, BLOCKED, NO_PROGRESS, CONTROLLER_TIMEOUT = 102, 104, 105, 107
 START_OUTSIDE, GOAL_OUTSIDE, PLANNER_TIMEOUT, NO_PATH = 203, 204, 207, 208
@@ -84,7 +84,7 @@ class Nav2Model:
     ) -> None:
         self.state = Nav2State.ACTIVE
         self.goal: Hashable | None = None
-        self.course: Course | None = None
+        self.course: PlannedPath | None = None
         self.recoveries = 0
         self._chassis = chassis
         self._reached_m, self._reached_rad = reached_m, reached_rad

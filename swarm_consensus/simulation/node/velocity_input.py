@@ -27,8 +27,11 @@ class VelocityInput:
         qos: QoSProfile | int,
     ) -> None:
         self._node, self._kind, self._topic = node, kind, topic
-        self._subscribe = lambda: node.create_subscription(self._kind, topic, receive, qos)
+        self._receive, self._qos = receive, qos
         self._subscription: Any = self._subscribe()
+
+    def _subscribe(self) -> Any:
+        return self._node.create_subscription(self._kind, self._topic, self._receive, self._qos)
 
     def destroy(self) -> None:
         """Destroy the subscription."""

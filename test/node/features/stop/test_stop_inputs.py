@@ -56,6 +56,20 @@ def test_velocity_gate_converts_between_twist_message_types(processes, robot, se
     assert taken is Twist or base[-1].header.stamp.sec
 
 
+def test_gate_brakes_when_its_input_ends_and_holds_on_request(processes, robot):
+    start_gate(processes, '-p', 'silence:=0.0')
+    robot.publisher(StopState, 'stop_state', LATCHED).publish(StopState(incarnation=1))
+    controller, base = robot.publisher(Twist, 'cmd_vel_in'), robot.collect(Twist, 'cmd_vel')
+    hold, faults = robot.publisher(String, 'hold_motion'), robot.collect(String, 'gate_hold')
+    message = Twist()
+    message.linear.x = 0.5
+    for _ in range(2):
+        robot.wait_for(lambda: controller.publish(message) or base and base[-1].linear.x)
+        robot.wait_for(lambda: not base[-1].linear.x)
+        robot.wait_for(lambda: hold.publish(String(data='x')) or String(data='x') in faults[-1:])
+        robot.wait_for(lambda: hold.publish(String()) or not faults[-1].data)
+
+
 def test_gate_reads_the_pose_and_reports_unknown_motion_when_bypassed(processes, robot):
     start_gate(processes)
     states, odometry = robot.collect(GateState, 'gate_state'), robot.publisher(Odometry, 'odom')
