@@ -27,7 +27,7 @@ READS = {
     *('decide', 'read', 'read_log', 'status', 'get', 'range', 'list', 'data', 'motion', 'recall'),
     *('decisions', 'statuses', 'key_events', 'changes', 'leader', 'leaders', 'read_model'),
     *('mission', 'missions', 'mission_changes', 'query_mission', 'wait_mission', 'member_changes'),
-    *('of', 'shared'),
+    *('of', 'shared', 'explain'),
 }
 # These only call other methods of the client.
 COMPOSED = {'swarm.lock', 'swarm.election', 'swarm.log.consume', 'shared.consume', 'shared.append'}
