@@ -16,7 +16,7 @@ their outcomes.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from typing import Any
 
 from swarm_consensus.core.health.finding import Finding
@@ -341,8 +341,8 @@ class TaskFeature(Feature):
                 continue
             task, now_ms = record.task, state.keyvalue.leases.time_ms
             if name in contested and (only := roster.preferred(state.tasks, record, now_ms)):
-                worth = min(task.worth * RETRY_WORTH, NUMBER_MAX)
-                task = ReservedTask(**asdict(task) | {'worth': worth}, only=only)
+                task = replace(task, worth=min(task.worth * RETRY_WORTH, NUMBER_MAX))
+                task = ReservedTask(**asdict(task), only=only)
                 reserved.add(name)
             self.bidder.add_tasks([task])
         self._reserved = reserved

@@ -146,7 +146,7 @@ class TaskWork:
     def _tell_to_stop(self, mine: HeldTask, reason: str, outputs: list[Output]) -> None:
         if mine.stop_told or mine.report is not None:
             return
-        mine.imposed = reason not in (PAUSED, OFF_DUTY) or self._interlock.stopped
+        mine.imposed = reason not in (PAUSED, OFF_DUTY) or bool(self._interlock.stopped)
         if reason in (PAUSED, OFF_DUTY):
             reason = self._descriptions.given_reason or reason
         mine.stop_told, mine.stop_reason = True, reason

@@ -76,10 +76,10 @@ def test_checker_detects_a_partitioned_robot_that_keeps_its_task(monkeypatch) ->
 def test_checker_detects_premature_task_reassignment(monkeypatch) -> None:
     apply = TaskBook.apply
 
-    def hasty(book: TaskBook, index: int, now_ms: int, operation):
+    def hasty(book: TaskBook, index: int, now_ms: int, operation, **options):
         if isinstance(operation, Renew):
             operation = replace(operation, ttl_ms=operation.ttl_ms // 4)
-        return apply(book, index, now_ms, operation)
+        return apply(book, index, now_ms, operation, **options)
 
     monkeypatch.setattr(TaskBook, 'apply', hasty)
     with pytest.raises(InvariantBroken, match='and it is with'):

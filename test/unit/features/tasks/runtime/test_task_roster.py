@@ -144,6 +144,16 @@ def test_suspect_survives_restarts_backs_off_and_returns_when_repaired(monkeypat
     assert site.states() == ['idle'] * 3
 
 
+@pytest.mark.parametrize(('code', 'setbacks'), [('stop', 0), ('localization', 1)])
+def test_hand_back_counts_against_a_robot_except_in_a_stop(code, setbacks):
+    site = Site(1, {'r1': None})
+    site.add('t', 2)
+    site.says['r1'] = [WorkerConditionUpdate(code=code), WorkerPause()]
+    site.run(2)
+    assert site.record('t').status.name == 'OPEN'
+    assert len(site.state.roster.rows['r1'].setbacks) == setbacks
+
+
 def test_open_tasks_say_why_they_wait():
     site = Site(3, dict.fromkeys(('r1', 'r2', 'r3')))
     site.says['r1'] = [WorkerUpdate(Worker('r1', 0, 0, capabilities=('gripper',), payload_kg=5))]
