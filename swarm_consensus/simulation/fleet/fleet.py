@@ -9,6 +9,7 @@ from functools import partial
 from swarm_consensus.core.health.finding import Finding, merged
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.tasks.messages import TaskRenewal, TaskStop
+from swarm_consensus.features.tasks.worker.findings import worker_findings
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.floor import DrivableFloor
 from swarm_consensus.simulation.fleet.robot import STEP_NS, FleetRobot
@@ -43,7 +44,7 @@ class KinematicFleet:
         """Return the findings of all runtimes and workers; one about a robot names it."""
         found: list[Finding] = []
         for name, robot in self.robots.items():
-            own = robot.worker.findings(self._swarm.world.now_ns)
+            own = worker_findings(robot.worker, self._swarm.world.now_ns)
             if report := self._swarm.status(name):
                 own += report.status.findings
             found += [each if each.shared else replace(each, robots=(name,)) for each in own]

@@ -37,7 +37,7 @@ from swarm_consensus.features.tasks.client.methods import Tasks
 from swarm_consensus.features.tasks.client.worker import AssignedTask, TaskEnd
 from swarm_consensus.features.tasks.node.departure import DepartureDeadline
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
-from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings, Refusal
+from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings, TaskRefusal
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     ExecutionOutcome,
     ExecutionPlan,
@@ -47,6 +47,7 @@ from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Told
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.worker.calls import WorkCall
+from swarm_consensus.features.tasks.worker.findings import worker_findings
 from swarm_consensus.features.tasks.worker.localization import RobotLocator
 from swarm_consensus.features.tasks.worker.navigator import Navigator
 from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS
@@ -65,7 +66,7 @@ LEAVE_S = 5.0
 DIAGNOSTICS_DEPTH = 10
 # Period of the log message about a robot that does not stop.
 REPEAT_S = 10.0
-STARTING = Refusal('starting', 'it is starting')
+STARTING = TaskRefusal('starting', 'it is starting')
 # Best effort is compatible with any reliability that the driver uses.
 BATTERY = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
 # Matches the publisher in consensus_node, so late subscribers receive the state.
@@ -113,7 +114,7 @@ class NavWorker(ManagedNode):
         self._client: BaseClient | None = None
         self._serving: Any = None
         self._run: ActiveTask | None = None
-        self._refusal: Refusal | None = STARTING
+        self._refusal: TaskRefusal | None = STARTING
         self._active_s = math.inf
         self._holding = False
 
@@ -303,7 +304,7 @@ class NavWorker(ManagedNode):
         if level == DiagnosticStatus.WARN and refusal and refusal.code == 'not_localized':
             values.append(findings_value([missing_transform(text)]))
         # Views read a warning of the worker as a refusal, so these findings have their own status.
-        found = core.findings(self._now_ns())
+        found = worker_findings(core, self._now_ns())
         message = DiagnosticArray(
             status=[
                 DiagnosticStatus(level=level, name=f'{name}: worker', message=text, values=values),

@@ -15,7 +15,7 @@ PAUSE_NS_MAX = 60 * SECOND
 
 
 @value
-class Refusal:
+class TaskRefusal:
     """Why a robot takes no tasks: a short code for programs, and a sentence."""
 
     code: str

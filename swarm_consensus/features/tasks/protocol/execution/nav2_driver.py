@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Protocol
 
-from swarm_consensus.features.tasks.protocol.execution.duty import Refusal
+from swarm_consensus.features.tasks.protocol.execution.duty import TaskRefusal
 from swarm_consensus.features.tasks.protocol.execution.execution import SECOND, CallEnd
 
 # NavigateToPose returns the lowest code of the actions in its behaviour tree. The numbers are those
@@ -78,7 +78,7 @@ class NavigatorPort(Protocol):
 
 class Nav2Driver:
     """
-    Implements `Driver` with one goal for each place.
+    Implements `RobotDriver` with one goal for each place.
 
     The navigator may still have a goal from a killed worker, so all goals are cancelled first.
 
@@ -168,20 +168,20 @@ class Nav2Driver:
         """
         return self._cleared or (looked and not self._present)
 
-    def refusal(self, now_ns: int, busy: bool) -> Refusal | None:
+    def refusal(self, now_ns: int, busy: bool) -> TaskRefusal | None:
         if not self._present:
             text = f"no server for the action '{NAME}': is Nav2 running, in this namespace?"
-            return Refusal('nav2_missing', text)
+            return TaskRefusal('nav2_missing', text)
         if self._active is False:
             text = 'Nav2 is inactive: it is starting or paused, or waits for an initial pose'
-            return Refusal('nav2_inactive', text)
+            return TaskRefusal('nav2_inactive', text)
         if self._active is None and now_ns < self._rejected_until_ns:
-            return Refusal('nav2_inactive', 'Nav2 is inactive: it rejects goals')
+            return TaskRefusal('nav2_inactive', 'Nav2 is inactive: it rejects goals')
         if not self._cleared:
-            return Refusal('nav2_unresponsive', 'the navigator does not answer')
+            return TaskRefusal('nav2_unresponsive', 'the navigator does not answer')
         if len(self._goals) > busy and not (busy and now_ns - self._sent_ns < REPLACE_NS):
             text = 'the navigator does not end a goal that was cancelled; restart it'
-            return Refusal('nav2_unresponsive', text)
+            return TaskRefusal('nav2_unresponsive', text)
         return None
 
     def drive(self, now_ns: int, place: Place, yaw: float, told: Told) -> None:

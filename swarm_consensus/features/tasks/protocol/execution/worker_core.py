@@ -8,8 +8,7 @@ import functools
 import math
 from typing import Protocol
 
-from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.features.tasks.protocol.execution.duty import Duty, Refusal
+from swarm_consensus.features.tasks.protocol.execution.duty import Duty, TaskRefusal
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     DRIVE,
     ROLL_OUT_NS,
@@ -32,14 +31,14 @@ PLACE_LAG_NS, PLACE_PERIOD_NS = SECOND // 2, 5 * SECOND // 2
 STALL_NS, STALL_KEPT_NS = 30 * SECOND, 120 * SECOND
 
 
-class Driver(Protocol):
+class RobotDriver(Protocol):
     """A way to drive the robot; `Nav2Driver` describes the attributes."""
 
     recovered_ns: int
     taken_over: bool
     available: bool
 
-    def refusal(self, now_ns: int, busy: bool) -> Refusal | None:
+    def refusal(self, now_ns: int, busy: bool) -> TaskRefusal | None:
         """Return why it cannot drive; `busy` says whether a drive is expected to be active."""
 
     def drive(self, now_ns: int, place: Place, yaw: float, told: Told) -> None:
@@ -79,7 +78,7 @@ class WorkerCore:
     :ivar gate_hold: why the gate must block the robot's velocities, or ''.
     """
 
-    def __init__(self, now_ns: int, duty: Duty, driver: Driver) -> None:
+    def __init__(self, now_ns: int, duty: Duty, driver: RobotDriver) -> None:
         self.duty = duty
         self.located: RobotLocation | str = 'it is starting'
         self.gate_hold = ''
@@ -105,18 +104,18 @@ class WorkerCore:
             # Stop now, without waiting for the swarm to learn that the robot takes no tasks.
             self._run.execution.stop(now_ns)
 
-    def refusal(self, now_ns: int) -> Refusal | None:
+    def refusal(self, now_ns: int) -> TaskRefusal | None:
         """Return why the robot takes no tasks."""
         if self.gate_hold:
-            return Refusal('nav2_runaway', f'it must not move: {self.gate_hold}')
+            return TaskRefusal('nav2_runaway', f'it must not move: {self.gate_hold}')
         if self._held:
-            return Refusal('stop', self._held)
+            return TaskRefusal('stop', self._held)
         if isinstance(self.located, str):
-            return Refusal('not_localized', self.located)
+            return TaskRefusal('not_localized', self.located)
         if refusal := self._driver.refusal(now_ns, self._run is not None):
             return refusal
         text = self.duty.refusal(now_ns)
-        return Refusal(self.duty.code(now_ns), text) if text else None
+        return TaskRefusal(self.duty.code(now_ns), text) if text else None
 
     @property
     def off_duty(self) -> bool:
@@ -128,12 +127,10 @@ class WorkerCore:
         """Why the task is kept although the robot should have stopped by now, or ''."""
         return '' if self._run is None else self._run.execution.overdue
 
-    def findings(self, now_ns: int) -> list[Finding]:
-        """Return the problems that no refusal shows."""
-        if self._stalled_ns < STALL_NS or now_ns - self._stalled_at_ns > STALL_KEPT_NS:
-            return []
-        text = f'the robot has not moved in {self._stalled_ns // SECOND} s of navigation'
-        return [Finding('robot-stuck', text, 'check its lidar, its motors and its surroundings')]
+    def stalled_s(self, now_ns: int) -> int:
+        """Return how long the robot has had goals without moving; 0 unless that is a problem."""
+        stalled = self._stalled_ns >= STALL_NS and now_ns - self._stalled_at_ns <= STALL_KEPT_NS
+        return self._stalled_ns // SECOND if stalled else 0
 
     def begin(
         self, now_ns: int, place: Place, plan: ExecutionPlan, work: StartWork

@@ -12,6 +12,7 @@ from swarm_consensus.features.tasks.protocol.execution.execution import (
 from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
 from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Nav2Driver
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
+from swarm_consensus.features.tasks.worker.findings import worker_findings
 
 DONE, FAILED, HANDED_BACK = ExecutionOutcome
 
@@ -187,7 +188,7 @@ def test_robot_that_only_recovers_is_reported_until_it_moves():
     for recoveries in range(1, 6):
         robot.feedback(recoveries)
         robot.run(9.0)
-        codes = [each.code for each in robot.core.findings(robot.now_ns)]
+        codes = [each.code for each in worker_findings(robot.core, robot.now_ns)]
         assert codes == ['robot-stuck'] * (recoveries > 3)
     robot.run(1.0, 0.5)
-    assert not robot.core.findings(robot.now_ns)
+    assert not worker_findings(robot.core, robot.now_ns)
