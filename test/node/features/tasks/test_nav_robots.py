@@ -169,6 +169,10 @@ def test_each_task_runs_once_despite_navigator_faults_and_process_kills(
             kills.pop(robot)()
         return not kills
 
+    async def all_eligible(client: AsyncioSwarmClient) -> bool:
+        workers = (await client.tasks.explain()).workers
+        return bool(workers) and not any('gets no task' in each.reason for each in workers)
+
     async def main() -> None:
         async with SwarmClient.connect(other) as client:
             near = [f'near_{number}' for number in range(6)]
@@ -176,6 +180,8 @@ def test_each_task_runs_once_despite_navigator_faults_and_process_kills(
             await done(client, hall, near)
             # Each robot has had its first fault, and those that failed a second one.
             assert sum(len(each.faults) for each in hall.navigators.values()) <= 3
+            # Its faults may have made a robot suspect.
+            await until(lambda: all_eligible(client))
             # The tasks are far enough away that each robot drives for a while; one robot gets two.
             far = [f'far_{number}' for number in range(4)]
             await add(client, far, 70.0)
