@@ -52,11 +52,13 @@ from swarm_consensus.features.tasks.protocol.allocation.values import (
 )
 from swarm_consensus.features.tasks.protocol.operations import AddTaskWithData
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.tasks.protocol.roster import ROSTER_FORMAT
 from swarm_consensus.features.tasks.runtime.claims import TaskClaims
 from swarm_consensus.features.tasks.runtime.commands import TASKS, TASKS_WITH_DATA
 from swarm_consensus.features.tasks.runtime.descriptions import WorkerDescriptions
+from swarm_consensus.features.tasks.runtime.distances import distances_of
 from swarm_consensus.features.tasks.runtime.duty import TaskDuty
-from swarm_consensus.features.tasks.runtime.explain import explainer
+from swarm_consensus.features.tasks.runtime.explain import explainer, with_warning
 from swarm_consensus.features.tasks.runtime.findings import TaskFindings, WorkerFindings
 from swarm_consensus.features.tasks.runtime.held_tasks import worker_to_come
 from swarm_consensus.features.tasks.runtime.late_reports import LateReports
@@ -75,6 +77,8 @@ PAUSE_GRACE_NS = 3 * SECOND
 # Factor on the worth of a task that other robots retry. It goes first, because its result shows
 # whether the robot that could not do it is broken.
 RETRY_WORTH = 10.0
+# Explanations are rare, so they may compute as many paths as this many steps of bidding.
+EXPLAIN_STEPS = 4
 
 
 class TaskFeature(Feature):
@@ -99,7 +103,8 @@ class TaskFeature(Feature):
         self._log_held = core.log_held
         bidder_config = settings.bidder(config.robot, core.incarnation, config.tick_ns)
         scoring = settings.load_scoring()
-        self.bidder = Bidder(bidder_config, scoring, core.random_for('tasks'))
+        self._distances = distances = distances_of(core)
+        self.bidder = Bidder(bidder_config, scoring, core.random_for('tasks'), None, distances)
         self._reports = TaskReports(self.bidder, scoring)
         self._searches = core.shared(RobotSearches)
         self._descriptions = WorkerDescriptions(core)
@@ -177,7 +182,7 @@ class TaskFeature(Feature):
             kind, size = TASKS_WITH_DATA, len(operation.data)
             if size > size_max:
                 reason = f'the data has {size} bytes, value_bytes_max allows {size_max}'
-        self._proposals.request(kind, request, now_ns, outputs, reason)
+        self._proposals.request(with_warning(self._core, kind), request, now_ns, outputs, reason)
 
     def _records(self, request: TasksRequest) -> TasksResponse:
         book, index = self._state.tasks, self._state.index
@@ -195,7 +200,8 @@ class TaskFeature(Feature):
             TasksRequest(0, request.name, False, request.prefix, request.after, request.count_max)
         )
         work = explainer(self._core, now_ns)
-        tasks = tuple([work.explain(each) for each in page.records if not each.status.ended])
+        with self._distances.limited(EXPLAIN_STEPS):
+            tasks = tuple([work.explain(each) for each in page.records if not each.status.ended])
         return ExplainResponse(request.key, page.applied_index, tasks, work.workers, page.more)
 
     def _hand_back(self, request: DrainRequest, now_ns: int, outputs: list[Output]) -> None:
@@ -340,7 +346,9 @@ class TaskFeature(Feature):
             if record is None or name not in self.bidder.tasks:
                 continue
             task, now_ms = record.task, state.keyvalue.leases.time_ms
-            if name in contested and (only := roster.preferred(state.tasks, record, now_ms)):
+            if name in contested and (
+                only := roster.preferred(state.tasks, record, now_ms, self._distances)
+            ):
                 task = replace(task, worth=min(task.worth * RETRY_WORTH, NUMBER_MAX))
                 task = ReservedTask(**asdict(task), only=only)
                 reserved.add(name)
@@ -364,15 +372,20 @@ class TaskFeature(Feature):
     def findings(self, now_ns: int) -> Iterator[Finding]:
         """Yield the findings about the tasks, and about this robot's worker."""
         work = explainer(self._core, now_ns)
-        yield from self._task_findings.waiting(work, now_ns)
+        with self._distances.limited(EXPLAIN_STEPS):
+            waiting = list(self._task_findings.waiting(work, now_ns))
+        yield from waiting
         yield from self._task_findings.failed()
         own = next((each for each in work.workers if each.robot == self._config.robot), None)
         yield from self._worker_findings.findings(own, now_ns)
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return 1 while this robot has or expects a task; poll periodically while on duty."""
+        """Return 1 while a task is claimed, started or ended; poll periodically while on duty."""
         departing = self._departing_ns is not None and not self._handed_back
-        if self._work.held or self._duty.leaving or departing:
+        held = bool(self._work.held)
+        # Earlier releases woke in every tick while they held a task; their recordings must replay.
+        watchful = held and (self._worker is None or self._state.format < ROSTER_FORMAT)
+        if watchful or self._duty.leaving or departing:
             return 1
         if self._worker is None:
             tick_ns = self._config.tick_ns
@@ -383,9 +396,12 @@ class TaskFeature(Feature):
             )
         held_back = bool(self._searches.holder) or self._suspended
         bids_as_it_is = (self.bidder.worker is None) == held_back
-        if not (self.bidder.idle and self._searches.idle and bids_as_it_is):
+        quiet = self.bidder.settled if held else self.bidder.idle
+        if not (quiet and self._searches.idle and bids_as_it_is):
             return 1
         due_ns = min(self._duty.due_ns, now_ns + LOOK_NS)
+        if held:
+            due_ns = min(due_ns, self._work.due_ns)
         return ticks_until(due_ns, now_ns, self._config.tick_ns)
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
@@ -467,7 +483,7 @@ class TaskFeature(Feature):
         self.bidder.add_tasks(new)
         self._searches.on_duty = self._worker is not None
         to_do = [mine for mine in self._work.held.values() if not mine.former]
-        worker = worker_to_come(self._worker, to_do, now_ns)
+        worker = worker_to_come(self._worker, to_do, now_ns, self._distances)
         if self._searches.holder or self._suspended:
             # The robot is unavailable for an unknown time.
             worker = None

@@ -18,6 +18,7 @@ from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatu
 from swarm_consensus.features.tasks.protocol.roster_values import STOP_CODE, CountHandBack
 from swarm_consensus.features.tasks.runtime.commands import TASKS
 from swarm_consensus.features.tasks.runtime.descriptions import WorkerDescriptions
+from swarm_consensus.features.tasks.runtime.distances import distances_of
 from swarm_consensus.features.tasks.runtime.duty import TaskDuty
 from swarm_consensus.features.tasks.runtime.held_tasks import HeldTask, needs_s
 from swarm_consensus.features.tasks.runtime.late_reports import LateReports
@@ -49,6 +50,7 @@ class TaskWork:
         self._settings = core.config.of(TaskSettings)
         self._proposals = core.proposals
         self._searches = core.shared(RobotSearches)
+        self._distances = distances_of(core)
         self._duty = duty
         self._late = late
         self.held: dict[str, HeldTask] = {}
@@ -58,6 +60,14 @@ class TaskWork:
     def under_way(self) -> bool:
         """Whether the user's node has a started task whose end it has not reported."""
         return any(mine.going and mine.report is None for mine in self.held.values())
+
+    @property
+    def due_ns(self) -> int:
+        """Time of the next work on the held tasks; 0 unless all of them run undisturbed."""
+        for mine in self.held.values():
+            if not mine.started or mine.stop_told or mine.report is not None:
+                return 0
+        return min(self._renew_at_ns, self._duty.until_ns - self._settings.stop_ns)
 
     # -- changes in the log ------------------------------------------------------------------------
 
@@ -107,7 +117,7 @@ class TaskWork:
             mine.report = (ReportKind.STOPPED, 'the robot is off duty')
             return
         mine.going = True
-        mine.end_ns = now_ns + int(needs_s(worker, mine.record) * SECOND)
+        mine.end_ns = now_ns + int(needs_s(worker, mine.record.task, self._distances) * SECOND)
         outputs.append(TaskGo(mine.record))
         self._renew_at_ns = now_ns
 

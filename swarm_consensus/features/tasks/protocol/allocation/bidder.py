@@ -27,6 +27,11 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.features.tasks.protocol.allocation.board import EVERY_TASK, Board
 from swarm_consensus.features.tasks.protocol.allocation.bundle import Bend, Bundle, first_missing
 from swarm_consensus.features.tasks.protocol.allocation.config import BidderConfig, Method
+from swarm_consensus.features.tasks.protocol.allocation.distances import (
+    STRAIGHT,
+    DistancesPending,
+    TaskDistances,
+)
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 from swarm_consensus.features.tasks.protocol.allocation.field import (
     Flags,
@@ -58,6 +63,8 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Task, Work
 ROBOTS_MAX = 1024
 # Maximum number of task kinds for which an example of a clamped bid is kept.
 KINDS_MAX = 16
+# After this many steps in a row that reach the work limit, the limit rises so that bidding ends.
+PENDING_STEPS = 100
 
 # The largest version that a robot continues from; a message holds 63 bits.
 VERSION_MAX = 2**62
@@ -81,6 +88,7 @@ class Bidder:
 
     :param worker: current description of the robot; None if it takes no tasks and only relays bids.
     :param random: source of random delays.
+    :param distances: measures the distances; a step does only a limited amount of this work.
     :ivar bundle: the tasks that this robot bids for.
     :ivar board: all known bids.
     :ivar bent: number of this robot's bids that were clamped.
@@ -89,14 +97,22 @@ class Bidder:
     """
 
     def __init__(
-        self, config: BidderConfig, scoring: Scoring, random: Random, worker: Worker | None = None
+        self,
+        config: BidderConfig,
+        scoring: Scoring,
+        random: Random,
+        worker: Worker | None = None,
+        distances: TaskDistances = STRAIGHT,
     ) -> None:
+        self.distances = distances
         self._config = config
         self._scoring = scoring
         self._random = random
         self._worker: Worker | None = None
         self._tasks: dict[str, Task] = {}
-        self._field = OpenTasks(())
+        self._field = OpenTasks((), distances)
+        self._pending_steps = 0
+        self._other_maps: set[str] = set()
         self._suited: Flags = np.zeros(0, bool)
         self._version = 0
         # None until the first statement, which supersedes the bids of an earlier boot.
@@ -104,7 +120,7 @@ class Bidder:
         self._stated_worker: Worker | None = None
         self.bundle = Bundle()
         self.board = Board(config.robot)
-        self._terms = TermsBook(config, scoring)
+        self._terms = TermsBook(config, scoring, distances.digest)
         self.refused = 0
         self.bent = 0
         self.bends: dict[tuple[str, ...], Bend] = {}
@@ -152,7 +168,12 @@ class Bidder:
     @property
     def idle(self) -> bool:
         """Return whether this robot has no bids and nothing to compute or relay."""
-        return not (self._stale or self._relays or self._sends or self.bundle.names or self.path)
+        return self.settled and not (self.bundle.names or self.path)
+
+    @property
+    def settled(self) -> bool:
+        """Return whether this robot has nothing to compute or relay."""
+        return not (self._stale or self._relays or self._sends)
 
     def winners(self, task: str) -> tuple[str, ...]:
         """Return the locally known winners of an open task; () if there are none."""
@@ -324,13 +345,19 @@ class Bidder:
         """
         if not self._only_relays:
             self._update_field()
+        if self.distances.digest and self._other_maps != self._terms.other_maps():
+            self._other_maps, self._stale = self._terms.other_maps(), True
         if self._stale:
             try:
-                if self._config.method is Method.CBBA:
-                    self._agree_and_build(now_s)
-                else:
-                    self._figure_out(now_s)
-                self._stale = False
+                with self.distances.limited(1 + self._pending_steps // PENDING_STEPS):
+                    if self._config.method is Method.CBBA:
+                        self._agree_and_build(now_s)
+                    else:
+                        self._figure_out(now_s)
+                self._stale, self._pending_steps = False, 0
+            except DistancesPending:
+                # The bids so far remain, and the next step continues.
+                self._pending_steps += 1
             finally:
                 self._state()
         self._watch_unfilled()
@@ -411,7 +438,11 @@ class Bidder:
             bundle_max = self._config.bundle_max
             return sequential_greedy(field, workers, self._scoring, bundle_max, now_s)
 
-        self._assignment = without_unfilled(self._field, assign)
+        field = self._field
+        if any(worker.robot in self._other_maps for worker in workers):
+            # By different maps, each robot could leave a task to the other.
+            field = OpenTasks(field.tasks)
+        self._assignment = without_unfilled(field, assign)
         self._note_bends(self._own_bundle())
 
     def _state(self) -> None:
