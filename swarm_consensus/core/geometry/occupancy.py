@@ -15,10 +15,12 @@ CELL_MIN_M, SIDE_MAX = 0.025, 1000
 Rectangle = tuple[float, float, float, float]
 
 
-def grid_of_walls(walls: Iterable[Rectangle], area: Rectangle) -> tuple[NDArray[np.int8], float]:
+def grid_of_walls(
+    walls: Iterable[Rectangle], area: Rectangle, cell_m: float = 0.0
+) -> tuple[NDArray[np.int8], float]:
     """Return the cells of an area, with the bottom row first, and their size in m."""
     left, bottom, right, top = area
-    cell_m = max(CELL_MIN_M, max(right - left, top - bottom) / SIDE_MAX)
+    cell_m = cell_m or max(CELL_MIN_M, max(right - left, top - bottom) / SIDE_MAX)
 
     def span(low_m: float, high_m: float) -> slice:
         # A wall occupies every cell that it enters; rounding errors must not add one.

@@ -8,6 +8,7 @@ origin in the lower left corner.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import astuple
 import math
 from random import Random
 
@@ -15,6 +16,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.occupancy import grid_of_walls
 
 LABELS = ('crate', 'barrel', 'ball', 'cone')
 WIDTH_M, HEIGHT_M = 10.0, 8.0
@@ -43,6 +45,16 @@ class Wall:
     def contains(self, x_m: float, y_m: float) -> bool:
         """Return whether a point is inside the rectangle."""
         return self.left_m < x_m < self.right_m and self.bottom_m < y_m < self.top_m
+
+    @property
+    def centre(self) -> Place:
+        """Return the centre of the rectangle."""
+        return (self.left_m + self.right_m) / 2, (self.bottom_m + self.top_m) / 2
+
+    @property
+    def side_m(self) -> float:
+        """Return the length of the longer side."""
+        return max(self.right_m - self.left_m, self.top_m - self.bottom_m)
 
 
 AREA = Wall(0.0, 0.0, WIDTH_M, HEIGHT_M)
@@ -80,6 +92,10 @@ class Arena:
     things: tuple[Thing, ...]
     starts: dict[str, Pose]
     area: Wall = AREA
+
+    def grid(self) -> tuple[NDArray[np.int8], float]:
+        """Return the walls as the cells of an occupancy grid, and their size in m."""
+        return grid_of_walls(map(astuple, self.walls), astuple(self.area))
 
     def wall_distance(self, points: NDArray[np.float64]) -> NDArray[np.float64]:
         """
@@ -143,13 +159,8 @@ def draw(
     places = checked_starts(empty, robots, starts)
     things = []
     for number in range(objects):
-        x_m, y_m = _place(random, empty, places, APART_M, FROM_WALL_M)
-        places.append((x_m, y_m))
-        # Cycle through the labels so that all are about equally frequent.
-        label = LABELS[number % len(LABELS)]
-        color = (random.random(), random.random(), random.random())
-        yaw = random.uniform(-math.pi, math.pi)
-        things.append(Thing(label, x_m, y_m, yaw, color, number < moving))
+        places.append(_place(random, empty, places, APART_M, FROM_WALL_M))
+        things.append(random_thing(random, number, places[-1], number < moving))
     if starts:
         return Arena(empty.walls, tuple(things), dict(zip(robots, starts, strict=True)))
     drawn: dict[str, tuple[float, float, float]] = {}
@@ -166,6 +177,13 @@ def draw(
     return Arena(empty.walls, tuple(things), drawn)
 
 
+def random_thing(random: Random, number: int, place: Place, moves: bool = False) -> Thing:
+    """Return an object of random colour and orientation; the labels take turns."""
+    color = (random.random(), random.random(), random.random())
+    yaw = random.uniform(-math.pi, math.pi)
+    return Thing(LABELS[number % len(LABELS)], *place, yaw, color, moves)
+
+
 def checked_starts(arena: Arena, robots: tuple[str, ...], starts: Sequence[Pose]) -> list[Place]:
     """Validate the start poses and return their positions."""
     if not starts:
@@ -175,9 +193,10 @@ def checked_starts(arena: Arena, robots: tuple[str, ...], starts: Sequence[Pose]
     places: list[Place] = []
     for robot, (x_m, y_m, _) in zip(robots, starts, strict=True):
         if not arena.area.contains(x_m, y_m):
+            left, bottom, right, top = astuple(arena.area)
             raise ValueError(
                 f'{robot} begins at {x_m:g}, {y_m:g}, outside the area of '
-                f'{WIDTH_M:g} m x {HEIGHT_M:g} m'
+                f'{right - left:g} m x {top - bottom:g} m that begins at {left:g}, {bottom:g}'
             )
         if arena.wall_distance(np.asarray([(x_m, y_m)]))[0] < ROBOT_M:
             raise ValueError(f'{robot} begins at {x_m:g}, {y_m:g}, within {ROBOT_M:g} m of a wall')

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import math
 
-from swarm_consensus.simulation.embedded.arena import HEIGHT_M, LABELS, WIDTH_M, Arena, Thing
+from swarm_consensus.simulation.embedded.arena import AREA, HEIGHT_M, LABELS, WIDTH_M, Arena, Thing
 
 WHEEL_M, TRACK_M = 0.05, 0.3
 MAST_M, BODY_M = 0.11, 0.16
@@ -56,8 +56,14 @@ def mjcf(arena: Arena, picture_width: int, picture_height: int) -> str:
         for name in arena.starts
         for side in ('left', 'right')
     )
+    floor, statistic = 'size="20 20 0.1"', ''
+    if arena.area != AREA:
+        (x_m, y_m), side_m = arena.area.centre, arena.area.side_m
+        floor = f'size="{side_m} {side_m} 0.1" pos="{x_m} {y_m} 0"'
+        # The cameras' clipping planes are multiples of the extent, which would grow with the map.
+        statistic = f'<statistic extent="{WIDTH_M}"/>'
     return f"""
-<mujoco>
+<mujoco>{statistic}
   <compiler angle="radian"/>
   <option timestep="{STEP_S}" integrator="implicitfast"/>
   <visual>
@@ -69,7 +75,7 @@ def mjcf(arena: Arena, picture_width: int, picture_height: int) -> str:
   <worldbody>
     <light directional="true" pos="0 0 5" dir="0.4 0.3 -1" diffuse="0.5 0.5 0.5"
       castshadow="false"/>
-    <geom name="floor" type="plane" size="20 20 0.1" {_rgba(FLOOR_RGB)}/>
+    <geom name="floor" type="plane" {floor} {_rgba(FLOOR_RGB)}/>
     <camera name="top" pos="{WIDTH_M / 2} {HEIGHT_M / 2} {TOP_HEIGHT_M}" xyaxes="1 0 0 0 1 0"
       fovy="{TOP_FOV_DEG}"/>
     {walls}

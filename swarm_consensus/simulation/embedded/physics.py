@@ -94,6 +94,7 @@ class Physics:
         self.model = mujoco.MjModel.from_xml_string(text)
         self.data = mujoco.MjData(self.model)
         self._steps = 0
+        self._unpowered: set[str] = set()
         self._bodies = {name: int(self.model.body(name).id) for name in arena.starts}
         self._joints = {name: int(self.model.joint(name).qposadr[0]) for name in arena.starts}
         self._axles = {
@@ -134,11 +135,21 @@ class Physics:
 
     def drive(self, robot: str, speed_mps: float, turn_radps: float) -> None:
         """Set a robot's forward and counter-clockwise velocity, clamped to its limits."""
+        if robot in self._unpowered:
+            speed_mps = turn_radps = 0.0
         speed = max(-SPEED_MPS_MAX, min(SPEED_MPS_MAX, speed_mps))
         turn = max(-TURN_RADPS_MAX, min(TURN_RADPS_MAX, turn_radps))
         left, right = self._motors[robot]
         self.data.ctrl[left] = (speed - turn * TRACK_M / 2) / WHEEL_M
         self.data.ctrl[right] = (speed + turn * TRACK_M / 2) / WHEEL_M
+
+    def power(self, robot: str, on: bool) -> None:
+        """Switch a robot's motors on or off; without power it stops and ignores commands."""
+        if on:
+            self._unpowered.discard(robot)
+        else:
+            self._unpowered.add(robot)
+            self.drive(robot, 0.0, 0.0)
 
     def has_pose(self, robot: str, now_s: float) -> bool:
         """Return True, as `is_current` does."""

@@ -8,6 +8,7 @@ from xml.etree.ElementTree import Element
 
 from swarm_consensus.simulation.embedded import model, physics
 from swarm_consensus.simulation.embedded.arena import HEIGHT_M, WIDTH_M, Arena, Thing, Wall
+from swarm_consensus.simulation.embedded.site_arena import SiteArena
 from swarm_consensus.simulation.gazebo.sdf import numbers, parse
 
 ACCELERATION_MPS2, TURN_ACCELERATION_RADPS2 = 2.0, 8.0
@@ -19,9 +20,17 @@ OVERVIEW_TOPIC, OVERVIEW_RATE_HZ = '/gazebo/overview', 2.0
 
 def world(arena: Arena, clock_rate_hz: float) -> Element:
     """Return the floor, walls and objects of an arena."""
-    plane = '<plane><normal>0 0 1</normal><size>40 40</size></plane>'
-    models = [_static('floor', (WIDTH_M / 2, HEIGHT_M / 2, 0.0), 0.0, plane, model.FLOOR_RGB)]
-    models += [_wall(number, wall) for number, wall in enumerate(arena.walls)]
+    side_m = max(40, math.ceil(arena.area.side_m))
+    plane = f'<plane><normal>0 0 1</normal><size>{side_m} {side_m}</size></plane>'
+    models = [_static('floor', (*arena.area.centre, 0.0), 0.0, plane, model.FLOOR_RGB)]
+    boxes = enumerate(map(_box, arena.walls))
+    if isinstance(arena, SiteArena):
+        # Gazebo's cost per step grows with the number of models and links.
+        solids = ''.join(_solid(f'wall_{n}', box, model.WALL_RGB, at) for n, (at, box) in boxes)
+        link = f'<link name="link">{solids}</link>'
+        models.append(f'<model name="arena-walls"><static>true</static>{link}</model>')
+    else:
+        models += [_static(f'wall-{n}', at, 0.0, box, model.WALL_RGB) for n, (at, box) in boxes]
     models += [_thing(number, thing) for number, thing in enumerate(arena.things)]
     # DART is stable at twice MuJoCo's step, which halves the cost.
     step_s = model.STEP_S * (2 if clock_rate_hz <= 0.5 / model.STEP_S else 1)
@@ -142,11 +151,9 @@ def _wheel(side: str, sign: int) -> str:
   </joint>"""
 
 
-def _wall(number: int, wall: Wall) -> str:
+def _box(wall: Wall) -> tuple[Sequence[float], str]:
     size = numbers(wall.right_m - wall.left_m, wall.top_m - wall.bottom_m, model.WALL_HEIGHT_M)
-    x_m, y_m = (wall.left_m + wall.right_m) / 2, (wall.bottom_m + wall.top_m) / 2
-    place = x_m, y_m, model.WALL_HEIGHT_M / 2
-    return _static(f'wall-{number}', place, 0.0, f'<box><size>{size}</size></box>', model.WALL_RGB)
+    return (*wall.centre, model.WALL_HEIGHT_M / 2), f'<box><size>{size}</size></box>'
 
 
 def _thing(number: int, thing: Thing) -> str:

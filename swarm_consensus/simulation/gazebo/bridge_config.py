@@ -12,6 +12,8 @@ Entry = dict[str, Any]
 NAMESPACE = '{namespace}'
 # Gazebo publishes its clock at every physics step. gazebo_node passes it on at `clock_rate`.
 RAW_CLOCK = '/gazebo/clock'
+# gazebo_node switches off the drive of a robot with an empty battery.
+MOTOR_POWER = 'motor_power'
 GZ_TO_ROS, ROS_TO_GZ, BIDIRECTIONAL = DIRECTIONS = ('GZ_TO_ROS', 'ROS_TO_GZ', 'BIDIRECTIONAL')
 _TOPICS = ('ros_topic_name', 'gz_topic_name')
 
@@ -20,6 +22,12 @@ def from_gazebo(topic: str, ros_type: str, gz_type: str) -> Entry:
     """Return the entry for a topic that has the same name on both sides."""
     types = {'ros_type_name': ros_type, 'gz_type_name': gz_type}
     return {**dict.fromkeys(_TOPICS, topic), **types, 'direction': GZ_TO_ROS}
+
+
+def motor_power(robot: str, namespace: str) -> Entry:
+    """Return the entry for the topic that enables a robot's DiffDrive."""
+    entry = from_gazebo(f'{namespace}/{MOTOR_POWER}', 'std_msgs/msg/Bool', 'gz.msgs.Boolean')
+    return entry | {'gz_topic_name': f'/model/{robot}/enable', 'direction': ROS_TO_GZ}
 
 
 def expand(template: str, namespaces: Sequence[str], renamed: Mapping[str, str]) -> list[Entry]:

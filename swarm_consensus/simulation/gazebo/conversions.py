@@ -11,6 +11,7 @@ from geometry_msgs.msg import TransformStamped, Twist, TwistStamped
 from nav_msgs.msg import Odometry
 from rosgraph_msgs.msg import Clock
 from sensor_msgs.msg import CameraInfo, Image, LaserScan
+from std_msgs.msg import Bool
 from tf2_msgs.msg import TFMessage
 
 # ROS encoding for each gz.msgs.PixelFormatType value.
@@ -91,6 +92,10 @@ def _camera_info(source: Any, target: CameraInfo) -> None:
     target.r, target.p = list(source.rectification_matrix), list(source.projection.p)
 
 
+def _flag(source: Bool, target: Any) -> None:
+    target.data = source.data
+
+
 # Maps (direction, ROS type, Gazebo type) to the ROS class and a converter of (source, target),
 # which raises ValueError if a message cannot be converted.
 CONVERSIONS: dict[tuple[str, str, str], tuple[type, Callable[[Any, Any], None]]] = {
@@ -102,4 +107,5 @@ CONVERSIONS: dict[tuple[str, str, str], tuple[type, Callable[[Any, Any], None]]]
     ('GZ_TO_ROS', 'sensor_msgs/msg/CameraInfo', 'gz.msgs.CameraInfo'): (CameraInfo, _camera_info),
     ('ROS_TO_GZ', 'geometry_msgs/msg/Twist', 'gz.msgs.Twist'): (Twist, _command),
     ('ROS_TO_GZ', 'geometry_msgs/msg/TwistStamped', 'gz.msgs.Twist'): (TwistStamped, _command),
+    ('ROS_TO_GZ', 'std_msgs/msg/Bool', 'gz.msgs.Boolean'): (Bool, _flag),
 }

@@ -20,7 +20,7 @@ from nav_msgs.msg import Odometry
 from rclpy.qos import qos_profile_sensor_data
 from rosgraph_msgs.msg import Clock
 from sensor_msgs.msg import LaserScan
-from std_msgs.msg import String
+from std_msgs.msg import Bool, String
 from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.core.base.parameter import Parameter
@@ -36,7 +36,7 @@ from swarm_consensus.inference.node.range_messages import (
 )
 from swarm_consensus.simulation.gazebo import robot_model, sdf
 from swarm_consensus.simulation.gazebo.bodies import GazeboBodies
-from swarm_consensus.simulation.gazebo.bridge_config import RAW_CLOCK
+from swarm_consensus.simulation.gazebo.bridge_config import MOTOR_POWER, RAW_CLOCK
 from swarm_consensus.simulation.manifest import GAZEBO_NODE
 from swarm_consensus.simulation.node import messages
 from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS, SimulationSettings
@@ -61,6 +61,7 @@ class GazeboNode(WorldNode):
         self._now_s = self._reported_s = 0.0
         self._bad_reports = 0
         self._bodies = GazeboBodies()
+        self._motors: dict[str, Any] = {}
 
     def configure(self) -> None:
         """Read the world's files and create the entities."""
@@ -90,6 +91,8 @@ class GazeboNode(WorldNode):
             self._latched.append((publisher, String(data=robot_model.description(model))))
             truth = f'{namespace}/{robot_model.GROUND_TRUTH}'
             self._subscribe(Odometry, truth, partial(self._on_truth, robot), qos)
+            if self._batteries is not None:
+                self._motors[robot] = self._publisher(Bool, f'{namespace}/{MOTOR_POWER}', 1)
             if self._navigation:
                 on_scan = partial(self._on_scan, robot)
                 self._subscribe(LaserScan, f'{namespace}/scan', on_scan, qos, raw=True)
@@ -124,6 +127,10 @@ class GazeboNode(WorldNode):
             self._localize()
             # A crashed predecessor of this node may have left the robots driving.
             self._unbraked = {r for r in self._unbraked if not self._navigation[r].brake()}
+
+    def _power(self, robot: str, on: bool) -> None:
+        # The message is repeated because the bridge may restart, and a reset enables the drive.
+        self._motors[robot].publish(Bool(data=on))
 
     def _on_truth(self, robot: str, message: Odometry) -> None:
         place, turn = message.pose.pose.position, message.pose.pose.orientation

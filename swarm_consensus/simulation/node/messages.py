@@ -9,7 +9,6 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Collection, Sequence
-from dataclasses import astuple
 import math
 import sys
 
@@ -20,7 +19,6 @@ import numpy as np
 from numpy.typing import NDArray
 from sensor_msgs.msg import CameraInfo, Image, LaserScan
 
-from swarm_consensus.core.geometry.occupancy import grid_of_walls
 from swarm_consensus.core.ros.convert import stamp_from_ns
 from swarm_consensus.msg import RadioLinks, RadioReach
 from swarm_consensus.simulation.embedded.arena import Arena, Place, Pose
@@ -104,7 +102,7 @@ def pose(at: Time, map_frame: str, true_pose: Pose) -> PoseWithCovarianceStamped
 
 def floor_plan(at: Time, map_frame: str, arena: Arena) -> OccupancyGrid:
     """Return the walls of an arena as a grid."""
-    cells, cell_m = grid_of_walls(map(astuple, arena.walls), astuple(arena.area))
+    cells, cell_m = arena.grid()
     message = OccupancyGrid(data=array('b', cells.tobytes()))
     message.header.stamp, message.header.frame_id = at, map_frame
     info = message.info

@@ -5,6 +5,9 @@ from __future__ import annotations
 from typing import Annotated
 
 from swarm_consensus.core.base.parameter import Option, SettingsGroup
+from swarm_consensus.simulation.embedded.battery import Battery, BatteryRates
+
+_RATES = BatteryRates()
 
 
 class SimulationSettings(SettingsGroup):
@@ -18,11 +21,12 @@ class SimulationSettings(SettingsGroup):
     """Configure and activate at start, without a lifecycle manager."""
     seed: Annotated[int, Option(0, 2**31 - 1)] = 1
     """Seed for the positions of objects and robots."""
-    objects: Annotated[int, Option(1, 12)] = 8
-    """Number of objects in the world."""
-    starts: Annotated[tuple[float, ...], Option(-10.0, 10.0)] = ()
+    objects: Annotated[int, Option(0, 12)] = 8
+    """Number of objects in the world. With a site the default is 0; without, at least 1."""
+    starts: Annotated[tuple[float, ...], Option(-1e7, 1e7)] = ()
     """Start poses: x and y in m and yaw in rad for each robot, from the lower left corner of an
-    area of 10 m x 8 m. Empty: random, within radio range of each other."""
+    area of 10 m x 8 m. Empty: random, within radio range of each other. With a site: in the frame
+    of its map, and by default on parking spots."""
     real_time_factor: Annotated[float, Option(0.0, 100.0, tunable=True)] = 1.0
     """Target speed of the simulation relative to real time. 0: as fast as possible."""
     clock_rate: Annotated[float, Option(1.0, 200.0, 'Hz')] = 100.0
@@ -41,13 +45,26 @@ class SimulationSettings(SettingsGroup):
     """Velocity topic of the robots, e.g. `cmd_vel`, with which `sim_node` offers `navigate_to_pose`
     for each robot instead of Nav2. Empty: disabled. `worker: nav2` sets `cmd_vel`."""
     radio_range: Annotated[float, Option(0.0, 1000.0, 'm')] = 8.0
-    """Radio range between robots without obstacles."""
+    """Radio range between robots without obstacles. With a site the default is 1000 m."""
     radio_wall: Annotated[float, Option(0.0, 1000.0, 'm')] = 2.0
     """Distance added to a radio link for each wall in the line of sight."""
     image_width: Annotated[int, Option(16, 1280, 'pixels')] = 64
     """Width of the camera images."""
     image_height: Annotated[int, Option(16, 960, 'pixels')] = 48
     """Height of the camera images."""
+    battery_range: Annotated[float, Option(0.0, 1e7, 'm')] = _RATES.range_m
+    """With a site: the distance that alone empties a full battery. 0: driving costs nothing."""
+    battery_idle_time: Annotated[float, Option(0.0, 1e7, 's')] = _RATES.idle_s
+    """With a site: the time that alone empties a full battery. 0: time costs nothing."""
+    battery_charge_time: Annotated[float, Option(0.0, 1e7, 's')] = _RATES.charge_s
+    """With a site: the time on a charger from empty to full. 0: chargers do not charge."""
+    battery_start: Annotated[float, Option(0.0, 1.0)] = 1.0
+    """With a site: the charge of each battery at the start, from 0 to 1."""
+
+    def battery(self) -> Battery:
+        """Return a new battery for one robot."""
+        rates = BatteryRates(self.battery_range, self.battery_idle_time, self.battery_charge_time)
+        return Battery(rates, self.battery_start)
 
 
 SIMULATION_PARAMETERS = SimulationSettings.parameters()

@@ -9,6 +9,7 @@ lidar points.
 
 from __future__ import annotations
 
+from dataclasses import replace
 import math
 
 import numpy as np
@@ -19,8 +20,12 @@ from scipy.sparse.csgraph import dijkstra
 
 from swarm_consensus.simulation.embedded.arena import Arena, Place, Pose
 from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M, RAYS
+from swarm_consensus.simulation.embedded.site_arena import SiteArena
 
 CELL_M, CLEAR_M = 0.2, 0.32
+# A site may have narrow doors. It gets finer cells unless planning on them would be too slow.
+SITE_CELL_M, SITE_CLEAR_M, SITE_SIDE_M = 0.1, 0.26, 35.0
+PLANS_KEPT = 64
 SPEED_MPS = 0.45
 # Look-ahead distances for aiming and for obstacle checks; the checked lane is wider than the robot.
 AHEAD_M, LOOK_M, HALF_WIDTH_M = 0.8, 0.6, 0.24
@@ -50,11 +55,17 @@ class Map:
         self.area = area = arena.area
         self._origin = np.asarray([area.left_m, area.bottom_m])
         self._size = np.asarray([area.right_m, area.top_m]) - self._origin
-        self.columns, self.rows = (round(side / CELL_M) for side in self._size)
+        self._cell_m, clear_m = CELL_M, CLEAR_M
+        if isinstance(arena, SiteArena):
+            clear_m = SITE_CLEAR_M
+            self._cell_m = SITE_CELL_M if math.prod(self._size) <= SITE_SIDE_M**2 else CELL_M
+            if arena.keepout:
+                arena = replace(arena, walls=arena.walls + arena.keepout)
+        self.columns, self.rows = (round(side / self._cell_m) for side in self._size)
         x, y = np.meshgrid(np.arange(self.columns), np.arange(self.rows))
-        centres = (np.stack([x.reshape(-1), y.reshape(-1)], axis=1) + 0.5) * CELL_M
+        centres = (np.stack([x.reshape(-1), y.reshape(-1)], axis=1) + 0.5) * self._cell_m
         self._centres: NDArray[np.float64] = centres + self._origin
-        self.free: NDArray[np.bool_] = np.asarray(arena.wall_distance(self._centres) > CLEAR_M)
+        self.free: NDArray[np.bool_] = np.asarray(arena.wall_distance(self._centres) > clear_m)
         self._graph = self._linked()
         self._ways: dict[int, Plan] = {}
 
@@ -73,6 +84,12 @@ class Map:
 
     def cell(self, x_m: float, y_m: float) -> int:
         """Return the free cell nearest to a position."""
+        if isinstance(self._arena, SiteArena):
+            # The search below is slow on a large map.
+            column, row = ((x_m, y_m) - self._origin) // self._cell_m
+            inside = 0 <= column < self.columns and 0 <= row < self.rows
+            if inside and self.free[cell := int(row * self.columns + column)]:
+                return cell
         apart = np.hypot(self._centres[:, 0] - x_m, self._centres[:, 1] - y_m)
         apart[~self.free] = np.inf
         return int(apart.argmin())
@@ -125,6 +142,8 @@ class Map:
 
         :param taken: mask of occupied cells, [cells].
         """
+        if not taken.any():
+            return self._to(self.cell(x_m, y_m))
         crowded = self.near(taken, CLEAR_M)
         graph = self._graph.copy()
         starts = np.repeat(np.arange(len(crowded)), np.diff(graph.indptr))
@@ -138,7 +157,7 @@ class Map:
         """Return a mask of the cells within `reach_m` of an occupied cell."""
         if not taken.any():
             return taken
-        apart_m = distance_transform_edt(~taken.reshape(self.rows, self.columns), CELL_M)
+        apart_m = distance_transform_edt(~taken.reshape(self.rows, self.columns), self._cell_m)
         return np.asarray(apart_m.reshape(-1) < reach_m)
 
     def seen(
@@ -156,7 +175,7 @@ class Map:
         angles = yaw + _ANGLES[hit]
         points = np.stack((np.cos(angles), np.sin(angles)), axis=1) * scan[hit, None] + (x_m, y_m)
         points = points[self._arena.wall_distance(points) > WALL_M]
-        cells = ((points - self._origin) / CELL_M).astype(np.int64)
+        cells = ((points - self._origin) / self._cell_m).astype(np.int64)
         columns, rows = np.clip(cells, 0, (self.columns - 1, self.rows - 1)).T
         ways = self._centres - (x_m, y_m)
         turned = np.arctan2(ways[:, 1], ways[:, 0]) - yaw
@@ -169,6 +188,8 @@ class Map:
     def _to(self, goal: int) -> Plan:
         """Return the shortest paths to a cell."""
         if goal not in self._ways:
+            if len(self._ways) >= PLANS_KEPT:
+                del self._ways[next(iter(self._ways))]
             self._ways[goal] = dijkstra(
                 self._graph, directed=False, indices=goal, return_predecessors=True
             )

@@ -187,6 +187,10 @@ class SimNode(WorldNode):
             self._report_due_s = time.monotonic() + REPORT_S
             self._report(now_s)
 
+    def _power(self, robot: str, on: bool) -> None:
+        assert self._physics is not None
+        self._physics.power(robot, on)
+
     def _tell_odometry(self, physics: Physics, now_s: float) -> None:
         at = messages.stamp(now_s)
         transforms = []

@@ -16,7 +16,9 @@ from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.msg import RadioLinks
 from swarm_consensus.simulation.embedded.arena import Arena, Place
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
+from swarm_consensus.simulation.embedded.site_arena import SiteArena
 from swarm_consensus.simulation.node import messages
+from swarm_consensus.simulation.node.batteries import SimulatedBatteries
 from swarm_consensus.simulation.node.localization import TrueLocalization
 from swarm_consensus.simulation.node.navigation import Navigation
 from swarm_consensus.simulation.node.pace import Pace
@@ -69,6 +71,11 @@ class WorldNode(ManagedNode):
             if self._map_frame
             else None
         )
+        self._batteries = (
+            SimulatedBatteries(given, arena.chargers, namespaces, self._publisher, self._power)
+            if isinstance(arena, SiteArena)
+            else None
+        )
         if topic := given.navigator:
             ways = Map(arena)
             for robot, namespace in namespaces.items():
@@ -76,6 +83,10 @@ class WorldNode(ManagedNode):
                     self, ways, self._map_frame, robot, namespace, topic, self._publisher
                 )
                 self._entities.callback(self._navigation[robot].destroy)
+
+    def _power(self, robot: str, on: bool) -> None:
+        """Switch a robot's motors on or off."""
+        raise NotImplementedError
 
     def _publisher(self, kind: type, topic: str, qos: QoSProfile | int) -> Any:
         publisher = self.create_lifecycle_publisher(kind, topic, qos)
@@ -104,6 +115,8 @@ class WorldNode(ManagedNode):
                 self._links.publish(messages.radio_links(at, self._robots, self._radio.links))
         if self._localization is not None:
             self._localization.step(bodies, now_s)
+        if self._batteries is not None:
+            self._batteries.step(bodies, now_s)
         for navigation in self._navigation.values():
             navigation.step(bodies, now_s)
 
