@@ -174,10 +174,11 @@ def _dashboard(arguments: argparse.Namespace, swarm: Swarm) -> list[ProcessComma
 
 def _ros(arguments: argparse.Namespace) -> int:
     from swarm_consensus.cli.up import run_nodes
+    from swarm_consensus.core.processes.run_directory import run_directory
     from swarm_consensus.examples.demo.gazebo_search.plan import tour_command
     from swarm_consensus.simulation.embedded.physics import missing
     from swarm_consensus.simulation.node.parameters import SimulationSettings
-    from swarm_consensus.simulation.node.settings import arena_from
+    from swarm_consensus.simulation.node.settings import ARENA_FILE, arena_from, write_arena
     from swarm_consensus.simulation.node.simulated import simulated, with_tasks_at_objects
 
     if arguments.file is None:
@@ -188,12 +189,14 @@ def _ros(arguments: argparse.Namespace) -> int:
     specs = simulated(with_tasks_at_objects(swarm) if arguments.tasks else swarm)
     values = specs[0].parameters
     # Validate now: the node would report errors only after the robots have started.
-    arena_from(values)
+    arena = arena_from(values)
     problem = missing(render=SimulationSettings.from_values(values).camera_rate != 0.0)
     if problem:
         raise ValueError(problem)
-    tour = [tour_command(swarm)] if arguments.tasks else []
-    return run_nodes(swarm, specs, programs=[*tour, *_dashboard(arguments, swarm)])
+    with run_directory() as directory:
+        write_arena(arena, file := directory / ARENA_FILE)
+        tour = [tour_command(swarm, '--arena', str(file))] if arguments.tasks else []
+        return run_nodes(swarm, specs, programs=[*tour, *_dashboard(arguments, swarm)])
 
 
 def _gazebo(arguments: argparse.Namespace) -> int:
