@@ -1,0 +1,1 @@
+"""The floor of a site, and the graph of waypoints on it."""
