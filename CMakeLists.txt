@@ -92,6 +92,7 @@ set(interface_files
   msg/SharedValue.msg
   msg/SharedItem.msg
   msg/SharedEvent.msg
+  msg/SiteLocation.msg
   msg/StopState.msg
   msg/MissingRecords.msg
   msg/StreamChannel.msg
@@ -99,8 +100,11 @@ set(interface_files
   msg/SwarmStatus.msg
   msg/Task.msg
   msg/TaskExplanation.msg
+  msg/TaskItinerary.msg
   msg/TaskOrder.msg
+  msg/TaskPlace.msg
   msg/TaskState.msg
+  msg/TaskStep.msg
   msg/WorkerCondition.msg
   msg/WorkerState.msg
   msg/WorkerSummary.msg

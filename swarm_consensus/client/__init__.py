@@ -70,6 +70,8 @@ from swarm_consensus.features.shared_state.client.values import (
 )
 from swarm_consensus.features.shared_state.protocol.kinds import SharedKind
 from swarm_consensus.features.shared_state.protocol.operations import SharedItem
+from swarm_consensus.features.site.client import SiteLocations
+from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.stop.client import FleetMotion, ReleasedStops
 from swarm_consensus.features.stop.protocol.messages import Motion, RobotMotion
 from swarm_consensus.features.tasks.client.duty import DutyReason
@@ -102,6 +104,7 @@ __all__ = [
     'KeyRange',
     'Leadership',
     'Level',
+    'Location',
     'LockLostError',
     'LogPage',
     'LogRecord',
@@ -142,6 +145,7 @@ __all__ = [
     'SharedKind',
     'SharedOutcome',
     'SharedReading',
+    'SiteLocations',
     'Status',
     'StreamList',
     'SwarmClient',

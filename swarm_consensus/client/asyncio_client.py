@@ -12,6 +12,7 @@ from swarm_consensus.features.models.client import AsyncioModelMethods
 from swarm_consensus.features.objects.client import AsyncioObjects
 from swarm_consensus.features.recall.client import AsyncioMemories
 from swarm_consensus.features.shared_state.client.methods import AsyncioSharedState
+from swarm_consensus.features.site.client import AsyncioSiteMethods
 from swarm_consensus.features.stop.client import AsyncioFleet
 from swarm_consensus.features.tasks.client.methods import AsyncioTasks
 
@@ -45,3 +46,4 @@ class AsyncioSwarmClient(
     objects: AsyncioObjects
     log: AsyncioEventLog
     memory: AsyncioMemories
+    site: AsyncioSiteMethods

@@ -17,6 +17,7 @@ FEATURES = (
     'backup',
     'metrics',
     'findings',
+    'site',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

@@ -79,6 +79,7 @@ COMMANDS: dict[str, dict[str, str]] = {
     'service install': {'file': 'swarm.yaml', 'output': NEW},
     'sim': {'file': 'missing.yaml'},
     'simulate': {},
+    'site': {'file': 'missing.yaml'},
     'state add': {'key': NEW, 'element': 'e'},
     'state get': {'key': NEW},
     'state increment': {'key': NEW},

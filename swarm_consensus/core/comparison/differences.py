@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime_types.profile import Profile
+from swarm_consensus.core.settings.consensus import feature_groups
 from swarm_consensus.core.subjects.belief_health import listed
 
 # Every robot reports itself, so the views lose nothing by this limit.
@@ -43,13 +44,15 @@ def _reference(values: Mapping[str, object], voters: Collection[str]) -> str:
 def _settings(
     profiles: Mapping[str, Profile], voters: Collection[str]
 ) -> Iterator[tuple[str, Finding]]:
-    reference = _reference({robot: each.settings for robot, each in profiles.items()}, voters)
-    usual = profiles[reference].settings
-    for robot, profile in profiles.items():
+    absent = {k: v for group in feature_groups().values() for k, v in group.content_absent.items()}
+    settings = {robot: absent | each.settings for robot, each in profiles.items()}
+    reference = _reference(settings, voters)
+    usual = settings[reference]
+    for robot, own in settings.items():
         # A key on only one side is of another release, or of a name that its list reports.
         keys = [
             f'{_shown(key)} {_change(value, usual[key])}'
-            for key, value in sorted(profile.settings.items())
+            for key, value in sorted(own.items())
             if usual.get(key, value) != value
         ]
         if keys:

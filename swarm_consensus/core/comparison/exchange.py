@@ -83,7 +83,10 @@ class ProfileExchange(Feature):
         self._formats = formats
         self._swim = swim
         policies = tuple(sorted(config.policies, key=lambda policy: policy.name))
-        self._profile = replace(config.profile, policies=policies)
+        settings = dict(config.profile.settings)
+        for feature in config.features.values():
+            settings |= feature.compared_content()
+        self._profile = replace(config.profile, policies=policies, settings=settings)
         self._data = encoded(self._profile)
         self._digest = ProfileDigest(profile_digest(self._data), profile_digest(encoded(policies)))
         self._policies = Policies(policies)

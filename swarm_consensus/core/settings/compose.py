@@ -85,7 +85,7 @@ def _other_nodes(swarm: Swarm, robot: Robot) -> Iterator[tuple[Section, str, Val
         if isinstance(section, RobotSection):
             values = robot.sections[section.attribute or section.key]
             if values is not None:
-                yield section, section.executable, values
+                yield section, section.executable, {**values, **section.derived(swarm)}
 
 
 def _node(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from functools import cache
-from typing import TYPE_CHECKING, Annotated, Any, Literal, Self
+from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, Self
 
 from swarm_consensus.core.base.parameter import DERIVED, MILLISECOND, SECOND, Option, SettingsGroup
 from swarm_consensus.core.decisions.policy import Policy
@@ -169,7 +169,13 @@ class ConsensusSettings(SettingsGroup):
 
 
 class FeatureSettings(SettingsGroup):
-    """A feature's parameters of consensus_node; `Manifest.consensus_settings` names the class."""
+    """
+    A feature's parameters of consensus_node; `Manifest.consensus_settings` names the class.
+
+    :cvar content_absent: the values of `compared_content` for a robot that announces none.
+    """
+
+    content_absent: ClassVar[Mapping[str, str]] = {}
 
     @classmethod
     def for_robot(
@@ -187,6 +193,10 @@ class FeatureSettings(SettingsGroup):
 
     def check_keys(self, core: ConsensusSettings, keys: Keys) -> None:
         """Raise ValueError if the swarm's keys do not fit these settings."""
+
+    def compared_content(self) -> Mapping[str, str | float | tuple[str, ...]]:
+        """Return further values that robots compare, such as hashes of files."""
+        return {}
 
     @property
     def shares_objects(self) -> bool:

@@ -97,10 +97,12 @@ class RobotSection(Section):
 
     :param switch: the key and the value that turn the node on. If the value is text, the user may
         write it in place of the mapping.
+    :param derived: returns the parameters that the node takes from other parts of the file.
     """
 
     switch: tuple[str, Value] | None = None
     attribute: str = ''
+    derived: Callable[[Swarm], Values] = lambda swarm: {}
 
 
 @dataclass(frozen=True, kw_only=True)

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from swarm_consensus.core.settings.draft import SwarmDraft, text
 from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.schema import ParameterTable, RobotSection, YamlSchema
+from swarm_consensus.features.site.checks import FROM_SITE, site_parameters
 from swarm_consensus.features.tasks.manifest import NAV_WORKER
 from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS, WORKER_TYPE
 
@@ -14,9 +15,10 @@ WORKER = RobotSection(
     'worker',
     "The program that executes each robot's tasks; parameters of nav_worker.",
     (WORKER_TYPE, *NAV_WORKER_PARAMETERS),
-    {'robot': 'robots'},
+    {'robot': 'robots', **FROM_SITE},
     NAV_WORKER,
     switch=(WORKER_TYPE.name, 'nav2'),
+    derived=site_parameters,
     rank=30,
 )
 

@@ -37,7 +37,7 @@ _CANCEL = Right('cancel_task', Use.CHANGE, 'Cancel a task.', 'task', changes=Nam
 
 MANIFEST = Manifest(
     name='tasks',
-    requires=('keyvalue',),
+    requires=('keyvalue', 'site'),
     consensus_settings=NodeSettings('settings:TaskSettings', rank=9),
     runtime=(
         RuntimePart(

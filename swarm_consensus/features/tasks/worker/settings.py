@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Annotated, Literal
 
 from swarm_consensus.core.base.parameter import Option, Parameter, SettingsGroup
+from swarm_consensus.features.site.settings import SITE_PARAMETERS
 
 # In swarm.yaml, this parameter also selects the worker program.
 WORKER_TYPE = Parameter(
@@ -64,4 +65,4 @@ class NavWorkerSettings(SettingsGroup):
     """Range on a full battery. The robot bids only for tasks in range. 0: unknown."""
 
 
-NAV_WORKER_PARAMETERS = NavWorkerSettings.parameters()
+NAV_WORKER_PARAMETERS = (*NavWorkerSettings.parameters(), *SITE_PARAMETERS)

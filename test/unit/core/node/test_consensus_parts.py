@@ -41,7 +41,8 @@ def test_every_runtime_output_has_one_handler():
         if manifest.part is not None:
             assert manifest.load(manifest.part.factory)
             # These features have no lazily loaded part.
-            if manifest.name not in ('objects', 'stations', 'access', 'metrics', 'findings'):
+            eager = 'objects', 'stations', 'access', 'metrics', 'findings', 'site'
+            if manifest.name not in eager:
                 assert manifest.load('node.services')
     # This part is imported only on robots with the object map.
     importlib.import_module('swarm_consensus.features.objects.node.part')

@@ -1,0 +1,1 @@
+"""The site: a floor plan, its graph and named locations."""

@@ -1,0 +1,73 @@
+"""The site in the Python clients: `client.site`."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from swarm_consensus import srv
+from swarm_consensus.core.client.answers import Outcome
+from swarm_consensus.core.client.attempts import Resend
+from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.methods import ClientMethods
+from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.client.twins import Twin, awaited
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.features.site.locations import Location
+
+
+@dataclass(frozen=True, slots=True)
+class SiteLocations(Outcome):
+    """
+    Locations of the site, as the robot that answered has them.
+
+    :param digest: equal on robots whose sites have the same content.
+    """
+
+    status: Status
+    reason: str
+    locations: tuple[Location, ...] = ()
+    digest: str = ''
+
+
+class SiteMethods(ClientMethods):
+    """The named locations of the site."""
+
+    def locations(self, *, timeout: float = 2.0) -> PollingFuture[SiteLocations]:
+        """List the locations. The status is REFUSED if the robot has no site."""
+        return self._list('', timeout)
+
+    def location(self, name: str, *, timeout: float = 2.0) -> PollingFuture[SiteLocations]:
+        """
+        Look up one location. An unknown name is REFUSED, and `reason` has the most similar one.
+
+        :raises ValueError: the name is empty.
+        """
+        if not name:
+            raise ValueError('the name of the location is empty')
+        return self._list(name, timeout)
+
+    def _list(self, name: str, timeout: float) -> PollingFuture[SiteLocations]:
+        return self._connection.ask(
+            srv.ListLocations,
+            'list_locations',
+            srv.ListLocations.Request(name=carried(name)),
+            convert=_converted,
+            otherwise=lambda why: SiteLocations(Status.UNKNOWN, why),
+            timeout=timeout,
+            retry=Resend.READ,
+        )
+
+
+def _converted(response: srv.ListLocations.Response) -> SiteLocations:
+    found = tuple(
+        Location(at.name, at.x, at.y, at.heading if at.has_heading else None, at.charger)
+        for at in response.locations
+    )
+    return SiteLocations(Status(response.status), response.reason, found, response.digest)
+
+
+class AsyncioSiteMethods(Twin):
+    """`SiteMethods` for asyncio programs."""
+
+    locations = awaited(SiteMethods.locations)
+    location = awaited(SiteMethods.location)

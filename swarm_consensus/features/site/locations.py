@@ -1,0 +1,78 @@
+"""Named poses of the site, and their form as a node parameter."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+import difflib
+import math
+import re
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.settings.problems import did_you_mean
+
+NO_SITE = 'swarm.yaml has no `site`'
+# A name begins with a letter, so that it is never mistaken for coordinates.
+_NAME = re.compile(r'[A-Za-z][\w.-]{0,63}', re.ASCII)
+_TEXT = re.compile(r'(\S+) (\S+) (\S+)(?: heading (\S+))?( charger)?')
+
+
+@value
+class Location:
+    """
+    A named pose in the frame of the map.
+
+    :param heading: in rad; None if any heading will do.
+    :raises ValueError: the name is invalid, or a number is not finite.
+    """
+
+    name: str
+    x: float
+    y: float
+    heading: float | None = None
+    charger: bool = False
+
+    def __post_init__(self) -> None:
+        if not _NAME.fullmatch(self.name):
+            raise ValueError(
+                f'invalid location name {self.name[:80]!r}: use a letter, followed by up to 63 '
+                'letters, digits, `_`, `-` or `.`'
+            )
+        if not all(map(math.isfinite, (self.x, self.y, self.heading or 0.0))):
+            raise ValueError(f'location "{self.name}" has a number that is not finite')
+
+    @property
+    def point(self) -> tuple[float, float]:
+        """Return x and y."""
+        return self.x, self.y
+
+    def text(self) -> str:
+        """Return the entry of the parameter `site_locations`."""
+        heading = '' if self.heading is None else f' heading {float(self.heading)}'
+        return f'{self.name} {float(self.x)} {float(self.y)}{heading}{" charger" * self.charger}'
+
+
+def location_from(text: str) -> Location:
+    """Parse the result of `Location.text`; raise ValueError if it is invalid."""
+    found = _TEXT.fullmatch(text)
+    if found is None:
+        raise ValueError(f'location {text!r} must be `<name> <x> <y> [heading <rad>] [charger]`')
+    name, x, y, heading, charger = found.groups()
+    return Location(name, float(x), float(y), float(heading) if heading else None, bool(charger))
+
+
+def find_location(locations: Sequence[Location], name: str) -> Location:
+    """
+    Return the location with a name.
+
+    :raises ValueError: there is none; the message suggests the most similar name.
+    """
+    by_name = {each.name: each for each in locations}
+    if name in by_name:
+        return by_name[name]
+    name = name[:80]
+    hint = did_you_mean(name, by_name)
+    if not hint:
+        near = ', '.join(difflib.get_close_matches(name, by_name, 5, 0.0))
+        more = f' and {len(by_name) - 5} more' if len(by_name) > 5 else ''
+        hint = f'; the site has {near}{more}' if near else '; swarm.yaml has no `site.locations`'
+    raise ValueError(f'no location "{name}"{hint}')

@@ -1,0 +1,24 @@
+"""Manifest of the site."""
+
+from swarm_consensus.core.graph.access import Right, Use, offer
+from swarm_consensus.core.graph.name import service
+from swarm_consensus.core.manifest import ClientAttribute, Manifest, NodeSettings, Part, Verb
+
+_READ = Right('read_site', Use.PUBLIC, 'See the locations of the site.')
+
+MANIFEST = Manifest(
+    name='site',
+    consensus_settings=NodeSettings('settings:SiteSettings'),
+    part=Part('node:SiteServices', enabled_by=('site_map',)),
+    client=ClientAttribute('site', 'client:SiteMethods', 'client:AsyncioSiteMethods'),
+    verbs=(Verb('site', 'cli'),),
+    schema='checks:SCHEMA',
+    names=(
+        service(
+            'list_locations',
+            'ListLocations',
+            'List the locations of the site, or look one up.',
+            stations=offer(_READ),
+        ),
+    ),
+)

@@ -1,0 +1,56 @@
+"""The service `list_locations` of consensus_node."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.features.site.locations import NO_SITE
+from swarm_consensus.features.site.settings import RECORDED, SiteSettings
+from swarm_consensus.msg import SiteLocation
+from swarm_consensus.srv import ListLocations
+
+
+class SiteServices(NodePart):
+    """Answers without the runtime, because the site does not change while the node runs."""
+
+    def __init__(self, context: PartContext) -> None:
+        super().__init__(context)
+        self._site = context.config.of(SiteSettings).site
+        self._serve(ListLocations, 'list_locations', self._on_list)
+
+    def recorded_settings(self) -> dict[str, Any]:
+        """Return the content of the site's files."""
+        if self._site is None:
+            return {}
+        from swarm_consensus.features.site.loading import content_of
+
+        return {RECORDED: content_of(self._site)}
+
+    def _on_list(
+        self, request: ListLocations.Request, response: ListLocations.Response
+    ) -> ListLocations.Response:
+        site, response.status = self._site, int(Status.REFUSED)
+        if site is None:
+            response.reason = NO_SITE
+            return response
+        response.digest = site.digest
+        try:
+            found = (site.location(request.name),) if request.name else site.locations
+        except ValueError as error:
+            response.reason = str(error)
+            return response
+        response.status = int(Status.DECIDED)
+        response.locations = [
+            SiteLocation(
+                name=each.name,
+                x=each.x,
+                y=each.y,
+                has_heading=each.heading is not None,
+                heading=each.heading or 0.0,
+                charger=each.charger,
+            )
+            for each in found
+        ]
+        return response
