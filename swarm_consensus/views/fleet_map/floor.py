@@ -6,6 +6,7 @@ from collections.abc import Sequence
 import hashlib
 import io
 import math
+from pathlib import Path
 
 import numpy as np
 from numpy.typing import NDArray
@@ -13,6 +14,7 @@ from PIL import Image
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.occupancy import FREE, OCCUPIED, Rectangle, grid_of_walls
+from swarm_consensus.features.site.graph.map_file import read_map_cells
 
 # Larger grids are reduced, so that drawing stays fast.
 SIDE_MAX = 2048
@@ -78,6 +80,15 @@ def floor_of_grid(
     corner = x + cos * along - sin * across, y + sin * along + cos * across, yaw
     width_m, height_m = (side * step * cell_m for side in image.size)
     return FloorPlan(png.getvalue(), corner, width_m, height_m)
+
+
+def read_map_file(path: Path) -> FloorPlan:
+    """
+    Return the plan of a Nav2 map file.
+
+    :raises ValueError: the file or its image is missing or invalid.
+    """
+    return floor_of_grid(*read_map_cells(path))
 
 
 def floor_of_walls(walls: Sequence[Rectangle]) -> FloorPlan:

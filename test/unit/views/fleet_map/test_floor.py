@@ -18,8 +18,8 @@ from swarm_consensus.views.fleet_map.floor import (
     FloorPlan,
     floor_of_grid,
     floor_of_walls,
+    read_map_file,
 )
-from swarm_consensus.views.fleet_map.map_file import read_map_file
 
 WALL, FREE, UNKNOWN = 255, 0, UNKNOWN_ALPHA
 DESCRIPTION = {
