@@ -60,7 +60,12 @@ from swarm_consensus.features.keyvalue.protocol.operations import Put, Result, R
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 from swarm_consensus.features.missions.protocol.operations import MissionResult, MissionResultStatus
 from swarm_consensus.features.tasks.protocol.book import TaskBook
-from swarm_consensus.features.tasks.protocol.data import forget_data
+from swarm_consensus.features.tasks.protocol.data import apply_with_places, forget_data
+from swarm_consensus.features.tasks.protocol.itinerary import (
+    ItineraryCommand,
+    ItineraryOutcome,
+    ItineraryTable,
+)
 from swarm_consensus.features.tasks.protocol.objects import apply_with_keys
 from swarm_consensus.features.tasks.protocol.operations import TaskResult, TaskResultStatus
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
@@ -138,13 +143,13 @@ class ReplicatedState:
         self.ledger = Ledger()
         self.keyvalue = KeyValueStore()
         self._missions: Missions | None = None
-        self.tasks = TaskBook()
         self.index = 0
         self.term = 0
         self.format = 1
         self._further: dict[type[ReplicatedType], ReplicatedType] = {
             kind: kind() for kind in self.types.values()
         }
+        self.tasks = TaskBook(_itineraries(self._further))
         self._type_of = {kind.command: kind for kind in self.types.values()}
         self._requests = Deduplication(_cost)
         self._digest = bytes(DIGEST_BYTES)
@@ -284,6 +289,13 @@ class ReplicatedState:
         if isinstance(command, RosterCommand):
             noted, fresh = self.roster.apply_command(self.tasks, leases.time_ms, command)
             return Applied(command.request_id, noted, fresh)
+        if isinstance(command, ItineraryCommand):
+            answer, tasks, events = apply_with_places(
+                self.tasks, self.keyvalue, self.index, command.operation
+            )
+            self.roster.note_ends(tasks, leases.time_ms)
+            events = [*events, *self._forget_data(tasks)]
+            return Applied(command.request_id, ItineraryOutcome(answer), bool(tasks), events, tasks)
         if isinstance(command, OperationCommand):
             state = self._further[self._type_of[type(command)]]
             outcome, fresh = state.apply(self.index, leases.time_ms, command)
@@ -390,7 +402,9 @@ class ReplicatedState:
             raise ImageError(f'a digest of {len(image.digest)} bytes has the wrong length')
         ledger = Ledger.restored(image.ledger, image.index)
         keyvalue = KeyValueStore.restored(image.keyvalue, image.index)
-        tasks = TaskBook.restored(image.tasks, image.index, keyvalue.leases.time_ms)
+        tasks = TaskBook.restored(
+            image.tasks, image.index, keyvalue.leases.time_ms, _itineraries(further)
+        )
         outcomes += outcomes_in(image, mission_results)
         outcomes.sort(key=lambda each: each[:2])
         requests = Deduplication(_cost)
@@ -400,6 +414,11 @@ class ReplicatedState:
         self._further = further
         self.index, self.term, self._digest = image.index, image.term, image.digest
         self._take_format()
+
+
+def _itineraries(further: Mapping[type[ReplicatedType], ReplicatedType]) -> ItineraryTable | None:
+    table = further.get(ItineraryTable)
+    return table if isinstance(table, ItineraryTable) else None
 
 
 def _mission_table() -> type[Missions]:

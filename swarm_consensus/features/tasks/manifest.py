@@ -34,6 +34,13 @@ _ADD = Right(
     NameSpace.TASK,
 )
 _CANCEL = Right('cancel_task', Use.CHANGE, 'Cancel a task.', 'task', changes=NameSpace.TASK)
+_RESOLVE = Right(
+    'resolve_transport',
+    Use.CHANGE,
+    'Say where the load of a transport is.',
+    'task',
+    changes=NameSpace.TASK,
+)
 
 MANIFEST = Manifest(
     name='tasks',
@@ -66,7 +73,10 @@ MANIFEST = Manifest(
         _message(114, 'protocol.allocation.messages:BidsKnown'),
         _message(115, 'protocol.allocation.messages:BidTerms'),
     ),
-    commands=(LogCommandKind(17, 'protocol.roster:WorkerRoster', format=19),),
+    commands=(
+        LogCommandKind(17, 'protocol.roster:WorkerRoster', format=19),
+        LogCommandKind(18, 'protocol.itinerary:ItineraryTable', format=20),
+    ),
     verbs=(Verb('tasks', 'cli'),),
     client=ClientAttribute('tasks', 'client.methods:Tasks', 'client.methods:AsyncioTasks'),
     part=Part('node.interface:TaskInterface'),
@@ -81,7 +91,14 @@ MANIFEST = Manifest(
             'worker.nav_worker',
             validator='worker.validation:validate_worker',
             publishes=('worker', 'worker_condition', 'hold_motion', 'diagnostics'),
-            subscribes=('stop_state', 'task_order', 'battery_state', 'tf', 'tf_static'),
+            subscribes=(
+                'stop_state',
+                'task_order',
+                'task_step',
+                'battery_state',
+                'tf',
+                'tf_static',
+            ),
             services=('range', 'report_task', 'navigate_to_pose'),
         ),
     ),
@@ -110,6 +127,14 @@ MANIFEST = Manifest(
             'task_order',
             'TaskOrder',
             'Tasks that this robot has to do.',
+            OUT,
+            rank=20,
+            stations=offer(_READ, depth=20),
+        ),
+        topic(
+            'task_step',
+            'TaskStep',
+            'Steps of transports, and tasks with a location or heading, that this robot has to do.',
             OUT,
             rank=20,
             stations=offer(_READ, depth=20),
@@ -145,6 +170,22 @@ MANIFEST = Manifest(
             rank=17,
             stations=offer(_ADD),
             channel=ChannelValues('TaskWithDataRequest', 'TaskResponse', idempotent=True),
+        ),
+        service(
+            'add_task_with_places',
+            'AddTaskWithPlaces',
+            'Add a transport, or a task with a location name or a heading.',
+            rank=17,
+            stations=offer(_ADD),
+            channel=ChannelValues('TaskRequest', 'TaskResponse', idempotent=True),
+        ),
+        service(
+            'resolve_transport',
+            'ResolveTransport',
+            'Say where the load of a waiting transport is.',
+            rank=18,
+            stations=offer(_RESOLVE),
+            channel=ChannelValues('TaskRequest', 'TaskResponse', idempotent=True),
         ),
         service(
             'cancel_task',

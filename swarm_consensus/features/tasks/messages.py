@@ -14,6 +14,12 @@ from swarm_consensus.features.tasks.protocol.explanations import (
     TaskExplanation,
     WorkerSummary,
 )
+from swarm_consensus.features.tasks.protocol.itinerary import (
+    AddTaskWithPlaces,
+    Itinerary,
+    ItineraryOperation,
+    ResolveTransport,
+)
 from swarm_consensus.features.tasks.protocol.operations import (
     REASON_CHARACTERS_MAX,
     AddTask,
@@ -25,7 +31,15 @@ from swarm_consensus.features.tasks.protocol.operations import (
 )
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 
-_OPERATIONS = Kinds(((1, AddTask), (2, AddTaskWithData), (3, CancelTask)))
+_OPERATIONS = Kinds(
+    (
+        (1, AddTask),
+        (2, AddTaskWithData),
+        (3, CancelTask),
+        (4, AddTaskWithPlaces),
+        (5, ResolveTransport),
+    )
+)
 
 
 @value
@@ -72,10 +86,10 @@ class TaskAtObjectRequest(FeatureInput):
 
 @value
 class TaskRequest(FeatureInput):
-    """Local request to add or cancel a task."""
+    """Local request to add, cancel or resolve a task."""
 
     key: int
-    operation: Annotated[AddTask | AddTaskWithData | CancelTask, _OPERATIONS]
+    operation: Annotated[AddTask | AddTaskWithData | CancelTask | ItineraryOperation, _OPERATIONS]
     request_id: str
     timeout_ns: int
 
@@ -220,6 +234,7 @@ class ExplainResponse(FeatureOutput):
     tasks: tuple[TaskExplanation, ...]
     workers: tuple[WorkerSummary, ...]
     more: bool = False
+    itineraries: tuple[Itinerary, ...] = ()
 
 
 @value
@@ -260,6 +275,13 @@ class TaskRenewal(FeatureOutput):
     record: TaskRecord
     valid_ns: int
     clock_ms: int
+
+
+@value
+class TaskStepRenewal(TaskRenewal):
+    """The `TaskRenewal` of a task with an itinerary."""
+
+    itinerary: Itinerary
 
 
 @value

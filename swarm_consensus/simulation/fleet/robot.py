@@ -7,6 +7,8 @@ This module replaces only the ROS side of the worker: its action client and `tas
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
+import math
 from typing import NoReturn
 
 from swarm_consensus.core.runtime_types.config import SECOND
@@ -14,12 +16,13 @@ from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.features.tasks.messages import (
     TaskEnded,
     TaskRenewal,
+    TaskStepRenewal,
     TaskStop,
     WorkerConditionUpdate,
     WorkerPause,
     WorkerUpdate,
 )
-from swarm_consensus.features.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX, Worker
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     CallEnd,
@@ -30,22 +33,25 @@ from swarm_consensus.features.tasks.protocol.execution.execution import (
 from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
 from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Nav2Driver, Place
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
+from swarm_consensus.features.tasks.protocol.itinerary import (
+    APPROACH,
+    PICKUP,
+    REPEATED_PICKUP,
+    TRANSPORT,
+)
 from swarm_consensus.features.tasks.protocol.operations import ReportKind
-from swarm_consensus.simulation.fleet.body import SPEED_MPS, KinematicBody
+from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
+from swarm_consensus.simulation.fleet.body import KinematicBody
+from swarm_consensus.simulation.fleet.navigation import RoadmapChassis
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model, Nav2State
 
 STEP_NS = SECOND // 10
-# The defaults of `tasks.serve` and nav_worker: report period, time to stop, `place_tolerance`.
-REPORT_NS, STOP_NS, NEAR_M = SECOND, SECOND, 1.0
+# The defaults of `tasks.serve`: the report period and the time to stop.
+REPORT_NS = STOP_NS = SECOND
 _ENDS = {
     GoalEnd.SUCCEEDED: CallEnd.SUCCEEDED,
     GoalEnd.CANCELED: CallEnd.CANCELLED,
     GoalEnd.ABORTED: CallEnd.ABORTED,
-}
-_KINDS = {
-    ExecutionOutcome.DONE: ReportKind.DONE,
-    ExecutionOutcome.FAILED: ReportKind.FAILED,
-    ExecutionOutcome.HANDED_BACK: ReportKind.STOPPED,
 }
 
 
@@ -87,17 +93,26 @@ class FleetRobot:
     """
 
     def __init__(
-        self, name: str, body: KinematicBody, put: Callable[[Input], None], now_ns: int
+        self,
+        name: str,
+        body: KinematicBody,
+        put: Callable[[Input], None],
+        now_ns: int,
+        settings: NavWorkerSettings,
     ) -> None:
         self.body = body
-        self.nav2 = Nav2Model(body)
+        self.nav2 = Nav2Model(RoadmapChassis(body, settings.speed))
         self._client = _ActionClient(self.nav2)
-        self.worker = WorkerCore(now_ns, Duty(DutySettings()), self._client.driver)
+        self._settings, pause_ns = settings, round(settings.failure_pause * SECOND)
+        levels = settings.battery_reserve, settings.battery_charged, settings.battery_range
+        duty = Duty(DutySettings(*levels, pause_ns, 'fraction'))
+        self.worker = WorkerCore(now_ns, duty, self._client.driver, body.floor.roadmap)
         self._name, self._put = name, put
         self._orders: list[tuple[int, TaskRenewal | TaskStop]] = []
         self._running: TaskRenewal | None = None
+        self._approached = ''
         self._ended: dict[int, TaskEnded] = {}
-        self._stop_reason = ''
+        self._stop_reason, self.on_duty = '', False
         self._valid_until_ns = self._report_ns = now_ns
 
     def order(self, now_ns: int, order: TaskRenewal | TaskStop) -> None:
@@ -107,11 +122,13 @@ class FleetRobot:
     def step(self, now_ns: int) -> None:
         """Advance by STEP_NS."""
         # As behind a gate, the robot stands when Nav2 is silent or the worker holds it.
-        velocity = self.nav2.step(now_ns / SECOND)
-        if velocity is not None and not self.worker.gate_hold:
-            self.body.move(velocity, STEP_NS / SECOND)
+        body, velocity = self.body, self.nav2.step(now_ns / SECOND)
+        # Nav2's recovery does not back up into an obstacle.
+        behind = velocity and velocity[0] < 0.0 and not body.is_clear(body.at[2] + math.pi, 0.1)
+        held = behind or self.worker.gate_hold
+        body.move((0.0, 0.0) if velocity is None or held else velocity, STEP_NS / SECOND)
         self._client.poll(now_ns)
-        self.worker.locate(now_ns, RobotLocation(now_ns, *self.body.at, self.body.at))
+        self.worker.locate(now_ns, RobotLocation(now_ns, *body.estimate, body.at))
         orders, self._orders = self._orders, []
         for sent_ns, order in orders:
             if isinstance(order, TaskStop):
@@ -139,7 +156,20 @@ class FleetRobot:
             max(1, time_ms - go.clock_ms) * SECOND // 1000 if time_ms else 0
             for time_ms in (task.opens_ms, task.closes_ms)
         )
-        plan = ExecutionPlan((), round(task.work * SECOND), opens_ns, closes_ns, NEAR_M)
+        plan = ExecutionPlan(
+            (),
+            round(task.work / self._settings.rate * SECOND),
+            opens_ns,
+            closes_ns,
+            self._settings.place_tolerance,
+        )
+        if isinstance(go, TaskStepRenewal):
+            step, at = go.itinerary.step, go.itinerary.place
+            plan = replace(plan, step=step, heading=at.heading if at.has_heading else None)
+            if step == PICKUP and task.task != self._approached:
+                self._finish(ExecutionResult(ExecutionOutcome.HANDED_BACK, REPEATED_PICKUP))
+                return
+            self._approached = task.task if step == APPROACH else ''
         self._finish(self.worker.begin(now_ns, place, plan, _no_work))
 
     def _on_stop(self, now_ns: int, stop: TaskStop) -> None:
@@ -156,17 +186,23 @@ class FleetRobot:
     def _finish(self, result: ExecutionResult | None) -> None:
         if result is not None and self._running is not None:
             record, reason = self._running.record, result.reason or self._stop_reason
-            ended = TaskEnded(record.name, record.award, _KINDS[result.outcome], reason)
+            ended = TaskEnded(record.name, record.award, result.kind, reason)
             self._ended[record.award], self._running, self._stop_reason = ended, None, ''
             self._put(ended)
 
     def _report(self, now_ns: int) -> None:
-        if refusal := self.worker.refusal(now_ns):
-            self._put(WorkerConditionUpdate(code=refusal.code, reason=refusal.text))
+        level, duty, given = self.body.battery.level, self.worker.duty, self._settings
+        duty.battery(now_ns, level, math.nan, math.nan)
+        refusal = self.worker.refusal(now_ns)
+        self.on_duty = refusal is None
+        if refusal:
+            self._put(WorkerConditionUpdate(level, refusal.code, refusal.text))
             self._put(WorkerUpdate(None) if self.worker.off_duty else WorkerPause())
         else:
-            self._put(WorkerConditionUpdate())
-            self._put(WorkerUpdate(Worker(self._name, *self.body.at[:2], speed_mps=SPEED_MPS)))
+            self._put(WorkerConditionUpdate(level))
+            skills = tuple(sorted({*given.capabilities, TRANSPORT}))
+            abilities = given.speed, given.rate, given.payload, skills, duty.range_m(NUMBER_MAX)
+            self._put(WorkerUpdate(Worker(self._name, *self.body.estimate[:2], 0.0, *abilities)))
 
 
 def _no_work(*_: object) -> NoReturn:

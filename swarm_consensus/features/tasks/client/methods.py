@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+import re
 from typing import Any
 
 from rcl_interfaces.srv import GetParameters
@@ -30,8 +31,11 @@ from swarm_consensus.core.ros.same_fields import from_message, to_message
 from swarm_consensus.core.settings.size_limits import VALUE
 from swarm_consensus.features.keyvalue.client.methods import KeyValueMethods
 from swarm_consensus.features.keyvalue.client.values import KeyRange
+from swarm_consensus.features.site.client import with_locations
+from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.tasks.client.duty import DutyReason, condition_message
 from swarm_consensus.features.tasks.client.explanations import WorkExplanation
+from swarm_consensus.features.tasks.client.places import PlaceOrName, task_place
 from swarm_consensus.features.tasks.client.worker import (
     AssignedTask,
     Handler,
@@ -49,28 +53,36 @@ from swarm_consensus.features.tasks.messages import (
 from swarm_consensus.features.tasks.node.convert import pause_to_message, worker_from_message
 from swarm_consensus.features.tasks.protocol import operations
 from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX
+from swarm_consensus.features.tasks.protocol.itinerary import TRANSPORT, LoadResolution
+from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces as AddWithPlaces
+from swarm_consensus.features.tasks.protocol.itinerary import ResolveTransport as Resolve
 from swarm_consensus.features.tasks.protocol.operations import (
     REASON_CHARACTERS_MAX,
     REASONS,
     REASONS_WITH_DATA,
+    REASONS_WITH_PLACES,
     TaskResultStatus,
 )
 from swarm_consensus.features.tasks.protocol.record import TaskStatus, data_key
 from swarm_consensus.msg import Task as TaskMessage
-from swarm_consensus.msg import TaskOrder, WorkerCondition, WorkerState
+from swarm_consensus.msg import TaskOrder, TaskStep, WorkerCondition, WorkerState
+from swarm_consensus.msg import TaskPlace as TaskPlaceMessage
 from swarm_consensus.msg import TaskState as TaskStateMessage
 from swarm_consensus.srv import (
     AddTask,
     AddTaskWithData,
+    AddTaskWithPlaces,
     CancelTask,
     ExplainWork,
     ListTasks,
     ReportTask,
+    ResolveTransport,
 )
 
 # Matches the number of orders that consensus_node keeps.
 ORDERS_DEPTH = 20
 REPORT_TIMEOUT_S = 2.0
+_OBJECT_ID = re.compile(r'object_\d+')
 
 # x and y, or x, y and z, in m.
 Position = Sequence[float]
@@ -148,7 +160,8 @@ class Tasks(ClientMethods):
         y: float | None = None,
         z: float = 0.0,
         *,
-        at: str = '',
+        at: PlaceOrName = '',
+        to: PlaceOrName = '',
         work: float = 0.0,
         worth: float = 1.0,
         payload: float = 0.0,
@@ -167,20 +180,25 @@ class Tasks(ClientMethods):
         """
         Add a task; the other parameters are the fields of msg/Task.msg.
 
-        :param at: id of a map object, such as `object_17`, instead of x, y and z; the task follows
-            the object.
+        :param at: instead of x, y and z: a location such as `shelf_b4`, coordinates, or the id of a
+            map object such as `object_17`, which the task then follows.
+        :param to: a location or coordinates. The task is then a transport, which picks a load up at
+            its place and carries it there; `work` is done at each end.
         :param data: additional data for the robot, such as an order number; a string is stored as
             UTF-8.
         :param attempts_max: number of failures after which the task is FAILED.
         :param timeout: seconds until the status becomes UNKNOWN.
         :param request_id: the task is added once per id, however often it is sent; empty generates
             a new id.
-        :returns: the `TaskOutcome`.
+        :returns: the `TaskOutcome`; REFUSED with the nearest name if a location is unknown.
         :raises ValueError: a name contains a NUL character, a number is out of range for its type,
-            or not exactly one location is given.
+            or not exactly one place is given.
         """
-        if bool(at) == (x is not None or y is not None) or (x is None) != (y is None):
-            raise ValueError('give x and y, or the id of an object')
+        if bool(len(at)) == (x is not None or y is not None) or (x is None) != (y is None):
+            raise ValueError('give x and y, or a location, or the id of an object')
+        at_object = at if isinstance(at, str) and _OBJECT_ID.fullmatch(at) else ''
+        if at_object and len(to):
+            raise ValueError(f'a transport starts at a location or at x and y, not at {at_object}')
         fields: dict[str, Any] = {
             'task': carried(task),
             'x': float(x or 0.0),
@@ -198,6 +216,44 @@ class Tasks(ClientMethods):
             'order': order,
         }
         request_id = self._connection.request_id(request_id)
+        if at_object or not (len(at) or len(to)):
+            return self._add(fields, at_object, data, attempts_max, request_id, timeout)
+        given = [at if len(at) else (fields['x'], fields['y'], z), *([to] if len(to) else [])]
+
+        def send(locations: Sequence[Location]) -> PollingFuture[TaskOutcome]:
+            places = tuple(task_place(each, locations) for each in given)
+            fields.update(x=places[0].x, y=places[0].y, z=places[0].z)
+            if len(places) == 1 and not places[0].location:
+                return self._add(fields, '', data, attempts_max, request_id, timeout)
+
+            def value(timeout_ns: int) -> TaskRequest:
+                add = operations.AddTask(operations.new_task(**fields), attempts_max)
+                operation = AddWithPlaces(add, places, as_bytes(data))
+                return TaskRequest(0, operation, request_id, timeout_ns)
+
+            def message() -> Any:
+                return AddTaskWithPlaces.Request(
+                    task=TaskMessage(**fields),
+                    places=[to_message(TaskPlaceMessage(), each) for each in places],
+                    data=octets(data),
+                    attempts_max=attempts_max,
+                    request_id=request_id,
+                )
+
+            return self._change(AddTaskWithPlaces, 'add_task_with_places', message, value, timeout)
+
+        return with_locations(self._connection, given, send, TaskOutcome, timeout)
+
+    def _add(
+        self,
+        fields: dict[str, Any],
+        at: str,
+        data: bytes | str,
+        attempts_max: int,
+        request_id: str,
+        timeout: float,
+    ) -> PollingFuture[TaskOutcome]:
+        """Add a task at coordinates or at an object, with the services that all releases have."""
         has_data = bool(data or at)
         kind = AddTaskWithData if has_data else AddTask
 
@@ -248,6 +304,49 @@ class Tasks(ClientMethods):
             lambda timeout_ns: TaskRequest(0, cancel, request_id, timeout_ns),
             timeout,
         )
+
+    def resolve(
+        self,
+        task: str,
+        load: LoadResolution,
+        at: PlaceOrName = '',
+        *,
+        why: str = '',
+        timeout: float = 2.0,
+        request_id: str = '',
+    ) -> PollingFuture[TaskOutcome]:
+        """
+        Report where the load of a transport is, after its robot was lost or could not deliver it.
+
+        :param load: AT_PICKUP or AT_PLACE lets any robot fetch it, ON_ROBOT lets its robot
+            continue, and DELIVERED or GIVE_UP ends the task.
+        :param at: for AT_PLACE, the location or the coordinates of the load.
+        :param why: recorded as the reason.
+        :raises ValueError: `at` is missing with AT_PLACE, or is given without it.
+        """
+        load, task, why = LoadResolution(load), carried(task), carried(why)
+        if bool(len(at)) != (load is LoadResolution.AT_PLACE):
+            raise ValueError('give a place with AT_PLACE, and only with it')
+        request_id = self._connection.request_id(request_id)
+        given = at if len(at) else (0.0, 0.0)
+
+        def send(locations: Sequence[Location]) -> PollingFuture[TaskOutcome]:
+            place = task_place(given, locations)
+            return self._change(
+                ResolveTransport,
+                'resolve_transport',
+                lambda: ResolveTransport.Request(
+                    task=task,
+                    resolution=int(load),
+                    place=to_message(TaskPlaceMessage(), place),
+                    why=why,
+                    request_id=request_id,
+                ),
+                lambda ns: TaskRequest(0, Resolve(task, load, place, why), request_id, ns),
+                timeout,
+            )
+
+        return with_locations(self._connection, [given], send, TaskOutcome, timeout)
 
     def _change(
         self,
@@ -330,7 +429,7 @@ class Tasks(ClientMethods):
             lambda: to_message(ExplainWork.Request(), request, task=task),
             value=lambda _: request,
             result=lambda x: WorkExplanation(
-                Status.DECIDED, '', x.applied_index, x.tasks, x.workers, x.more
+                Status.DECIDED, '', x.applied_index, x.tasks, x.workers, x.more, x.itineraries
             ),
             convert=partial(from_message, WorkExplanation),
             otherwise=lambda why: WorkExplanation(Status.UNKNOWN, why),
@@ -385,6 +484,7 @@ class Tasks(ClientMethods):
         paused: Callable[[], bool | str | DutyReason | None] | None = None,
         off_duty: Callable[[], bool | str | DutyReason | None] | None = None,
         battery: float | Callable[[], float | None] | None = None,
+        transports: bool = False,
     ) -> PollingFuture[None]:
         """
         Execute the tasks that the swarm assigns to this robot, until the call is cancelled.
@@ -412,6 +512,8 @@ class Tasks(ClientMethods):
         :param off_duty: like `paused`, and called after it, but takes the robot off duty.
         :param battery: charge from 0 to 1, or a function that returns it; None or NaN if unknown.
             It is only reported: use `off_duty` and `range` to act on it.
+        :param transports: whether the robot takes transports. The handler is then called for each
+            `step` of one: `approach`, `pickup` and `dropoff`.
         :raises ValueError: when awaited, if a value is out of its range.
         """
 
@@ -437,7 +539,7 @@ class Tasks(ClientMethods):
                 speed=speed,
                 rate=rate,
                 payload=payload,
-                capabilities=[carried(name) for name in capabilities],
+                capabilities=[*map(carried, capabilities), *[TRANSPORT] * transports],
                 range=range() if callable(range) else range,
             )
             fit(message)
@@ -451,6 +553,14 @@ class Tasks(ClientMethods):
         return self._connection.stream(
             lambda push, group: self._connection.listen(
                 TaskOrder, 'task_order', push, group, depth=ORDERS_DEPTH, latched=False
+            )
+        )
+
+    def _steps(self) -> WatchIterator[TaskStep]:
+        """Iterate over the robot's orders for tasks with an itinerary."""
+        return self._connection.stream(
+            lambda push, group: self._connection.listen(
+                TaskStep, 'task_step', push, group, depth=ORDERS_DEPTH, latched=False
             )
         )
 
@@ -503,11 +613,13 @@ class AsyncioTasks(Twin):
     add = awaited(Tasks.add)
     data = awaited(Tasks.data)
     cancel = awaited(Tasks.cancel)
+    resolve = awaited(Tasks.resolve)
     list = awaited(Tasks.list)
     explain = awaited(Tasks.explain)
     changes = iterated(Tasks.changes)
     serve = played(Tasks.serve)
     _orders = iterated(Tasks._orders)
+    _steps = iterated(Tasks._steps)
     _tell = awaited(Tasks._tell)
     _tell_condition = awaited(Tasks._tell_condition)
     _stop_time = awaited(Tasks._stop_time)
@@ -528,7 +640,9 @@ def _outcome(status: Status, reason: str, index: int) -> TaskOutcome:
 
 
 _RESULTS = {
-    reason: status for each in (REASONS, REASONS_WITH_DATA) for status, reason in each.items()
+    reason: status
+    for each in (REASONS, REASONS_WITH_DATA, REASONS_WITH_PLACES)
+    for status, reason in each.items()
 }
 
 
@@ -540,9 +654,13 @@ def _measure_task(request: Any) -> Iterator[Measure]:
     yield measure_request_id(request)
 
 
-def _measure_task_with_data(request: AddTaskWithData.Request) -> Iterator[Measure]:
+def _measure_task_with_data(request: Any) -> Iterator[Measure]:
     yield from _measure_task(request)
     yield 'the data', len(request.data), VALUE
+
+
+def _measure_task_at_object(request: AddTaskWithData.Request) -> Iterator[Measure]:
+    yield from _measure_task_with_data(request)
     yield measure_text('the id of the object', request.object, NAME_CHARACTERS_MAX)
 
 
@@ -554,6 +672,8 @@ def _measure_cancellation(request: CancelTask.Request) -> Iterator[Measure]:
 
 _MEASURES: dict[type, Callable[[Any], Iterator[Measure]]] = {
     AddTask: _measure_task,
-    AddTaskWithData: _measure_task_with_data,
+    AddTaskWithData: _measure_task_at_object,
+    AddTaskWithPlaces: _measure_task_with_data,
+    ResolveTransport: _measure_cancellation,
     CancelTask: _measure_cancellation,
 }

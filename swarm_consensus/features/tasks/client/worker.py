@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import suppress
 from dataclasses import replace
 import logging
+import threading
 from typing import Any, Protocol
 
 from swarm_consensus.core.base.values import value
@@ -19,8 +20,10 @@ from swarm_consensus.core.client.loops import Deadline, Job, Loop, ended, finall
 from swarm_consensus.core.client.watches import WatchIterator
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.keyvalue.client.values import KeyRange
+from swarm_consensus.features.tasks.node.convert import SEE_STEP
+from swarm_consensus.features.tasks.protocol.itinerary import APPROACH, PICKUP, REPEATED_PICKUP
 from swarm_consensus.features.tasks.protocol.operations import REASON_CHARACTERS_MAX, ReportKind
-from swarm_consensus.msg import TaskOrder, WorkerCondition, WorkerState
+from swarm_consensus.msg import TaskOrder, TaskStep, WorkerCondition, WorkerState
 from swarm_consensus.srv import ReportTask
 
 # Interval for reporting the robot's position.
@@ -49,6 +52,9 @@ class AssignedTask:
 
     :param award: number of the award that assigned the task to this robot.
     :param data: the data passed to `tasks.add`.
+    :param step: `approach`, `pickup` or `dropoff` for a transport; x, y and z are this step's.
+    :param location: name of the place; may be empty.
+    :param heading: direction to face there, in rad; None for any.
     """
 
     task: str
@@ -67,6 +73,9 @@ class AssignedTask:
     group: str
     order: int
     data: bytes = b''
+    step: str = ''
+    location: str = ''
+    heading: float | None = None
 
 
 @value
@@ -75,7 +84,9 @@ class TaskEnd:
     Outcome of a task, which a `tasks.serve` handler may return.
 
     :param kind: `DONE`, even if a stop order arrived too late; `FAILED`; or `STOPPED`, which lets
-        another robot take the task and does not count as a failure.
+        another robot take the task and does not count as a failure. After these two, the outcome
+        of a pickup is unknown; `FAILED_UNTOUCHED` and `STOPPED_UNTOUCHED` say that the load is
+        still in its place.
     :param reason: recorded with the task.
     """
 
@@ -99,6 +110,9 @@ class WorkerCalls(Protocol):
 
     def _orders(self) -> WatchIterator[TaskOrder]:
         """Iterate over the robot's task orders."""
+
+    def _steps(self) -> WatchIterator[TaskStep]:
+        """Iterate over the robot's orders for tasks with an itinerary."""
 
     def _tell(self, state: WorkerState) -> Awaitable[None]:
         """Publish the robot's availability and position."""
@@ -172,6 +186,10 @@ class TaskWorker:
         self._stop_s: float | None = None
         # The topic is optional: a worker that has never had a condition does not publish it.
         self._has_condition = False
+        # Orders arrive on two topics, and so possibly in two executor threads.
+        self._obeying = threading.RLock()
+        # The transport whose approach has just ended here.
+        self._approached = ''
         self._works: dict[int, _Work] = {}
         # Report (task, kind, reason) of each ended award.
         self._ended: dict[int, tuple[str, int, str]] = {}
@@ -181,7 +199,8 @@ class TaskWorker:
     async def run(self) -> None:
         """Serve tasks until cancelled; then stop and hand back the running tasks."""
         await finally_await(
-            race(self._loop, self._learn(), self._tell(), self._listen()), self._hand_back_all
+            race(self._loop, self._learn(), self._tell(), self._listen(), self._listen_to_steps()),
+            self._hand_back_all,
         )
 
     async def _hand_back_all(self) -> None:
@@ -229,15 +248,23 @@ class TaskWorker:
 
     async def _listen(self) -> None:
         async for order in self._calls._orders():
+            if order.order != TaskOrder.GO or order.reason != SEE_STEP:
+                self._obey(order)
+
+    async def _listen_to_steps(self) -> None:
+        async for step in self._calls._steps():
+            self._obey(step.order, step)
+
+    def _obey(self, order: TaskOrder, step: TaskStep | None = None) -> None:
+        with self._obeying:
             work = self._works.get(order.award)
             if work is None and order.award in self._ended:
                 if order.order == TaskOrder.STOP:
                     # consensus_node may have crashed and lost the report.
                     self._untaken[order.award] = self._ended[order.award]
-                continue
-            if order.order == TaskOrder.GO:
+            elif order.order == TaskOrder.GO:
                 if work is None:
-                    work = self._begin(order)
+                    work = self._begin(order, step)
                 self._follow(work, order)
                 stop_s = self._stop_s or min(STOP_S, STOP_SHARE * order.valid)
                 work.until.put_off(order.valid - stop_s)
@@ -245,7 +272,7 @@ class TaskWorker:
                 work.stop(order.reason or 'told to stop')
             else:
                 # An earlier worker process started this task.
-                self._begin(order, stopped=True)
+                self._begin(order, None, stopped=True)
 
     def _follow(self, work: _Work, order: TaskOrder) -> None:
         """Update the position of a task from an order."""
@@ -255,11 +282,18 @@ class TaskWorker:
             if self._moved is not None and work.handling is not None:
                 self._moved(work.assigned)
 
-    def _begin(self, order: TaskOrder, stopped: bool = False) -> _Work:
+    def _begin(self, order: TaskOrder, step: TaskStep | None, stopped: bool = False) -> _Work:
         before = [work.job for work in self._works.values() if work.job is not None]
         work = self._works[order.award] = _Work(order)
-        if stopped:
-            work.job = self._loop.spawn(self._end(work, ReportTask.Request.STOPPED, order.reason))
+        if step is not None:
+            place, heading = step.place, step.place.heading if step.place.has_heading else None
+            work.assigned = replace(
+                work.assigned, step=step.step, location=place.location, heading=heading
+            )
+        repeated = work.assigned.step == PICKUP and work.task != self._approached
+        if stopped or repeated:
+            reason = REPEATED_PICKUP if repeated else order.reason
+            work.job = self._loop.spawn(self._end(work, ReportTask.Request.STOPPED, reason))
         else:
             work.job = self._loop.spawn(self._carry_out(work, before))
             self._loop.spawn(self._watch(work, work.job))
@@ -298,6 +332,8 @@ class TaskWorker:
         if work.stop_reason and not work.in_time:
             # Anything the handler did after cancellation counts as cleanup.
             kind, reason = ReportTask.Request.STOPPED, work.stop_reason
+            if work.assigned.step == PICKUP and work.handling is None:
+                kind = TaskStep.STOPPED_UNTOUCHED
         await self._end(work, kind, reason)
 
     async def _data(self, work: _Work) -> bytes:
@@ -318,6 +354,8 @@ class TaskWorker:
         """Retry the report until it is accepted or the robot has probably lost the task."""
         reason = reason[:REASON_CHARACTERS_MAX]
         report = work.task, kind, reason
+        if work.assigned.step == APPROACH and kind == ReportTask.Request.DONE:
+            self._approached = work.task
         try:
             while True:
                 answer = await self._calls._report(work.task, work.award, kind, reason)

@@ -2,52 +2,80 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.ros.same_fields import fields_of, to_message
+from swarm_consensus.core.ros.same_fields import fields_of, from_message, to_message
 from swarm_consensus.features.tasks.messages import (
     TaskEnded,
     TaskRenewal,
+    TaskStepRenewal,
     TaskStop,
     WorkerConditionUpdate,
 )
-from swarm_consensus.features.tasks.protocol import operations
+from swarm_consensus.features.tasks.protocol import itinerary, operations
 from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX, Worker
 from swarm_consensus.features.tasks.protocol.explanations import UNKNOWN
 from swarm_consensus.features.tasks.protocol.operations import ATTEMPTS_MAX, AddTask, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.msg import Task as TaskMessage
-from swarm_consensus.msg import TaskOrder, TaskState, WorkerCondition, WorkerState
+from swarm_consensus.msg import (
+    TaskItinerary,
+    TaskOrder,
+    TaskPlace,
+    TaskState,
+    TaskStep,
+    WorkerCondition,
+    WorkerState,
+)
 from swarm_consensus.srv import AddTask as AddTaskService
-from swarm_consensus.srv import AddTaskWithData, CancelTask, ReportTask
+from swarm_consensus.srv import (
+    AddTaskWithData,
+    AddTaskWithPlaces,
+    CancelTask,
+    ReportTask,
+    ResolveTransport,
+)
 
 TaskChange = (
-    AddTask | operations.AddTaskWithData | operations.AddTaskAtObject | operations.CancelTask
+    AddTask
+    | operations.AddTaskWithData
+    | operations.AddTaskAtObject
+    | operations.CancelTask
+    | itinerary.ItineraryOperation
 )
+AddRequest = AddTaskService.Request | AddTaskWithData.Request | AddTaskWithPlaces.Request
+ChangeRequest = AddRequest | CancelTask.Request | ResolveTransport.Request
 
 _KINDS = {
     ReportTask.Request.DONE: ReportKind.DONE,
     ReportTask.Request.FAILED: ReportKind.FAILED,
     ReportTask.Request.STOPPED: ReportKind.STOPPED,
+    TaskStep.STOPPED_UNTOUCHED: ReportKind.STOPPED_UNTOUCHED,
+    TaskStep.FAILED_UNTOUCHED: ReportKind.FAILED_UNTOUCHED,
 }
 
 # Marks a pause in WorkerState.capabilities, since a new field would change the released type.
 PAUSED = 'swarm_consensus/paused'
+# The `reason` of a GO on `task_order` that is also published, with more detail, on `task_step`.
+SEE_STEP = 'see task_step'
 
 
-def operation_from_request(
-    request: AddTaskService.Request | AddTaskWithData.Request | CancelTask.Request,
-) -> TaskChange:
+def operation_from_request(request: ChangeRequest) -> TaskChange:
     """
-    Convert a request that adds or cancels a task to its operation.
+    Convert a request that adds, cancels or resolves a task to its operation.
 
     :raises ValueError: the request is invalid; the message explains the fix.
     """
-    if isinstance(request, CancelTask.Request):
+    if isinstance(request, CancelTask.Request | ResolveTransport.Request):
         if (length := len(request.why)) > operations.REASON_CHARACTERS_MAX:
             raise ValueError(
                 f'why has {length} characters, at most {operations.REASON_CHARACTERS_MAX}'
             )
-        return operations.CancelTask(request.task, request.why)
+        if isinstance(request, CancelTask.Request):
+            return operations.CancelTask(request.task, request.why)
+        return from_message(itinerary.ResolveTransport, request, reason=request.why)
     add = add_from_request(request)
+    if isinstance(request, AddTaskWithPlaces.Request):
+        places = tuple([from_message(itinerary.TaskPlace, each) for each in request.places])
+        return itinerary.AddTaskWithPlaces(add, places, bytes(request.data), request.priority)
     if not isinstance(request, AddTaskWithData.Request):
         return add
     if request.object:
@@ -55,7 +83,7 @@ def operation_from_request(
     return operations.AddTaskWithData(add, bytes(request.data))
 
 
-def add_from_request(request: AddTaskService.Request | AddTaskWithData.Request) -> AddTask:
+def add_from_request(request: AddRequest) -> AddTask:
     """
     Convert a service request to an `AddTask` operation.
 
@@ -148,6 +176,20 @@ def go_to_message(go: TaskRenewal, valid_s: float) -> TaskOrder:
         order=task.order,
     )
     return TaskOrder(order=TaskOrder.GO, award=go.record.award, task=message, valid=valid_s)
+
+
+def step_to_message(go: TaskStepRenewal) -> TaskStep:
+    """Return the order to start or continue a step of an itinerary."""
+    order, trip = go_to_message(go, go.valid_ns * 1e-9), go.itinerary
+    if trip.step == itinerary.APPROACH:
+        order.task.work = 0.0
+    return TaskStep(order=order, step=trip.step, place=to_message(TaskPlace(), trip.place))
+
+
+def itinerary_to_message(trip: itinerary.Itinerary) -> TaskItinerary:
+    """Convert an itinerary."""
+    places = [to_message(TaskPlace(), each) for each in trip.places]
+    return to_message(TaskItinerary(), trip, places=places)
 
 
 def stop_to_message(stop: TaskStop) -> TaskOrder:

@@ -29,6 +29,7 @@ from swarm_consensus.features.tasks.messages import (
     TaskRequest,
     TaskResponse,
     TasksRequest,
+    TaskStepRenewal,
     TaskStop,
     TaskWithDataRequest,
     WorkerPause,
@@ -39,14 +40,7 @@ from swarm_consensus.features.tasks.node.departure import DepartureDeadline
 from swarm_consensus.features.tasks.protocol.operations import AddTaskAtObject
 from swarm_consensus.features.tasks.settings import TaskSettings
 from swarm_consensus.msg import TaskExplanation, WorkerCondition, WorkerState, WorkerSummary
-from swarm_consensus.srv import (
-    AddTask,
-    AddTaskWithData,
-    CancelTask,
-    ExplainWork,
-    ListTasks,
-    ReportTask,
-)
+from swarm_consensus.srv import ExplainWork, ListTasks, ReportTask
 
 # Margin added to the runtime's timeout for handing back tasks, which it meets unless its disk
 # hangs.
@@ -55,15 +49,15 @@ NO_MAP = (
     'this robot has no map of objects; `objects: true` under `consensus` in swarm.yaml gives it one'
 )
 
-TaskOutput = TaskChanged | TaskGo | TaskRenewal | TaskStop | DrainResponse
+TaskOutput = TaskChanged | TaskGo | TaskRenewal | TaskStepRenewal | TaskStop | DrainResponse
 
 
 class TaskServices(NodePart):
-    """Node part for tasks; `events` and `orders` publish `task_events` and `task_order`."""
+    """Node part for tasks; the publishers are those of its three topics."""
 
     outputs: ClassVar[tuple[type, ...]] = get_args(TaskOutput)
 
-    def __init__(self, context: PartContext, events: Any, orders: Any) -> None:
+    def __init__(self, context: PartContext, events: Any, orders: Any, steps: Any) -> None:
         super().__init__(context)
         self._robot = context.config.robot
         self._has_objects = context.config.objects
@@ -73,7 +67,7 @@ class TaskServices(NodePart):
         self._deadline: DepartureDeadline | None = None
         self._worker_refused = ''
         self._positions = context.positions
-        self._events, self._orders = events, orders
+        self._events, self._orders, self._steps = events, orders, steps
 
     def begin(self, driver: Driver) -> None:
         """Start accepting task reports and worker states."""
@@ -94,6 +88,13 @@ class TaskServices(NodePart):
         """Publish task states and this robot's orders."""
         if isinstance(output, TaskChanged):
             self._events.publish(task_convert.state_to_message(output.record))
+        elif isinstance(output, TaskStepRenewal):
+            step = task_convert.step_to_message(output)
+            self._steps.publish(step)
+            if not step.step:
+                # Workers of older releases can do this task, without its heading.
+                step.order.reason = task_convert.SEE_STEP
+                self._orders.publish(step.order)
         elif isinstance(output, TaskRenewal):
             order = task_convert.go_to_message(output, output.valid_ns * 1e-9)
             self._orders.publish(order)
@@ -133,10 +134,8 @@ class TaskServices(NodePart):
         else:
             self._requests.submit(request, respond)
 
-    async def on_change(
-        self, request: AddTask.Request | AddTaskWithData.Request | CancelTask.Request, response: Any
-    ) -> Any:
-        """Serve `add_task`, `add_task_with_data` and `cancel_task`."""
+    async def on_change(self, request: task_convert.ChangeRequest, response: Any) -> Any:
+        """Serve the services that add, cancel and resolve tasks."""
         try:
             operation = task_convert.operation_from_request(request)
         except ValueError as error:
@@ -186,6 +185,7 @@ class TaskServices(NodePart):
         response.index, response.more = answer.applied_index, answer.more
         response.tasks = [to_message(TaskExplanation(), each) for each in answer.tasks]
         response.workers = [to_message(WorkerSummary(), each) for each in answer.workers]
+        response.itineraries = [task_convert.itinerary_to_message(x) for x in answer.itineraries]
         return response
 
     async def on_report(

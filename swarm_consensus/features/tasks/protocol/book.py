@@ -11,6 +11,8 @@ Invariants, and why they hold:
    on its own clock from the renewal request and stops before it expires, even when disconnected.
 3. If a multi-robot task loses a robot, the others stop before the task reopens. The holders of a
    cancelled task also stop first. Meanwhile the task is STOPPING.
+4. While a robot has or may have the load of a transport (itinerary.py), it is awarded no other
+   task, no other robot is awarded the transport, and only a delivery or a person ends it.
 
 Committed time is the clock of the key-value leases (features/keyvalue/protocol/leases.py). Like a
 lease, a duty starts counting down at the first time advance after its renewal.
@@ -20,13 +22,32 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from collections.abc import Iterable, Mapping, Set
+from dataclasses import asdict
 import heapq
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import SIGNED, Bounds
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.features.tasks.protocol.allocation.values import TIME_MS_MAX, Task
+from swarm_consensus.features.tasks.protocol.allocation.values import (
+    NUMBER_MAX,
+    TIME_MS_MAX,
+    PlannedTask,
+    Task,
+)
+from swarm_consensus.features.tasks.protocol.itinerary import (
+    APPROACH,
+    DROPOFF,
+    PICKUP,
+    TRANSPORT,
+    AddTaskWithPlaces,
+    Itinerary,
+    ItineraryTable,
+    LoadResolution,
+    LoadState,
+    ResolveTransport,
+    TaskPlace,
+)
 from swarm_consensus.features.tasks.protocol.operations import (
     TTL_MS_MAX,
     AddTask,
@@ -84,12 +105,16 @@ class TaskBook:
     """
     Replicated state of all tasks and duties.
 
+    :ivar itineraries: see `ItineraryTable`, also for `loads`.
     :ivar _live: tasks that have not ended.
     :ivar _ended: ended tasks, in the order in which they ended.
     :ivar _groups: live tasks of each group, with their order values.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, table: ItineraryTable | None = None) -> None:
+        self._table = table or ItineraryTable()
+        self.itineraries: Mapping[str, Itinerary] = self._table.rows
+        self.loads: Mapping[str, str] = self._table.loads
         self._live: dict[str, TaskRecord] = {}
         self._ended: OrderedDict[str, TaskRecord] = OrderedDict()
         self._duties: dict[str, _Duty] = {}
@@ -165,6 +190,22 @@ class TaskBook:
         group = self._groups.get(task.group, {}) if task.group else {}
         return any(order < task.order for order in group.values())
 
+    def step_of(self, name: str) -> str:
+        """Return the current step of a transport; empty for other tasks."""
+        return self.itineraries[name].step if name in self.itineraries else ''
+
+    def carried(self, name: str) -> bool:
+        """Return whether a robot has, or may have, the load of a task."""
+        return name in self.itineraries and self.itineraries[name].carried
+
+    def planned(self, record: TaskRecord) -> Task:
+        """Return what is left of a task: a transport has a destination until its pickup."""
+        task = record.task
+        if self.step_of(task.task) not in (APPROACH, PICKUP):
+            return task
+        fields = asdict(task) | {'work': min(2 * task.work, NUMBER_MAX)}
+        return PlannedTask(**fields, destination=self.itineraries[task.task].places[1].position)
+
     # -- operations -------------------------------------------------------------------------------
 
     def apply(
@@ -188,7 +229,8 @@ class TaskBook:
         elif isinstance(operation, Award):
             result = self._award(operation)
         else:
-            result = self._report(operation, retry)
+            step = self.step_of(operation.task)
+            result = (self._report_step if step else self._report)(operation, retry)
         return result, self._changes
 
     def elapse(self, index: int, now_ms: int) -> Changes:
@@ -201,7 +243,7 @@ class TaskBook:
                 self._end_duty(robot, f"robot '{robot}' has not renewed its duty in time")
         for name in sorted(self._timed):
             record = self._live[name]
-            if record.status is TaskStatus.OPEN and _too_late(record.task, now_ms):
+            if record.status is TaskStatus.OPEN and self._expires(record):
                 self._change(record, TaskStatus.EXPIRED, 'nobody could begin it in time')
         return self._changes
 
@@ -221,6 +263,40 @@ class TaskBook:
                 task = replace(record.task, x_m=move.x_m, y_m=move.y_m, z_m=move.z_m)
                 self._change(replace(record, task=task), record.status, record.reason)
         return self._result(TaskResultStatus.DONE), self._changes
+
+    def note_places(self, operation: AddTaskWithPlaces) -> None:
+        """Store the itinerary of the task that this entry has added."""
+        name = operation.add.task.task
+        self._table.put(Itinerary(name, operation.places, operation.priority, since=self._index))
+
+    def resolve(
+        self, index: int, now_ms: int, operation: ResolveTransport
+    ) -> tuple[TaskResult, Changes]:
+        """Apply what a person says about a load; return as `apply`."""
+        self._index, self._now_ms, self._changes = index, now_ms, []
+        name, said = operation.task, operation.resolution
+        if (record := self._live.get(name)) is None:
+            return self._missing(name), []
+        if not self.carried(name):
+            return self._result(TaskResultStatus.INVALID, name), []
+        if record.holders:
+            return self._result(TaskResultStatus.CONFLICT, name), []
+        trip, then = self.itineraries[name], TaskStatus.OPEN
+        if said is LoadResolution.DELIVERED:
+            load, then, text = LoadState.DELIVERED, TaskStatus.DONE, 'the load was delivered'
+        elif said is LoadResolution.GIVE_UP:
+            then = TaskStatus.CANCELLED if trip.cancelled else TaskStatus.FAILED
+            load, text = LoadState.ABANDONED, 'the transport is given up'
+        elif said is LoadResolution.ON_ROBOT:
+            trip = replace(trip, cancelled=False)
+            load, text = LoadState.ON_ROBOT, f'the load is on {trip.carrier}'
+        else:
+            if said is LoadResolution.AT_PLACE:
+                trip = replace(trip, places=(operation.place, trip.places[1]))
+            load, text = LoadState.WAITING, f'the load is at {trip.places[0].title}'
+        record = self._set_load(replace(record, failures=0), trip, load)
+        self._stop(record, then, operation.reason or f'a person says that {text}')
+        return self._result(TaskResultStatus.DONE, name), self._changes
 
     def _result(self, status: TaskResultStatus, name: str = '') -> TaskResult:
         record = self.record(name)
@@ -259,6 +335,8 @@ class TaskBook:
         if record is None:
             return self._missing(operation.task)
         reason = operation.reason or 'cancelled'
+        if self.carried(record.name):
+            self._table.put(replace(self.itineraries[record.name], cancelled=True))
         self._stop(record, TaskStatus.CANCELLED, reason)
         return self._result(TaskResultStatus.DONE, operation.task)
 
@@ -293,7 +371,13 @@ class TaskBook:
             return self._result(TaskResultStatus.INVALID, name)
         if not all(self.on_duty(*each) for each in operation.robots):
             return self._result(TaskResultStatus.NOT_ON_DUTY, name)
-        if self.blocked(record.task):
+        if any(self.loads.get(robot, name) != name for robot in robots):
+            return self._result(TaskResultStatus.CONFLICT, name)
+        if self.carried(name):
+            trip = self.itineraries[name]
+            if not trip.resumable or robots != [trip.carrier]:
+                return self._result(TaskResultStatus.CONFLICT, name)
+        elif self.blocked(record.task):
             return self._result(TaskResultStatus.BLOCKED, name)
         assert not record.holders
         for robot in robots:
@@ -306,6 +390,54 @@ class TaskBook:
             '',
         )
         return self._result(TaskResultStatus.DONE, name)
+
+    def _report_step(self, report: Report, retry: bool) -> TaskResult:
+        """Apply a report about a transport."""
+        name, robot, kind = report.task, report.robot, report.kind
+        if (record := self._live.get(name)) is None:
+            return self._missing(name)
+        trip = self.itineraries[name]
+        held = record.award == report.award and robot in record.holders
+        # The carrier's word counts even after its duty has ended.
+        late = trip.carried and trip.carrier == robot and not record.holders
+        if not (held or (late and report.award >= trip.since)):
+            return self._result(TaskResultStatus.CONFLICT, name)
+        goes_on = held and record.status is not TaskStatus.STOPPING
+        if kind is ReportKind.DONE and trip.step == APPROACH:
+            if goes_on and robot not in self.loads:
+                record = self._set_load(record, replace(trip, carrier=robot), LoadState.PICKING_UP)
+                return self._next_step(record, f'{robot} picks up the load')
+            kind = ReportKind.STOPPED
+        elif kind is ReportKind.DONE and trip.step == PICKUP:
+            record = self._set_load(record, trip, LoadState.ON_ROBOT)
+            if goes_on:
+                return self._next_step(record, f'the load is on {robot}')
+            kind = ReportKind.STOPPED
+        elif kind is ReportKind.DONE:
+            record = self._set_load(record, trip, LoadState.DELIVERED)
+        elif kind is not kind.plain and trip.step == PICKUP:
+            record = self._set_load(record, trip, LoadState.WAITING)
+        elif not held:
+            return self._result(TaskResultStatus.CONFLICT, name)
+        if held:
+            return self._report(replace(report, kind=kind), retry)
+        then = TaskStatus.DONE if kind is ReportKind.DONE else TaskStatus.OPEN
+        self._stop(record, then, report.reason)
+        return self._result(TaskResultStatus.DONE, name)
+
+    def _next_step(self, record: TaskRecord, reason: str) -> TaskResult:
+        self._change(replace(record, award=self._index), TaskStatus.STARTED, reason)
+        return self._result(TaskResultStatus.DONE, record.name)
+
+    def _set_load(self, record: TaskRecord, trip: Itinerary, load: LoadState) -> TaskRecord:
+        """Change the state of a load, and move its task to the place of the next step."""
+        trip = trip if load is trip.load else replace(trip, load=load, since=self._index)
+        self._table.put(trip)
+        task = _at(record.task, trip.place)
+        if trip.step == DROPOFF:
+            task = replace(task, opens_ms=0, closes_ms=0)
+        record = self._live[record.name] = replace(record, task=task)
+        return record
 
     def _report(self, report: Report, retry: bool) -> TaskResult:
         name, robot = report.task, report.robot
@@ -330,7 +462,7 @@ class TaskBook:
                 self._stop(record, record.then, record.reason)
             else:
                 self._change(record, record.status, record.reason)
-        elif report.kind is ReportKind.FAILED and record.status is not TaskStatus.STOPPING:
+        elif report.kind.plain is ReportKind.FAILED and record.status is not TaskStatus.STOPPING:
             reason = report.reason or f"robot '{robot}' has failed"
             failures = record.failures + 1
             final = failures >= record.attempts_max and not retry
@@ -364,14 +496,22 @@ class TaskBook:
 
     def _stop(self, record: TaskRecord, then: TaskStatus, reason: str) -> None:
         """Change a task to status `then` once it has no holders."""
+        if (trip := self.itineraries.get(record.name)) is not None:
+            if trip.carried:
+                then = TaskStatus.OPEN
+            elif trip.cancelled and then is not TaskStatus.DONE:
+                then = TaskStatus.CANCELLED
         if record.holders:
             self._change(replace(record, then=then), TaskStatus.STOPPING, reason)
         else:
             freed = replace(record, award=0, done=(), then=TaskStatus.OPEN)
-            late = then is TaskStatus.OPEN and _too_late(record.task, self._now_ms)
+            late = then is TaskStatus.OPEN and self._expires(record)
             if late:
                 reason = f'{reason}; it is too late to begin it again'[:512]
             self._change(freed, TaskStatus.EXPIRED if late else then, reason)
+
+    def _expires(self, record: TaskRecord) -> bool:
+        return _too_late(record.task, self._now_ms) and not self.carried(record.name)
 
     def _change(self, record: TaskRecord, status: TaskStatus, reason: str) -> None:
         record = replace(
@@ -389,7 +529,7 @@ class TaskBook:
         self._remove(record)
         self._ended[record.name] = record
         if len(self._ended) > ENDED_MAX:
-            self._ended.popitem(last=False)
+            self._table.rows.pop(self._ended.popitem(last=False)[0], None)
 
     def _insert(self, record: TaskRecord) -> None:
         task = record.task
@@ -417,7 +557,9 @@ class TaskBook:
         return BookImage(self.records(), tuple(duties))
 
     @classmethod
-    def restored(cls, image: BookImage, index: int, now_ms: int) -> TaskBook:
+    def restored(
+        cls, image: BookImage, index: int, now_ms: int, table: ItineraryTable | None = None
+    ) -> TaskBook:
         """
         Restore a book from a state image.
 
@@ -425,7 +567,7 @@ class TaskBook:
         :param now_ms: committed time.
         :raises ImageError: if the image is inconsistent.
         """
-        self = cls()
+        self = cls(table)
         self._restore_duties(image.duties, now_ms)
         before, ended_before = '', 0
         for record in image.records:
@@ -447,6 +589,9 @@ class TaskBook:
             self._insert(record)
         if len(self._live) > TASKS_MAX or len(self._ended) > ENDED_MAX:
             raise ImageError(f'too many tasks: {len(self._live)} live, {len(self._ended)} ended')
+        for name, trip in self.itineraries.items():
+            if name not in self._live and (trip.carried or name not in self._ended):
+                raise ImageError(f"the itinerary of '{name}' has no live task")
         return self
 
     def _restore_duties(self, rows: Iterable[DutyRow], now_ms: int) -> None:
@@ -470,6 +615,18 @@ class TaskBook:
             if robot not in boots or not self.on_duty(robot, boots[robot]):
                 raise ImageError(f"'{robot}' has task '{record.name}' and is not on duty")
             self._duties[robot].tasks.add(record.name)
+
+
+def placed(operation: AddTaskWithPlaces) -> AddTask:
+    """Return the operation that adds the task at its first place."""
+    task = _at(operation.add.task, operation.places[0])
+    if len(operation.places) == 2 and TRANSPORT not in task.capabilities:
+        task = replace(task, capabilities=(*task.capabilities, TRANSPORT))
+    return replace(operation.add, task=task)
+
+
+def _at(task: Task, place: TaskPlace) -> Task:
+    return replace(task, x_m=place.x, y_m=place.y, z_m=place.z)
 
 
 def _absolute(time_ms: int, now_ms: int) -> int:

@@ -11,7 +11,8 @@ from collections.abc import Iterable, Mapping, Sequence
 
 from swarm_consensus.features.keyvalue.protocol.operations import Delete, Event, Put, ResultStatus
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
-from swarm_consensus.features.tasks.protocol.book import TaskBook
+from swarm_consensus.features.tasks.protocol.book import TaskBook, placed
+from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces, ItineraryOperation
 from swarm_consensus.features.tasks.protocol.operations import AddTask, TaskResult, TaskResultStatus
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, data_key, object_key
 
@@ -33,6 +34,23 @@ def add_with_keys(
     if events and result.status is not TaskResultStatus.DONE:
         store.transact(index, [Delete(key) for key in keys])
         events = ()
+    return result, changes, events
+
+
+def apply_with_places(
+    book: TaskBook, store: KeyValueStore, index: int, operation: ItineraryOperation
+) -> tuple[TaskResult, Sequence[TaskRecord], Sequence[Event]]:
+    """Apply an operation on an itinerary; return as `add_with_keys`."""
+    if not isinstance(operation, AddTaskWithPlaces):
+        return *book.resolve(index, store.leases.time_ms, operation), ()
+    add, events = placed(operation), list[Event]()
+    if operation.data:
+        keys = {data_key(add.task.task): operation.data}
+        result, changes, events[:] = add_with_keys(book, store, index, add, keys)
+    else:
+        result, changes = book.apply(index, store.leases.time_ms, add)
+    if changes:
+        book.note_places(operation)
     return result, changes, events
 
 

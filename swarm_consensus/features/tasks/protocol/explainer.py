@@ -6,6 +6,13 @@ from collections.abc import Collection, Iterable
 import difflib
 
 from swarm_consensus.core.base.values import replace
+from swarm_consensus.features.tasks.protocol.allocation.distances import (
+    STRAIGHT,
+    DistancesPending,
+    TaskDistances,
+    position,
+    shown,
+)
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.explanations import (
@@ -15,8 +22,9 @@ from swarm_consensus.features.tasks.protocol.explanations import (
     WorkerActivity,
     WorkerSummary,
 )
+from swarm_consensus.features.tasks.protocol.itinerary import PICKUP, Itinerary
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
-from swarm_consensus.features.tasks.protocol.roster import WorkerRoster, distance_m, in_time
+from swarm_consensus.features.tasks.protocol.roster import WorkerRoster
 from swarm_consensus.features.tasks.protocol.roster_values import Availability, RosterRow
 
 # Reason code of a robot that is on duty, but held by a mission.
@@ -34,6 +42,7 @@ class WorkExplainer:
     :param alive: the robots that this robot can reach, including itself.
     :param members: the members of the swarm; the workers of former members are omitted.
     :param complete: whether all robots describe their workers, which older releases do not.
+    :param distances: the distances by this robot's map.
     :ivar workers: all known workers, sorted by robot.
     """
 
@@ -45,7 +54,9 @@ class WorkExplainer:
         alive: Collection[str],
         members: Collection[str],
         complete: bool,
+        distances: TaskDistances = STRAIGHT,
     ) -> None:
+        self._distances = distances
         self._book, self._roster, self._now_ms = book, roster, now_ms
         self._alive, self._complete = alive, complete
         rows = {name: row for name, row in roster.rows.items() if name in members or name in alive}
@@ -105,8 +116,13 @@ class WorkExplainer:
         if award is not None and award.award != record.award:
             award = None
         robots: Collection[str] = record.holders
-        if record.status is TaskStatus.OPEN:
-            code, text, robots = self._wait(record)
+        if self._book.carried(record.name) and record.status is not TaskStatus.STOPPING:
+            code, text, robots = self._load(record, self._book.itineraries[record.name])
+        elif record.status is TaskStatus.OPEN:
+            try:
+                code, text, robots = self._wait(record)
+            except DistancesPending:
+                code, text, robots = TaskCause.UNKNOWN, 'its path is not computed yet', ()
             text += f'; it has failed on {_listed(failed_by)}' if failed_by else ''
         elif record.status is TaskStatus.STOPPING:
             code, text = TaskCause.STOPPING, f'{_listed(robots)} must stop: {record.reason}'
@@ -126,11 +142,34 @@ class WorkExplainer:
         bids = award.bid, award.distance_m, award.runner_up, award.runner_up_bid
         return TaskExplanation(*head, tuple(robots), failed_by, since, *bids)
 
+    def _load(self, record: TaskRecord, trip: Itinerary) -> _Cause:
+        robot, place = trip.carrier, trip.place.title
+        if record.holders:
+            doing = 'picks up the load at' if trip.step == PICKUP else 'carries the load to'
+            return TaskCause.AWARDED, f'{robot} {doing} {place}', (robot,)
+        row = self._roster.rows.get(robot)
+        at = None if row is None else row.description.worker
+        seen = f'last seen near ({at.x_m:.1f}, {at.y_m:.1f})' if at else 'whose place is unknown'
+        text = f'the load is on {robot}, {seen}'
+        if trip.step == PICKUP:
+            text = f'the pickup was interrupted: the load is at {place}, or on {robot}, {seen}'
+        text += '; the transport is cancelled' * trip.cancelled
+        text += f'; {record.reason}' * bool(record.reason)
+        return TaskCause.LOAD_WAITING, text, (robot,)
+
     def _wait(self, record: TaskRecord) -> _Cause:
-        task = record.task
+        task = self._book.planned(record)
         capable = [worker for worker in self._described if worker.suits(task)]
         unknown = [each.robot for each in self.workers if not each.described]
         lacking = len(capable) < task.robots
+        if text := self._distances.obstacle(task):
+            return TaskCause.UNREACHABLE, f'unreachable: {text}', ()
+        goal = position(task)
+        cut_off = [each for each in capable if not self._distances.connected(position(each), goal)]
+        if len(capable) - len(cut_off) < task.robots <= len(capable) and not unknown:
+            starts = _listed(f'{each.robot} at {shown(position(each))}' for each in cut_off)
+            text = f'unreachable: the site has no path to {shown(goal)} from {starts}'
+            return TaskCause.UNREACHABLE, text, [each.robot for each in cut_off]
         if lacking and self._complete and not unknown:
             return self._lack(task, capable)
         if self._book.blocked(task):
@@ -149,7 +188,7 @@ class WorkExplainer:
                 text += f'; among the others, {self._lack(task, capable)[1]}'
             idle = any(robot in self._book.robots_on_duty for robot in unknown)
             return TaskCause.UNKNOWN if idle else TaskCause.UNAVAILABLE, text, unknown
-        return self._wait_for(record, capable)
+        return self._wait_for(record, [each for each in capable if each not in cut_off])
 
     def _lack(self, task: Task, capable: list[Worker]) -> _Cause:
         if not self._described:
@@ -172,12 +211,12 @@ class WorkExplainer:
         return TaskCause.NO_CAPABILITY, f'no single robot has {_listed(task.capabilities)}', ()
 
     def _wait_for(self, record: TaskRecord, capable: list[Worker]) -> _Cause:
-        task = record.task
+        task = self._book.planned(record)
         if record.name in self._contested and (
-            preferred := self._roster.preferred(self._book, record, self._now_ms)
+            preferred := self._roster.preferred(self._book, record, self._now_ms, self._distances)
         ):
             capable = [worker for worker in capable if worker.robot in preferred] or capable
-        near = [worker for worker in capable if distance_m(worker, task) <= worker.range_m]
+        near = [worker for worker in capable if self._distances.in_range(worker, task)]
         ready = [worker for worker in near if self._takes_tasks(worker.robot)]
         if len(ready) < task.robots:
             # The range of a robot that is away, for example to charge, is out of date.
@@ -186,8 +225,8 @@ class WorkExplainer:
                 return TaskCause.UNAVAILABLE, self._states(robots), robots
             far = [worker for worker in capable if worker not in near]
             text = _listed(
-                f'{each.robot} is {distance_m(each, task):.0f} m away with a range of '
-                f'{each.range_m:.0f} m'
+                f'{each.robot} is {self._distances.total_m(each, task):.0f} m away '
+                f'with a range of {each.range_m:.0f} m'
                 for each in far
             )
             return TaskCause.OUT_OF_RANGE, f'out of range: {text}', [each.robot for each in far]
@@ -196,7 +235,10 @@ class WorkExplainer:
             robots = [worker.robot for worker in capable]
             return TaskCause.BUSY, self._states(robots), robots
         robots = [worker.robot for worker in free]
-        if sum(in_time(worker, task, self._now_ms) for worker in free) < task.robots:
+        if (
+            sum(self._distances.in_time(worker, task, self._now_ms) for worker in free)
+            < task.robots
+        ):
             return TaskCause.TOO_LATE, f'{_listed(robots)} cannot get there in time', robots
         return TaskCause.BIDDING, f'free to take it, but not yet awarded: {_listed(robots)}', robots
 
@@ -206,7 +248,11 @@ class WorkExplainer:
         return on_duty and present and not self._roster.suspended(robot)
 
     def _busy(self, robot: str) -> bool:
-        return bool(self._summaries[robot].tasks) or self._summaries[robot].code == MISSION_CODE
+        return (
+            robot in self._book.loads
+            or bool(self._summaries[robot].tasks)
+            or self._summaries[robot].code == MISSION_CODE
+        )
 
     def _states(self, robots: Iterable[str]) -> str:
         return _listed(

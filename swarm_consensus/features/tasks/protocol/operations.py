@@ -174,6 +174,14 @@ class ReportKind(IntEnum):
     DONE = 2
     FAILED = 3
     STOPPED = 4  # the robot stopped working on the task, on request or because it cannot continue
+    # As STOPPED and FAILED, for a pickup that has certainly not touched the load (format 20).
+    STOPPED_UNTOUCHED = 5
+    FAILED_UNTOUCHED = 6
+
+    @property
+    def plain(self) -> ReportKind:
+        """The kind without its statement about the load."""
+        return {5: ReportKind.STOPPED, 6: ReportKind.FAILED}.get(self, self)
 
 
 @value
@@ -240,4 +248,9 @@ REASONS = {
 REASONS_WITH_DATA = {
     **REASONS,
     TaskResultStatus.FULL: 'there are too many tasks, or the key-value store is full',
+}
+REASONS_WITH_PLACES = {
+    **REASONS_WITH_DATA,
+    TaskResultStatus.CONFLICT: 'a robot is working on the transport; cancel it first',
+    TaskResultStatus.INVALID: 'the task is no transport, or no robot has touched its load',
 }

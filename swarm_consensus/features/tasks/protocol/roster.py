@@ -17,8 +17,10 @@ from typing import Self
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.state.replicated_type import ReplicatedType
+from swarm_consensus.features.tasks.protocol.allocation.distances import TaskDistances
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.book import ROBOTS_MAX, Changes, TaskBook
+from swarm_consensus.features.tasks.protocol.itinerary import DROPOFF
 from swarm_consensus.features.tasks.protocol.operations import (
     Operation,
     Report,
@@ -90,10 +92,20 @@ class WorkerRoster(ReplicatedType):
             and in_time(worker, task, now_ms)
         ]
 
-    def preferred(self, book: TaskBook, record: TaskRecord, now_ms: int) -> tuple[str, ...]:
+    def preferred(
+        self, book: TaskBook, record: TaskRecord, now_ms: int, distances: TaskDistances
+    ) -> tuple[str, ...]:
         """Return the only robots that may bid for a contested task; () if all may."""
         untried = self.untried(record.task, now_ms)
-        present = [robot for robot in untried if robot in book.robots_on_duty]
+        # `untried` is part of the state machine, so it cannot use a map.
+        present = [
+            robot
+            for robot in untried
+            if robot in book.robots_on_duty
+            and (worker := self.rows[robot].description.worker) is not None
+            and distances.in_range(worker, book.planned(record))
+            and distances.in_time(worker, book.planned(record), now_ms)
+        ]
         sound = [robot for robot in present if not self.rows[robot].setbacks]
         exhausted = record.failures >= record.attempts_max
         for robots in (sound, present, untried if exhausted else []):
@@ -111,16 +123,17 @@ class WorkerRoster(ReplicatedType):
         if self.rows and isinstance(operation, Report):
             record, robot = book.live.get(operation.task), operation.robot
             if record is not None and record.award == operation.award and robot in record.holders:
-                if operation.kind is ReportKind.DONE and robot in self.rows:
+                kind, last = operation.kind.plain, book.step_of(record.name) in ('', DROPOFF)
+                if kind is ReportKind.DONE and last and robot in self.rows:
                     row = self.rows[robot]
                     self.rows[robot] = RosterRow(row.description, row.since_ms, row.absent_ms)
-                elif operation.kind is ReportKind.FAILED and record.status != TaskStatus.STOPPING:
+                elif kind is ReportKind.FAILED and record.status != TaskStatus.STOPPING:
                     failed = self.failures.get(record.name, ())
                     self.failures[record.name] = tuple(sorted({*failed, robot}))
                     self._add_setback(robot, Setback(record.name, True), now_ms)
                     retry = self._deserves_retry(record, now_ms)
         result, changes = book.apply(index, now_ms, operation, retry=retry)
-        self._note_ends(changes, now_ms)
+        self.note_ends(changes, now_ms)
         return result, changes
 
     def elapse_with_book(self, book: TaskBook, index: int, now_ms: int) -> Changes:
@@ -135,9 +148,9 @@ class WorkerRoster(ReplicatedType):
         for name in sorted(self.failures.keys() & book.live.keys()):
             record = book.live[name]
             exhausted = record.status is TaskStatus.OPEN and record.failures >= record.attempts_max
-            if exhausted and not self._deserves_retry(record, now_ms):
+            if exhausted and not book.carried(name) and not self._deserves_retry(record, now_ms):
                 changes = book.give_up(record)
-        self._note_ends(changes, now_ms)
+        self.note_ends(changes, now_ms)
         return changes
 
     def _deserves_retry(self, record: TaskRecord, now_ms: int) -> bool:
@@ -149,7 +162,8 @@ class WorkerRoster(ReplicatedType):
             and len(self.untried(record.task, now_ms)) >= record.task.robots
         )
 
-    def _note_ends(self, changes: Iterable[TaskRecord], now_ms: int) -> None:
+    def note_ends(self, changes: Iterable[TaskRecord], now_ms: int) -> None:
+        """Judge the robots that had setbacks with tasks that have now ended."""
         for record in changes:
             if not record.status.ended:
                 continue

@@ -5,9 +5,15 @@ from __future__ import annotations
 from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.state.commands import ObjectTaskCommand, TaskWithDataCommand, task_command
 from swarm_consensus.features.tasks.messages import TaskResponse
+from swarm_consensus.features.tasks.protocol.itinerary import (
+    ItineraryCommand,
+    ItineraryOperation,
+    ItineraryOutcome,
+)
 from swarm_consensus.features.tasks.protocol.operations import (
     REASONS,
     REASONS_WITH_DATA,
+    REASONS_WITH_PLACES,
     AddTaskAtObject,
     AddTaskWithData,
     MoveTasks,
@@ -40,6 +46,20 @@ def _roster(
 ) -> RosterCommand:
     return RosterCommand(request_id, acked, base_index, operation)
 
+
+def _with_places(
+    request_id: str, operation: ItineraryOperation, acked: int, base_index: int
+) -> ItineraryCommand:
+    return ItineraryCommand(request_id, acked, base_index, operation)
+
+
+TASKS_WITH_PLACES = OperationKind(
+    _with_places,
+    lambda key, status, why, outcome: TaskResponse(key, status, why, outcome and outcome.result),
+    ItineraryOutcome,
+    TaskResultStatus.DONE,
+    REASONS_WITH_PLACES,
+)
 
 # Only the runtime proposes these commands, so they have no responses.
 ROSTER = OperationKind(_roster, TaskResponse, RosterOutcome, TaskResultStatus.DONE, {})

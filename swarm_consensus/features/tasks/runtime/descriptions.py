@@ -136,7 +136,10 @@ class WorkerDescriptions:
             return True
         before, now, book = stored.worker, current.worker, self._state.tasks
         # The position only serves to explain tasks, so an idle swarm does not refresh it.
-        if before is None or now is None or not book.live or book.tasks_of(self._robot):
+        if before is None or now is None or not book.live:
+            return False
+        # That of a carrier is the last known place of its load.
+        if book.tasks_of(self._robot) and self._robot not in book.loads:
             return False
         moved_m = math.dist((before.x_m, before.y_m, before.z_m), (now.x_m, now.y_m, now.z_m))
         return moved_m > MOVED_M or not all(

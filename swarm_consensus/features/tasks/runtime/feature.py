@@ -50,11 +50,20 @@ from swarm_consensus.features.tasks.protocol.allocation.values import (
     Task,
     Worker,
 )
+from swarm_consensus.features.tasks.protocol.itinerary import (
+    ITINERARY_FORMAT,
+    AddTaskWithPlaces,
+    ItineraryOperation,
+)
 from swarm_consensus.features.tasks.protocol.operations import AddTaskWithData
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.protocol.roster import ROSTER_FORMAT
 from swarm_consensus.features.tasks.runtime.claims import TaskClaims
-from swarm_consensus.features.tasks.runtime.commands import TASKS, TASKS_WITH_DATA
+from swarm_consensus.features.tasks.runtime.commands import (
+    TASKS,
+    TASKS_WITH_DATA,
+    TASKS_WITH_PLACES,
+)
 from swarm_consensus.features.tasks.runtime.descriptions import WorkerDescriptions
 from swarm_consensus.features.tasks.runtime.distances import distances_of
 from swarm_consensus.features.tasks.runtime.duty import TaskDuty
@@ -62,6 +71,7 @@ from swarm_consensus.features.tasks.runtime.explain import explainer, with_warni
 from swarm_consensus.features.tasks.runtime.findings import TaskFindings, WorkerFindings
 from swarm_consensus.features.tasks.runtime.held_tasks import worker_to_come
 from swarm_consensus.features.tasks.runtime.late_reports import LateReports
+from swarm_consensus.features.tasks.runtime.loads import LoadRecovery
 from swarm_consensus.features.tasks.runtime.reports import TaskReports
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 from swarm_consensus.features.tasks.runtime.work import OFF_DUTY, PAUSED, TaskWork
@@ -77,6 +87,10 @@ PAUSE_GRACE_NS = 3 * SECOND
 # Factor on the worth of a task that other robots retry. It goes first, because its result shows
 # whether the robot that could not do it is broken.
 RETRY_WORTH = 10.0
+NEEDS_UPDATE = (
+    'transports, location names and headings need format 20: update the robots of older releases, '
+    'or wait until all robots have started'
+)
 # Explanations are rare, so they may compute as many paths as this many steps of bidding.
 EXPLAIN_STEPS = 4
 
@@ -121,6 +135,7 @@ class TaskFeature(Feature):
         self._duty = TaskDuty(*boot, settings, core.proposals)
         self._late = LateReports(*boot, state, core.proposals)
         self._work = TaskWork(core, self._duty, self._late, self._descriptions)
+        self._loads = LoadRecovery(core, self._late)
         self._worker: Worker | None = None
         # Time of the last update from the user's node; None if there was none in this boot.
         self._worker_told_ns: int | None = None
@@ -178,10 +193,15 @@ class TaskFeature(Feature):
     def _change(self, request: TaskRequest, now_ns: int, outputs: list[Output]) -> None:
         operation, size_max = request.operation, self._config.value_bytes_max
         kind, reason = TASKS, ''
-        if isinstance(operation, AddTaskWithData):
+        if isinstance(operation, AddTaskWithData | AddTaskWithPlaces):
             kind, size = TASKS_WITH_DATA, len(operation.data)
             if size > size_max:
                 reason = f'the data has {size} bytes, value_bytes_max allows {size_max}'
+        if isinstance(operation, AddTaskWithPlaces) and operation.priority:
+            reason = f'priority is {operation.priority}; this release supports only 0'
+        if isinstance(operation, ItineraryOperation):
+            kind = TASKS_WITH_PLACES
+            reason = NEEDS_UPDATE if self._state.format < ITINERARY_FORMAT else reason
         self._proposals.request(with_warning(self._core, kind), request, now_ns, outputs, reason)
 
     def _records(self, request: TasksRequest) -> TasksResponse:
@@ -202,7 +222,11 @@ class TaskFeature(Feature):
         work = explainer(self._core, now_ns)
         with self._distances.limited(EXPLAIN_STEPS):
             tasks = tuple([work.explain(each) for each in page.records if not each.status.ended])
-        return ExplainResponse(request.key, page.applied_index, tasks, work.workers, page.more)
+        known = self._state.tasks.itineraries
+        trips = tuple([known[each.name] for each in page.records if each.name in known])
+        return ExplainResponse(
+            request.key, page.applied_index, tasks, work.workers, page.more, trips
+        )
 
     def _hand_back(self, request: DrainRequest, now_ns: int, outputs: list[Output]) -> None:
         """
@@ -311,8 +335,8 @@ class TaskFeature(Feature):
             opened.pop(name, None)
             closed.pop(name, None)
             self._claims.rivals.pop(name, None)
-            if record.status is TaskStatus.OPEN and not self._state.tasks.blocked(record.task):
-                opened[name] = record.task
+            if record.status is TaskStatus.OPEN and not self._withheld(record):
+                opened[name] = self._state.tasks.planned(record)
             else:
                 closed[name] = None
             if record.status.ended:
@@ -322,12 +346,12 @@ class TaskFeature(Feature):
         if groups:
             for record in self._state.tasks.live.values():
                 if record.task.group in groups and record.status is TaskStatus.OPEN:
-                    if self._state.tasks.blocked(record.task):
+                    if self._withheld(record):
                         opened.pop(record.name, None)
                         closed[record.name] = None
                     else:
                         closed.pop(record.name, None)
-                        opened[record.name] = record.task
+                        opened[record.name] = self._state.tasks.planned(record)
         self.bidder.drop_tasks(closed, own)
         self.bidder.add_tasks(opened.values())
         self._reserved_index = 0
@@ -345,7 +369,7 @@ class TaskFeature(Feature):
             record = state.tasks.live.get(name)
             if record is None or name not in self.bidder.tasks:
                 continue
-            task, now_ms = record.task, state.keyvalue.leases.time_ms
+            task, now_ms = state.tasks.planned(record), state.keyvalue.leases.time_ms
             if name in contested and (
                 only := roster.preferred(state.tasks, record, now_ms, self._distances)
             ):
@@ -359,6 +383,10 @@ class TaskFeature(Feature):
             workers = explainer(self._core, now_ns).workers
             (own,) = [each for each in workers if each.robot == self._config.robot]
             outputs.append(Notice(f'this robot is suspect: {own.reason}', warning=True))
+
+    def _withheld(self, record: TaskRecord) -> bool:
+        """Return whether no robot may bid for an open task."""
+        return self._state.tasks.carried(record.name) or self._state.tasks.blocked(record.task)
 
     def _holds(self, record: TaskRecord) -> bool:
         return self._config.robot in record.holders
@@ -375,6 +403,7 @@ class TaskFeature(Feature):
         with self._distances.limited(EXPLAIN_STEPS):
             waiting = list(self._task_findings.waiting(work, now_ns))
         yield from waiting
+        yield from self._task_findings.loads(work)
         yield from self._task_findings.failed()
         own = next((each for each in work.workers if each.robot == self._config.robot), None)
         yield from self._worker_findings.findings(own, now_ns)
@@ -387,11 +416,11 @@ class TaskFeature(Feature):
         watchful = held and (self._worker is None or self._state.format < ROSTER_FORMAT)
         if watchful or self._duty.leaving or departing:
             return 1
-        if self._worker is None:
+        if self._worker is None or (self._loads.task and not held):
             tick_ns = self._config.tick_ns
             return (
                 ticks_until(now_ns + LOOK_NS, now_ns, tick_ns)
-                if self._descriptions.watching
+                if self._descriptions.watching or self._loads.task
                 else NEVER
             )
         held_back = bool(self._searches.holder) or self._suspended
@@ -447,6 +476,9 @@ class TaskFeature(Feature):
         worker = self._worker if free else None
         if now_ns < self._duty.until_ns - self._settings.stop_ns:
             self._late.claim(now_ns)
+        sure = now_ns < self._duty.until_ns - self._settings.stop_ns
+        self._loads.step(worker if sure else None, self._work.begun, now_ns, outputs)
+        worker = None if self._loads.task else worker
         self._claims.step(worker, self._duty.until_ns, self._task_clock_s(now_ns), now_ns)
 
     def _send(self, message: Message, to: tuple[str, ...]) -> None:
@@ -484,7 +516,7 @@ class TaskFeature(Feature):
         self._searches.on_duty = self._worker is not None
         to_do = [mine for mine in self._work.held.values() if not mine.former]
         worker = worker_to_come(self._worker, to_do, now_ns, self._distances)
-        if self._searches.holder or self._suspended:
+        if self._searches.holder or self._suspended or (self._loads.task and not to_do):
             # The robot is unavailable for an unknown time.
             worker = None
         if worker != self.bidder.worker:

@@ -22,8 +22,10 @@ from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatu
 _IMPOSSIBLE_S: dict[str, int] = {
     **dict.fromkeys((TaskCause.NO_CAPABILITY, TaskCause.PAYLOAD, TaskCause.TEAM_TOO_SMALL), 10),
     **dict.fromkeys((TaskCause.NO_WORKER, TaskCause.OUT_OF_RANGE), 30),
+    TaskCause.UNREACHABLE: 0,
 }
 STALLED_S = 60
+LOAD_WAIT_S = 20
 FAILURES_MAX = 5
 # An explanation costs a pass over the robots, so each call explains at most three times as many.
 SAMPLE = 20
@@ -61,6 +63,22 @@ class TaskFindings:
                 shared=True,
                 event=lost[0].changed_index,
             )
+
+    def loads(self, explainer: WorkExplainer) -> Iterator[Finding]:
+        """Yield the finding about the transports that do not go on with their loads."""
+        state, found = self._core.state, {}
+        for name in state.tasks.loads.values():
+            record, trip = state.tasks.live[name], state.tasks.itineraries[name]
+            waited_s = (state.keyvalue.leases.time_ms - record.changed_ms) / 1000
+            excused = trip.resumable and (waited_s < LOAD_WAIT_S or self._core.interlock.stopped)
+            if record.failures >= record.attempts_max or not (record.holders or excused):
+                failed = f'; it has failed {record.failures} times' * (record.failures > 1)
+                found[name] = explainer.explain(record).text + failed
+        if found:
+            fix = (
+                f'bring the robot back, or find the load and run `swarm tasks resolve {min(found)}`'
+            )
+            yield Finding('load-waiting', _text('needs a person', found), fix, shared=True)
 
     def waiting(self, explainer: WorkExplainer, now_ns: int) -> Iterator[Finding]:
         """Yield the findings about live tasks."""

@@ -7,7 +7,8 @@ from dataclasses import dataclass
 import math
 
 from swarm_consensus.core.runtime_types.config import SECOND
-from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX, Worker
+from swarm_consensus.features.tasks.protocol.allocation.distances import TaskDistances, end_position
+from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX, Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 
@@ -29,6 +30,7 @@ class HeldTask:
     :ivar said: whether a report for the task is in flight.
     :ivar end_ns: estimated completion time, from distance and work; 0 if the task has not started.
     :ivar former: earlier boot of this robot that was awarded the task; 0 for the current boot.
+    :ivar step: the step of a transport that the award is for; empty for other tasks.
     """
 
     record: TaskRecord
@@ -42,46 +44,37 @@ class HeldTask:
     retry_ns: int = 0
     end_ns: int = 0
     former: int = 0
+    step: str = ''
+    planned: Task | None = None
 
 
-def worker_to_come(worker: Worker | None, held: Iterable[HeldTask], now_ns: int) -> Worker | None:
+def worker_to_come(
+    worker: Worker | None, held: Iterable[HeldTask], now_ns: int, distances: TaskDistances
+) -> Worker | None:
     """Return the predicted state of a robot after it completes all its held tasks."""
     if worker is None:
         return None
     for mine in sorted(held, key=lambda each: each.record.award):
-        task = mine.record.task
+        task = mine.planned or mine.record.task
         if mine.end_ns:
             late_s = (now_ns - mine.end_ns) / SECOND
             left_s = late_s if late_s > OVERDUE_S else max(0.0, -late_s)
         else:
-            left_s = worker.free_in_s + needs_s(worker, mine.record)
-        way_m = math.dist((worker.x_m, worker.y_m, worker.z_m), _place(mine.record))
+            left_s = worker.free_in_s + needs_s(worker, task, distances)
         worker = Worker(
             worker.robot,
-            task.x_m,
-            task.y_m,
-            task.z_m,
+            *end_position(task),
             worker.speed_mps,
             worker.rate,
             worker.payload_kg,
             worker.capabilities,
-            max(0.0, worker.range_m - way_m),
+            max(0.0, worker.range_m - distances.total_m(worker, task)),
             # Round up to whole seconds so that bids are not recomputed on every tick.
             min(NUMBER_MAX, float(math.ceil(left_s))),
         )
     return worker
 
 
-def needs_s(worker: Worker, record: TaskRecord) -> float:
+def needs_s(worker: Worker, task: Task, distances: TaskDistances) -> float:
     """Return a robot's travel plus work time for a task, from its current position."""
-    return way_s(worker, record) + record.task.work / worker.rate
-
-
-def way_s(worker: Worker, record: TaskRecord) -> float:
-    """Return a robot's travel time to a task from its current position."""
-    way_m = math.dist((worker.x_m, worker.y_m, worker.z_m), _place(record))
-    return way_m / worker.speed_mps
-
-
-def _place(record: TaskRecord) -> tuple[float, float, float]:
-    return record.task.x_m, record.task.y_m, record.task.z_m
+    return distances.total_m(worker, task) / worker.speed_mps + task.work / worker.rate

@@ -12,6 +12,7 @@ from swarm_consensus.core.runtime.proposals import Proposals
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.state.replicated import Outcome, ReplicatedState
 from swarm_consensus.features.tasks.messages import TaskEnded
+from swarm_consensus.features.tasks.protocol.itinerary import PICKUP, Itinerary
 from swarm_consensus.features.tasks.protocol.operations import Award, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.runtime.commands import TASKS
@@ -42,6 +43,11 @@ class LateReports:
     def note(self, report: TaskEnded) -> None:
         """Store a report, unless the task has ended."""
         record = self._state.tasks.record(report.task)
+        before = self._reports.get(report.task)
+        newer = before is None or before.award < report.award
+        if not newer and self._state.tasks.step_of(report.task):
+            # A restarted worker knows less about a step than the first report did.
+            return
         if record is None or not record.status.ended:
             self._reports.pop(report.task, None)
             self._reports[report.task] = report
@@ -55,9 +61,18 @@ class LateReports:
     def find(self, record: TaskRecord) -> tuple[ReportKind, str] | None:
         """Return the stored outcome of a newly awarded task, or None if it must be run."""
         report = self._reports.get(record.name)
-        if report is None or not (report.award == record.award or _done(report, record)):
+        if report is not None and (report.award == record.award or self._done(report, record)):
+            return report.kind, report.reason
+        book = self._state.tasks
+        return self.settled(book.itineraries[record.name]) if book.carried(record.name) else None
+
+    def settled(self, trip: Itinerary) -> tuple[ReportKind, str] | None:
+        """Return the stored outcome of the current step with a load, if it says where that is."""
+        report = self._reports.get(trip.task)
+        if report is None or report.award < trip.since:
             return None
-        return report.kind, report.reason
+        untouched = trip.step == PICKUP and report.kind is not report.kind.plain
+        return (report.kind, report.reason) if untouched or report.kind is ReportKind.DONE else None
 
     def claim(self, now_ns: int) -> None:
         """Claim an open task that this robot has already completed; call only while on duty."""
@@ -66,18 +81,21 @@ class LateReports:
         live = self._state.tasks.live
         for name, report in self._reports.items():
             record = live.get(name)
-            if record is not None and record.status is TaskStatus.OPEN and _done(report, record):
+            if (
+                record is not None
+                and record.status is TaskStatus.OPEN
+                and self._done(report, record)
+            ):
                 self._claim_at_ns = now_ns + RETRY_NS
                 award = Award(name, record.revision, ((self._robot, self._incarnation),))
                 self._proposals.propose(TASKS, award, _nothing)
                 return
 
-
-def _done(report: TaskEnded, record: TaskRecord) -> bool:
-    """Return whether a report from an earlier award shows that the whole task is done."""
-    # Award numbers are log indexes; this rules out an earlier task with the same name.
-    same = record.added_index < report.award
-    return same and report.kind is ReportKind.DONE and record.task.robots == 1
+    def _done(self, report: TaskEnded, record: TaskRecord) -> bool:
+        """Return whether a report from an earlier award shows that the whole task is done."""
+        # Award numbers are log indexes; this rules out an earlier task with the same name.
+        same = record.added_index < report.award and not self._state.tasks.step_of(record.name)
+        return same and report.kind is ReportKind.DONE and record.task.robots == 1
 
 
 def _nothing(outcome: Outcome | None) -> None:

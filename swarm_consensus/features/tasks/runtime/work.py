@@ -11,8 +11,15 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.state.replicated import Outcome
-from swarm_consensus.features.tasks.messages import TaskEnded, TaskGo, TaskRenewal, TaskStop
+from swarm_consensus.features.tasks.messages import (
+    TaskEnded,
+    TaskGo,
+    TaskRenewal,
+    TaskStepRenewal,
+    TaskStop,
+)
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.tasks.protocol.itinerary import APPROACH, PICKUP
 from swarm_consensus.features.tasks.protocol.operations import Report, ReportKind, TaskResult
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.protocol.roster_values import STOP_CODE, CountHandBack
@@ -38,6 +45,7 @@ class TaskWork:
     The tasks that one robot holds and works on.
 
     :ivar held: tasks that the log has awarded to this robot, by name.
+    :ivar begun: the highest award that this boot has told the user's node to start.
     """
 
     def __init__(
@@ -55,6 +63,8 @@ class TaskWork:
         self._late = late
         self.held: dict[str, HeldTask] = {}
         self._renew_at_ns = 0
+        self._state = core.state
+        self.begun = 0
 
     @property
     def under_way(self) -> bool:
@@ -79,6 +89,7 @@ class TaskWork:
             mine = None
         if mine is None:
             mine = self.held[record.name] = HeldTask(record, report=self._late.find(record))
+            mine.step = self._state.tasks.step_of(record.name)
             boot = dict(record.robots)[self._robot]
             if boot != self._incarnation:
                 mine.former, mine.going, mine.started = boot, True, True
@@ -86,7 +97,7 @@ class TaskWork:
         if mine.record.task != record.task:
             # The worker must learn at once that the task has moved.
             self._renew_at_ns = 0
-        mine.record = record
+        mine.record, mine.planned = record, self._state.tasks.planned(record)
         if record.status is TaskStatus.STOPPING:
             self._tell_to_stop(mine, record.reason, outputs)
 
@@ -107,6 +118,8 @@ class TaskWork:
         if not self.held or now_ns >= self._duty.until_ns - self._settings.stop_ns:
             return
         mine = min(self.held.values(), key=lambda each: each.record.award)
+        if self._state.tasks.loads.get(self._robot, mine.record.name) != mine.record.name:
+            self._tell_to_stop(mine, 'the robot carries a load', outputs)
         if mine.going or mine.report is not None or self._searches.won:
             return
         if self._searches.holder:
@@ -116,8 +129,13 @@ class TaskWork:
         if worker is None:
             mine.report = (ReportKind.STOPPED, 'the robot is off duty')
             return
-        mine.going = True
-        mine.end_ns = now_ns + int(needs_s(worker, mine.record.task, self._distances) * SECOND)
+        if mine.step and not worker.suits(mine.record.task):
+            mine.report = (ReportKind.STOPPED, 'the worker cannot do this transport')
+            return
+        mine.going, self.begun = True, max(self.begun, mine.record.award)
+        mine.end_ns = now_ns + int(
+            needs_s(worker, mine.planned or mine.record.task, self._distances) * SECOND
+        )
         outputs.append(TaskGo(mine.record))
         self._renew_at_ns = now_ns
 
@@ -130,7 +148,9 @@ class TaskWork:
             if mine.going and not mine.stop_told and mine.report is None:
                 valid_ns = self._duty.until_ns - now_ns
                 clock_ms = int(clock_s * 1000)
-                outputs.append(TaskRenewal(mine.record, valid_ns, clock_ms))
+                go = mine.record, valid_ns, clock_ms
+                trip = self._state.tasks.itineraries.get(mine.record.name)
+                outputs.append(TaskRenewal(*go) if trip is None else TaskStepRenewal(*go, trip))
 
     def stop_all(self, reason: str, outputs: list[Output], *, begun: bool = False) -> None:
         """
@@ -173,7 +193,7 @@ class TaskWork:
             self._late.note(told)
         elif mine.going:
             reason = told.reason
-            if told.kind is ReportKind.STOPPED:
+            if told.kind.plain is ReportKind.STOPPED:
                 code, text = self._descriptions.reason[0], self._descriptions.given_reason
                 # The worker's reason may have arrived after the STOP.
                 reason = text or reason if reason in ('', PAUSED, OFF_DUTY) else reason
@@ -197,6 +217,13 @@ class TaskWork:
             mine.said = False
             mine.started = mine.started or isinstance(outcome, TaskResult)
 
+        if mine.step != PICKUP:
+            kind = kind.plain
+        elif not mine.going and kind is ReportKind.STOPPED:
+            kind = ReportKind.STOPPED_UNTOUCHED
+        if mine.former and mine.step == APPROACH:
+            # The pickup would go to the earlier boot, and its outcome would be unknown.
+            kind = ReportKind.STOPPED
         mine.said, mine.retry_ns = True, now_ns + RETRY_NS
         record = mine.record
         report = Report(record.name, record.award, self._robot, kind, reason)

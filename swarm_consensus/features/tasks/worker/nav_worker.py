@@ -32,6 +32,7 @@ from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.silent_topics import findings_value, missing_transform
 from swarm_consensus.core.ros.simulated_time import SimulatedClock
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
+from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.client.duty import DutyReason
 from swarm_consensus.features.tasks.client.methods import Tasks
 from swarm_consensus.features.tasks.client.worker import AssignedTask, TaskEnd
@@ -39,13 +40,11 @@ from swarm_consensus.features.tasks.node.departure import DepartureDeadline
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings, TaskRefusal
 from swarm_consensus.features.tasks.protocol.execution.execution import (
-    ExecutionOutcome,
     ExecutionPlan,
     ExecutionResult,
 )
 from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Told
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
-from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.worker.calls import WorkCall
 from swarm_consensus.features.tasks.worker.findings import worker_findings
 from swarm_consensus.features.tasks.worker.localization import RobotLocator
@@ -73,12 +72,6 @@ BATTERY = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
 STOP = QoSProfile(
     depth=1, reliability=ReliabilityPolicy.RELIABLE, durability=DurabilityPolicy.TRANSIENT_LOCAL
 )
-
-_KINDS = {
-    ExecutionOutcome.DONE: ReportKind.DONE,
-    ExecutionOutcome.FAILED: ReportKind.FAILED,
-    ExecutionOutcome.HANDED_BACK: ReportKind.STOPPED,
-}
 
 
 class ActiveTask:
@@ -124,6 +117,7 @@ class NavWorker(ManagedNode):
         values: Mapping[str, Any] = self._settings.values
         try:
             works = validate_worker(values)
+            site = SiteSettings.from_values(values).load()
         except ValueError as error:
             raise StartError(str(error)) from None
         self._now_ns = self._steady_clock()
@@ -151,7 +145,7 @@ class NavWorker(ManagedNode):
         self._entities.append(self._localization.destroy)
         self._navigator = Navigator(self, group, self._now_ns, values['map_frame'])
         self._entities.append(self._navigator.destroy)
-        self._core = WorkerCore(self._now_ns(), duty, self._navigator.driver)
+        self._core = WorkerCore(self._now_ns(), duty, self._navigator.driver, site and site.roadmap)
         self._gate = self.create_publisher(String, 'hold_motion', 1)
         self._entities.append(lambda: self.destroy_publisher(self._gate))
         battery = self.create_subscription(
@@ -247,6 +241,7 @@ class NavWorker(ManagedNode):
             off_duty=self._off_duty,
             battery=lambda: self._core.duty.level(self._now_ns()),
             moved=self._follow,
+            transports=True,
             speed=values['speed'],
             rate=values['rate'],
             payload=values['payload'],
@@ -337,7 +332,7 @@ class NavWorker(ManagedNode):
                 await run.over
             except asyncio.CancelledError:
                 core.stop(self._now_ns())
-        return TaskEnd(_KINDS[run.result.outcome], run.result.reason)
+        return TaskEnd(run.result.kind, run.result.reason)
 
     def _follow(self, task: AssignedTask) -> None:
         if self._run is not None and self._run.task.award == task.award:
@@ -356,6 +351,8 @@ class NavWorker(ManagedNode):
             near_m=values['place_tolerance'],
             stuck_ns=round(values['stuck_timeout'] * SECOND),
             work_ns=round(values['work_timeout'] * SECOND),
+            step=task.step,
+            heading=task.heading,
         )
 
     def _step(self) -> None:
@@ -382,6 +379,7 @@ class NavWorker(ManagedNode):
         self, run: ActiveTask, works: Sequence[Work], index: int, told: Told
     ) -> Callable[[], object]:
         arguments = {name: getattr(run.task, name) for name in ARGUMENTS}
+        arguments['heading'] = run.task.heading or 0.0
         arguments['data'] = run.task.data.decode(errors='replace')
         call = self._work_clients.begin(works[index].capability, arguments, told)
         if call is None:

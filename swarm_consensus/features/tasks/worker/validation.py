@@ -22,7 +22,14 @@ from swarm_consensus.features.tasks.worker.works import (
 )
 
 # Arguments of the right types, to try the fields before there is a task.
-_SAMPLE = dict.fromkeys(ARGUMENTS, 1.0) | {'task': '', 'group': '', 'order': 1, 'data': ''}
+_SAMPLE = dict.fromkeys(ARGUMENTS, 1.0) | {
+    'task': '',
+    'group': '',
+    'order': 1,
+    'data': '',
+    'step': '',
+    'location': '',
+}
 
 
 def validate_worker(values: Mapping[str, Any]) -> tuple[Work, ...]:

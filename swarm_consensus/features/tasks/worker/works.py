@@ -17,7 +17,21 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.settings.problems import did_you_mean
 
 # Task fields that a call can reference, such as `$x`.
-ARGUMENTS = ('task', 'x', 'y', 'z', 'work', 'worth', 'payload', 'group', 'order', 'data')
+ARGUMENTS = (
+    'task',
+    'x',
+    'y',
+    'z',
+    'work',
+    'worth',
+    'payload',
+    'group',
+    'order',
+    'data',
+    'step',
+    'location',
+    'heading',
+)
 FORM = '<capability>=action:<name>:<package>/action/<Type> {<field>: <value>}'
 _ENTRY = re.compile(
     r'([^=\s]+)=(action|service|topic):([^:\s]+):(\w+)/(action|srv|msg)/(\w+)(?:\s+(\{.*\}))?\s*',

@@ -92,7 +92,19 @@ class Task:
 
 
 @value
-class ReservedTask(Task):
+class PlannedTask(Task):
+    """A task that ends at `destination`, if that is given; it is never sent or stored."""
+
+    destination: tuple[float, float, float] | None = None
+
+
+def destination_of(task: Task) -> tuple[float, float, float] | None:
+    """Return where a transport ends; None for a task with one place."""
+    return task.destination if isinstance(task, PlannedTask) else None
+
+
+@value
+class ReservedTask(PlannedTask):
     """A task for which only the robots in `only` may bid; it is never sent or stored."""
 
     only: tuple[str, ...] = ()

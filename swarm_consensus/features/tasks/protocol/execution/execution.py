@@ -11,7 +11,9 @@ from __future__ import annotations
 
 from enum import Enum
 
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import replace, value
+from swarm_consensus.features.tasks.protocol.itinerary import APPROACH, PICKUP
+from swarm_consensus.features.tasks.protocol.operations import ReportKind
 
 SECOND = 1_000_000_000
 # Index of the navigation call; the work steps follow it.
@@ -52,10 +54,20 @@ class ExecutionOutcome(Enum):
 
 @value
 class ExecutionResult:
-    """Result of a task on this robot."""
+    """Result of a task on this robot; `untouched` says that none of its work has begun."""
 
     outcome: ExecutionOutcome
     reason: str = ''
+    untouched: bool = False
+
+    @property
+    def kind(self) -> ReportKind:
+        """The kind of report."""
+        if self.outcome is ExecutionOutcome.DONE:
+            return ReportKind.DONE
+        if self.outcome is ExecutionOutcome.FAILED:
+            return ReportKind.FAILED_UNTOUCHED if self.untouched else ReportKind.FAILED
+        return ReportKind.STOPPED_UNTOUCHED if self.untouched else ReportKind.STOPPED
 
 
 @value
@@ -87,6 +99,9 @@ class ExecutionPlan:
     :param near_m: distance within which the robot has reached the location.
     :param stuck_ns: time without movement after which the drive fails.
     :param work_ns: timeout of each work step.
+    :param step: the step of a transport; an approach has no work, and a pickup drives only if the
+        robot is not there.
+    :param heading: direction to face at the location, in rad; None for any.
     """
 
     works: tuple[str, ...] = ()
@@ -96,6 +111,8 @@ class ExecutionPlan:
     near_m: float = 0.5
     stuck_ns: int = 30 * SECOND
     work_ns: int = 600 * SECOND
+    step: str = ''
+    heading: float | None = None
 
 
 @value
@@ -111,6 +128,7 @@ class ExecutionInput:
     :param recovered_ns: when the navigator last started a recovery.
     :param taken_over: whether the navigator is executing another client's goal.
     :param drift_m: how far the task's object may be from the location by now.
+    :param walled: whether a wall is between the robot and the location, although it is near.
     """
 
     way_m: float | None
@@ -121,6 +139,7 @@ class ExecutionInput:
     recovered_ns: int = 0
     taken_over: bool = False
     drift_m: float = 0.0
+    walled: bool = False
 
 
 class TaskExecution:
@@ -136,7 +155,8 @@ class TaskExecution:
         self.result: ExecutionResult | None = None
         self.overdue = ''
         self.runaway = False
-        self._plan = plan
+        self._plan = replace(plan, works=(), stay_ns=0) if plan.step == APPROACH else plan
+        self._refused = False
         self._begun_ns = now_ns
         self._call = _NONE
         self._under_way = False
@@ -161,6 +181,11 @@ class TaskExecution:
     def under_way(self) -> int | None:
         """The call that is in progress."""
         return self._call if self._under_way else None
+
+    @property
+    def untouched(self) -> bool:
+        """Whether this is a pickup whose work has certainly not begun."""
+        return self._plan.step == PICKUP and (self._work_ns is None or self._refused)
 
     def follow(self) -> None:
         """Redirect the robot to the task's new location, unless the work has started."""
@@ -258,6 +283,7 @@ class TaskExecution:
                 # The task is done even if a stop was requested: the request came too late.
                 self.result = ExecutionResult(ExecutionOutcome.DONE)
             return
+        self._refused = self._call == DRIVE + 1 and end in (CallEnd.REJECTED, CallEnd.ROBOT_FAULT)
         text = f'{self._name()} {end.value}' + (f': {reason}' if reason else '')
         # An unreachable location counts against the task. A navigator that is not ready, or that an
         # operator took over, only concerns this robot.
@@ -273,16 +299,19 @@ class TaskExecution:
         """Start the next step; no call is active."""
         plan = self._plan
         if self._call == _NONE:
-            return self._begin(now_ns, DRIVE)
+            if plan.step != PICKUP or sight.way_m is None or sight.way_m > plan.near_m:
+                return self._begin(now_ns, DRIVE)
+            self._call = DRIVE
         if self._work_ns is None:
             if sight.way_m is None:
                 return []
             since_ns = now_ns - self._begun_ns
-            if sight.way_m > plan.near_m:
+            if sight.way_m > plan.near_m or sight.walled:
                 if self._resends < RESENDS_MAX:
                     self._resends += 1
                     return self._begin(now_ns, DRIVE)
                 reason = f'the navigator has ended {sight.way_m:.1f} m from the place'
+                reason += ', behind a wall' * sight.walled
                 self._come_to(ExecutionOutcome.FAILED, reason, now_ns)
                 return []
             if since_ns < plan.opens_ns or sight.way_m + sight.drift_m > plan.near_m:

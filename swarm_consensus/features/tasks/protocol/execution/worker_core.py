@@ -6,8 +6,9 @@ from collections.abc import Callable
 from dataclasses import replace
 import functools
 import math
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
+from swarm_consensus.features.tasks.protocol.execution.arrival import standing_place
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, TaskRefusal
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     DRIVE,
@@ -22,6 +23,10 @@ from swarm_consensus.features.tasks.protocol.execution.execution import (
 )
 from swarm_consensus.features.tasks.protocol.execution.motion import MotionHistory, RobotLocation
 from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Place, Told
+from swarm_consensus.features.tasks.protocol.itinerary import APPROACH, PICKUP
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.site.graph.roadmap import Roadmap
 
 TAKEN_OVER = 'another client has sent the robot a navigation goal'
 RUNAWAY = 'the robot moved on after its navigation goal was cancelled or lost'
@@ -58,6 +63,7 @@ class _Run:
     def __init__(self, now_ns: int, place: Place, plan: ExecutionPlan, work: StartWork) -> None:
         self.execution = TaskExecution(plan, now_ns)
         self.near_m = plan.near_m
+        self.heading, self.step = plan.heading, plan.step
         self.work = work
         self.cancels: dict[int, Callable[[], object]] = {}
         self.place = self.goal = place
@@ -74,11 +80,16 @@ class WorkerCore:
     """
     One robot's worker. Call `locate` and `step` periodically, also without a task.
 
+    :param roadmap: the site, if there is one. The robot then stands next to a place that is in an
+        obstacle, and has not arrived while a wall is in between.
     :ivar located: the robot's pose, or the reason why it is unknown.
     :ivar gate_hold: why the gate must block the robot's velocities, or ''.
     """
 
-    def __init__(self, now_ns: int, duty: Duty, driver: RobotDriver) -> None:
+    def __init__(
+        self, now_ns: int, duty: Duty, driver: RobotDriver, roadmap: Roadmap | None = None
+    ) -> None:
+        self._roadmap = roadmap
         self.duty = duty
         self.located: RobotLocation | str = 'it is starting'
         self.gate_hold = ''
@@ -136,19 +147,20 @@ class WorkerCore:
         self, now_ns: int, place: Place, plan: ExecutionPlan, work: StartWork
     ) -> ExecutionResult | None:
         """Start a task; return its result if the robot refuses it."""
+        untouched = plan.step == PICKUP
         if refusal := self.refusal(now_ns):
             # The swarm may still assign tasks for up to a second, until it learns of the refusal.
-            return ExecutionResult(ExecutionOutcome.HANDED_BACK, refusal.text)
+            return ExecutionResult(ExecutionOutcome.HANDED_BACK, refusal.text, untouched)
         if self._driver.taken_over:
             # A mission may have just sent a goal; refuse tasks while it controls the robot.
             self.duty.went_wrong(now_ns, TAKEN_OVER)
-            return ExecutionResult(ExecutionOutcome.HANDED_BACK, TAKEN_OVER)
-        self._run, self._stepped_ns = _Run(now_ns, place, plan, work), now_ns
+            return ExecutionResult(ExecutionOutcome.HANDED_BACK, TAKEN_OVER, untouched)
+        self._run, self._stepped_ns = _Run(now_ns, self._stand(place), plan, work), now_ns
         return None
 
     def move(self, now_ns: int, place: Place) -> None:
         """Record the place of the task; it changes when the task's object moves."""
-        run = self._run
+        run, place = self._run, self._stand(place)
         if run is None or place == run.place:
             return
         interval_ns = min(max(now_ns - run.place_ns, PLACE_LAG_NS // 2), PLACE_PERIOD_NS)
@@ -185,7 +197,8 @@ class WorkerCore:
         if run is None or run.execution.result is None:
             return None
         self._run = None
-        return self._report(now_ns, run, run.execution.result)
+        result = self._report(now_ns, run, run.execution.result)
+        return replace(result, untouched=run.execution.untouched)
 
     def _count_stall(self, now_ns: int, driving: bool) -> None:
         if self._motion.moved_ns > self._stalled_at_ns:
@@ -194,6 +207,16 @@ class WorkerCore:
             self._stalled_ns += now_ns - self._stepped_ns
             self._stalled_at_ns = now_ns
         self._stepped_ns = now_ns
+
+    def _stand(self, place: Place) -> Place:
+        found = None if self._roadmap is None else standing_place(self._roadmap, place[:2])
+        return place if found is None else (*found, place[2])
+
+    def _walled(self, run: _Run) -> bool:
+        if self._roadmap is None or isinstance(self.located, str):
+            return False
+        ends = (self.located.x_m, self.located.y_m), run.place[:2]
+        return math.dist(*ends) <= run.near_m and not self._roadmap.floor.in_sight(*ends)
 
     def _sight(self, now_ns: int, run: _Run) -> ExecutionInput:
         at = self.located
@@ -206,6 +229,7 @@ class WorkerCore:
             recovered_ns=self._driver.recovered_ns,
             taken_over=self._driver.taken_over,
             drift_m=run.drift_m(now_ns),
+            walled=self._walled(run),
         )
 
     def _start(self, now_ns: int, run: _Run, call: int) -> None:
@@ -218,11 +242,12 @@ class WorkerCore:
             dx, dy = run.place[0] - self.located.x_m, run.place[1] - self.located.y_m
             # Face the direction of travel; a robot that is already there keeps its heading.
             yaw = self.located.yaw if math.hypot(dx, dy) < run.near_m else math.atan2(dy, dx)
-        self._driver.drive(now_ns, run.place, yaw, told)
+        self._driver.drive(now_ns, run.place, yaw if run.heading is None else run.heading, told)
 
     def _report(self, now_ns: int, run: _Run, result: ExecutionResult) -> ExecutionResult:
         if result.outcome is ExecutionOutcome.DONE:
-            self.duty.went_well()
+            if run.step not in (APPROACH, PICKUP):
+                self.duty.went_well()
             self._stalled_ns = 0
             return result
         if self._held and not self.gate_hold:

@@ -37,6 +37,7 @@ class Robot:
         self.deaf_to_the_end = False
         self.stop_s: float | None = None
         self.asked = asyncio.Event()
+        self.steps: asyncio.Queue[Any] = asyncio.Queue()
         self._queue: asyncio.Queue[TaskOrder] = asyncio.Queue()
 
     def order(
@@ -49,6 +50,10 @@ class Robot:
     async def _orders(self) -> AsyncIterator[TaskOrder]:
         while True:
             yield await self._queue.get()
+
+    async def _steps(self) -> AsyncIterator[Any]:
+        while True:
+            yield await self.steps.get()
 
     async def _tell(self, state: WorkerState) -> None:
         self.told.append(state.on_duty)

@@ -1,0 +1,250 @@
+"""
+Itineraries: the places of tasks, and where the load of a transport is.
+
+A transport runs in three steps, each under its own award: approach, pickup and dropoff. The entry
+that awards the pickup also records that the robot may have the load, so no pickup can begin
+unnoticed. Only that robot's report or a person takes this back. docs/wire.md specifies the rules.
+"""
+
+from __future__ import annotations
+
+from enum import IntEnum
+from typing import Annotated, Self
+
+from swarm_consensus.core.base.bounds import Bounds, Kinds
+from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.state.replicated_type import (
+    OperationCommand,
+    OperationOutcome,
+    ReplicatedType,
+)
+from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
+from swarm_consensus.features.tasks.protocol.allocation.values import (
+    CAPABILITIES_MAX,
+    ID_CHARACTERS_MAX,
+    NUMBER_MAX,
+)
+from swarm_consensus.features.tasks.protocol.operations import (
+    REASON_CHARACTERS_MAX,
+    AddTask,
+    TaskResult,
+    TaskResultStatus,
+)
+
+ITINERARY_FORMAT = 20
+# The capability that every transport needs; workers of older releases do not have it.
+TRANSPORT = 'swarm_consensus/transport'
+APPROACH, PICKUP, DROPOFF = 'approach', 'pickup', 'dropoff'
+# Why a worker refuses a pickup whose approach it has not made: its predecessor may have begun it.
+REPEATED_PICKUP = 'the worker was restarted during the pickup'
+
+_Id = Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)]
+
+
+@value
+class TaskPlace:
+    """
+    A place of a task; the fields are those of msg/TaskPlace.msg.
+
+    :raises AllocationError: a field is invalid.
+    """
+
+    x: float
+    y: float
+    z: float = 0.0
+    location: _Id = ''
+    has_heading: bool = False
+    heading: float = 0.0
+
+    def __post_init__(self) -> None:
+        if not all(abs(each) <= NUMBER_MAX for each in (*self.position, self.heading)):
+            raise AllocationError(f'a place needs numbers within {NUMBER_MAX:g} of 0')
+        if len(self.location) > ID_CHARACTERS_MAX:
+            raise AllocationError(f'a location has at most {ID_CHARACTERS_MAX} characters')
+
+    @property
+    def position(self) -> tuple[float, float, float]:
+        """The coordinates."""
+        return self.x, self.y, self.z
+
+    @property
+    def title(self) -> str:
+        """The name, or else the coordinates."""
+        return self.location or f'({self.x:.1f}, {self.y:.1f})'
+
+
+_Places = Annotated[tuple[TaskPlace, ...], Bounds(length_max=2)]
+
+
+class LoadState(IntEnum):
+    """Where a load is; the numbers are used in snapshots and in msg/TaskItinerary.msg."""
+
+    WAITING = 0
+    PICKING_UP = 1
+    ON_ROBOT = 2
+    DELIVERED = 3
+    ABANDONED = 4
+
+
+@value
+class Itinerary:
+    """The places of a task and the state of its load; see msg/TaskItinerary.msg."""
+
+    task: _Id
+    places: _Places
+    priority: int = 0
+    load: LoadState = LoadState.WAITING
+    carrier: _Id = ''
+    since: int = 0
+    cancelled: bool = False
+
+    @property
+    def transport(self) -> bool:
+        """Whether the task has a load."""
+        return len(self.places) == 2
+
+    @property
+    def carried(self) -> bool:
+        """Whether the load is, or may be, on the carrier."""
+        return self.load in (LoadState.PICKING_UP, LoadState.ON_ROBOT)
+
+    @property
+    def step(self) -> str:
+        """The current step of a transport; empty for other tasks."""
+        return (APPROACH, PICKUP, DROPOFF)[min(self.load, 2)] if self.transport else ''
+
+    @property
+    def place(self) -> TaskPlace:
+        """The place of the current step."""
+        return self.places[self.step == DROPOFF]
+
+    @property
+    def resumable(self) -> bool:
+        """Whether the carrier may continue without a person."""
+        return self.load is LoadState.ON_ROBOT and not self.cancelled
+
+
+@value
+class AddTaskWithPlaces:
+    """
+    Operation that adds a task with an itinerary; see srv/AddTaskWithPlaces.srv.
+
+    :raises AllocationError: the places do not fit the task.
+    """
+
+    add: AddTask
+    places: _Places
+    data: bytes = b''
+    priority: Annotated[int, Bounds(maximum=255)] = 0
+
+    def __post_init__(self) -> None:
+        task, count = self.add.task, len(self.places)
+        if count not in (1, 2):
+            raise AllocationError(f"task '{task.task}' has {count} places, give 1 or 2")
+        if count == 2 and (task.robots != 1 or len(task.capabilities) >= CAPABILITIES_MAX):
+            raise AllocationError(
+                f"transport '{task.task}' takes one robot, and at most {CAPABILITIES_MAX - 1} "
+                'capabilities'
+            )
+
+
+class LoadResolution(IntEnum):
+    """What a person says about a load; see srv/ResolveTransport.srv."""
+
+    AT_PICKUP = 1
+    AT_PLACE = 2
+    DELIVERED = 3
+    GIVE_UP = 4
+    ON_ROBOT = 5
+
+
+@value
+class ResolveTransport:
+    """Operation that settles where the load of a waiting transport is."""
+
+    task: _Id
+    resolution: LoadResolution
+    place: TaskPlace = TaskPlace(0.0, 0.0)
+    reason: Annotated[str, Bounds(length_max=REASON_CHARACTERS_MAX)] = ''
+
+
+ItineraryOperation = AddTaskWithPlaces | ResolveTransport
+
+
+@value
+class ItineraryCommand(OperationCommand):
+    """Log command for one operation on an itinerary."""
+
+    operation: Annotated[ItineraryOperation, Kinds(((1, AddTaskWithPlaces), (2, ResolveTransport)))]
+
+
+@value
+class ItineraryOutcome(OperationOutcome):
+    """Result of an `ItineraryCommand`."""
+
+    result: TaskResult
+
+    @property
+    def status(self) -> TaskResultStatus:
+        """The status of the result."""
+        return self.result.status
+
+
+@value
+class ItineraryImage:
+    """State image of the itineraries, sorted by task."""
+
+    rows: tuple[Itinerary, ...]
+
+
+class ItineraryTable(ReplicatedType):
+    """
+    Replicated itineraries; the task book changes them.
+
+    :ivar rows: the itineraries, by task.
+    :ivar loads: the task whose load each robot has, or may have.
+    """
+
+    command = ItineraryCommand
+    outcome = ItineraryOutcome
+    image = ItineraryImage
+
+    def __init__(self) -> None:
+        self.rows: dict[str, Itinerary] = {}
+        self.loads: dict[str, str] = {}
+
+    def put(self, row: Itinerary) -> None:
+        """Add or replace an itinerary."""
+        if (before := self.rows.get(row.task)) is not None and before.carried:
+            del self.loads[before.carrier]
+        self.rows[row.task] = row
+        if row.carried:
+            self.loads[row.carrier] = row.task
+
+    def expired(self, index: int) -> ItineraryOutcome:
+        """Return the outcome of a command whose result has expired."""
+        return ItineraryOutcome(TaskResult(TaskResultStatus.SESSION_EXPIRED, index))
+
+    def to_image(self) -> ItineraryImage | None:
+        """Return the state image, or None if there are no itineraries."""
+        rows = tuple([row for _, row in sorted(self.rows.items())])
+        return ItineraryImage(rows) if rows else None
+
+    @classmethod
+    def restored(cls, image: ItineraryImage, index: int) -> Self:
+        """
+        Restore the table from an image.
+
+        :raises ImageError: the image is inconsistent.
+        """
+        self = cls()
+        for row in image.rows:
+            if (
+                not row.places
+                or row.task in self.rows
+                or (row.carried and row.carrier in self.loads)
+            ):
+                raise ImageError(f"the itinerary of task '{row.task}' is invalid")
+            self.put(row)
+        return self
