@@ -52,6 +52,7 @@ MODULES = {
     'models': 'bench.features.models.models',
     'missions': 'bench.features.missions.missions',
     'search': 'bench.search',
+    'site': 'bench.features.site.site',
 }
 OUTPUT = Path('build/bench.json')
 BUSY_SHARE = 0.5

@@ -23,7 +23,7 @@ from swarm_consensus.features.site.graph.waypoints import MICROMETRES, WaypointG
 # The length of the edge to each neighbour, by node.
 _Links = dict[int, dict[int, int]]
 # Neighbouring waypoints get a link of their own if the graph is this much longer than the floor.
-_DETOUR_PERCENT = 150
+_DETOUR_PERCENT = 170
 
 
 def build_graph(floor: FloorGrid, radius: float, margin: float) -> WaypointGraph:
@@ -116,9 +116,12 @@ def _add_bends(field: ClearanceField, nodes: Ints, links: _Links) -> None:
 
 
 def _straighten(field: ClearanceField, trail: Ints) -> list[int]:
-    """Return few nodes of a trail, such that the lines between them keep its clearance."""
+    """Return few nodes of a trail, such that the robot fits on the lines between them."""
     needed = max(min(int(field.values[trail].min()), field.lane) - FINE, field.radius)
     bends = [int(trail[0])]
+    # A bend excludes its neighbours, which is worse than a line that is close to a wall.
+    if field.along(trail[:1], trail[-1:])[0] >= field.radius:
+        return [*bends, int(trail[-1])]
     while len(trail) > 1:
         clear = field.along(np.full(len(trail), trail[0]), trail) >= needed
         trail = trail[np.flatnonzero(clear)[-1] :]

@@ -17,7 +17,7 @@ from swarm_consensus.features.site.graph.route_graph import parse_route_graph
 from swarm_consensus.features.site.graph.waypoints import MICROMETRES, WaypointGraph
 
 # The version of the algorithm and of the file.
-VERSION = 1
+VERSION = 2
 
 
 def default_cache() -> Path:

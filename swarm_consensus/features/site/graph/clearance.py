@@ -55,7 +55,7 @@ class ClearanceField:
         if height * self.width > NODES_MAX:
             raise ValueError(
                 f'the floor of {size} m is too large for a resolution of {floor.resolution:g} m '
-                f'and a radius of {radius:g} m; check `resolution`, crop the map or use a coarser one'
+                f'and a radius of {radius:g} m; check `resolution`, or crop the map'
             )
         self._corner = np.array([columns[0], rows[0]]) * floor.resolution - border * self.step
         fine = np.pad(free.repeat(split, 0).repeat(split, 1), border + 1)

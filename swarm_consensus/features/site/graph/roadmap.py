@@ -9,7 +9,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 from scipy.sparse import csr_matrix
-from scipy.sparse.csgraph import dijkstra
+from scipy.sparse.csgraph import connected_components, dijkstra
 from scipy.spatial import KDTree
 
 from swarm_consensus.features.site.graph.grid import FloorGrid, Point, digest_of
@@ -65,13 +65,20 @@ class Roadmap:
         """
         Return waypoints on which robots can all stay at once.
 
-        :param keep_free: locations, which remain free and reachable.
+        :param keep_free: locations, which remain free and reachable. Spots are in the regions of
+            the locations, or else in the largest region.
         :param corridors: add spots in corridors that have several lanes, after the others.
         """
         kept: set[int] = set()
+        regions = connected_components(self._reverse, connection='strong')[1]
+        used = []
         for point in keep_free:
-            kept.update(self.entries(point)[:1])
+            kept.update(entry := self.entries(point)[:1])
+            used += regions[entry].tolist()
             kept.update(self._tree.query_ball_point(point, 1.5 * self.graph.spacing + 1e-7))
+        kept.update(
+            np.flatnonzero(~np.isin(regions, used or np.bincount(regions).argmax())).tolist()
+        )
         return find_parking_spots(self.graph, kept, corridors=corridors)
 
     def _point(self, waypoint: int) -> Point:

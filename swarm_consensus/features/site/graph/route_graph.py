@@ -48,9 +48,8 @@ def parse_route_graph(text: bytes, floor: FloorGrid, radius: float, margin: floa
     spacing = round((2 * radius + margin) * MICROMETRES)
     numbers: dict[tuple[int, int], int] = {}
     edges = set()
-    for a, b in _lines(text, floor):
-        if floor.clearance_along(a, b, radius) < radius:
-            continue
+    blocked = set(blocked_edges(text, floor, radius))
+    for a, b in (line for line in _lines(text, floor) if line not in blocked):
         ax, ay, bx, by = (round(each * MICROMETRES) for each in (*a, *b))
         count = max(1, math.isqrt((bx - ax) ** 2 + (by - ay) ** 2) // (spacing + 2))
         # Both directions of an edge get the same waypoints.
@@ -68,6 +67,11 @@ def parse_route_graph(text: bytes, floor: FloorGrid, radius: float, margin: floa
     kinds = classify(field, CentreLines(field), nodes)
     offsets = np.array(list(numbers), np.int64)
     return WaypointGraph(offsets, pairs, kinds, (0.0, 0.0, 0.0), spacing / MICROMETRES, given=True)
+
+
+def blocked_edges(text: bytes, floor: FloorGrid, radius: float) -> list[tuple[Point, Point]]:
+    """Return the ends of each edge of a route graph that has no room for the robot."""
+    return [(a, b) for a, b in _lines(text, floor) if floor.clearance_along(a, b, radius) < radius]
 
 
 def _lines(text: bytes, floor: FloorGrid) -> list[tuple[Point, Point]]:

@@ -43,7 +43,9 @@ def unreachable_floor(roadmap: Roadmap, start: Point | None = None) -> Mask:
 def narrow_passages(roadmap: Roadmap, start: Point | None = None) -> list[NarrowPassage]:
     """Return the widest passage to each region that adjoins that of `start` and is cut off."""
     field, regions, own = _regions(roadmap, start)
-    territories = Territories(field, regions, range(field.radius // FINE * FINE, 0, -FINE))
+    # Gaps of less than half the radius are cracks in the scanned walls, not passages.
+    levels = range(field.radius // FINE * FINE, field.radius // 4 - 1, -FINE)
+    territories = Territories(field, regions, levels)
     found = []
     for first, second, a, b in territories.crossings(field.radius):
         if own in (first, second):

@@ -1,0 +1,66 @@
+"""How far a fleet drives with bids by path distance, against bids by straight line."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy as np
+
+from bench.features.site.maps import RADIUS_M
+from bench.rows import row
+from swarm_consensus.features.site.graph.cache import load_roadmap
+from swarm_consensus.features.site.graph.grid import FloorGrid
+from swarm_consensus.features.site.graph.roadmap import Roadmap
+from swarm_consensus.features.tasks.protocol.allocation.distances import STRAIGHT, TaskDistances
+from swarm_consensus.features.tasks.protocol.allocation.field import OpenTasks
+from swarm_consensus.features.tasks.protocol.allocation.greedy import sequential_greedy
+from swarm_consensus.features.tasks.protocol.allocation.scoring import RuleScoring, ScoringSetting
+from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.site_distances import SiteDistances
+
+GOALS = {'office_walls': 8, 'maze-32-32-2': 25}
+ROBOTS, TASKS, OPEN, BUNDLE, SEEDS = 5, 100, 15, 5, 5
+
+
+def driven_m(roadmap: Roadmap, points: list[list[float]], distances: TaskDistances) -> float:
+    """Return the distance for all tasks, of which OPEN wait at a time; CBBA allocates the same."""
+    robots = {f'r{n}': (0.0, (x, y)) for n, (x, y) in enumerate(points[:ROBOTS])}
+    tasks = [Task(f't{n}', x, y) for n, (x, y) in enumerate(points[ROBOTS:])]
+    scoring, now_s, total_m = RuleScoring(ScoringSetting()), 0.0, 0.0
+    while tasks:
+        workers = [
+            Worker(name, *at, free_in_s=max(0.0, free_s - now_s))
+            for name, (free_s, at) in robots.items()
+        ]
+        field = OpenTasks(tasks[:OPEN], distances)
+        bundles = sequential_greedy(field, workers, scoring, BUNDLE, now_s).bundles
+        name = min((each for each in robots if bundles[each]), key=lambda each: robots[each][0])
+        task = field.tasks[field.places[bundles[name].path[0]]]
+        tasks.remove(task)
+        way_m = roadmap.distance(robots[name][1], (task.x_m, task.y_m))
+        now_s, total_m = max(now_s, robots[name][0]), total_m + way_m
+        robots[name] = now_s + way_m, (task.x_m, task.y_m)
+    return total_m
+
+
+def driving_rows(floors: dict[str, FloorGrid]) -> list[dict[str, Any]]:
+    """Measure those of the floors that have a goal, with tasks at random waypoints."""
+    rows = []
+    for name in sorted(GOALS.keys() & floors.keys()):
+        roadmap = load_roadmap(floors[name], RADIUS_M)
+        by_path, points = SiteDistances(roadmap), roadmap.graph.points
+        # The graph also covers closed rooms; take the largest region.
+        ways = by_path.rows(np.pad(points, ((0, 0), (0, 1))), inbound=False)
+        regions = [ways((x, y, 0.0)) < 1e9 for x, y in points[:: len(points) // 8].tolist()]
+        points = points[max(regions, key=np.count_nonzero)]
+        runs = [
+            np.random.default_rng(seed).choice(points, ROBOTS + TASKS).tolist()
+            for seed in range(SEEDS)
+        ]
+        path_m, straight_m = (
+            sum(driven_m(roadmap, run, each) for run in runs) for each in (by_path, STRAIGHT)
+        )
+        saved = 100 * (1 - path_m / straight_m)
+        title = f'{name}: less driving than with bids by straight line'
+        rows.append(row(title, saved, '%', 'higher', GOALS[name]))
+    return rows
