@@ -10,6 +10,7 @@ import math
 from pathlib import Path
 import statistics
 import sys
+import time
 from typing import TYPE_CHECKING
 
 from swarm_consensus.cli._support.dashboard_flag import (
@@ -23,6 +24,8 @@ if TYPE_CHECKING:
     from swarm_consensus.core.processes.child_process import ProcessCommand
     from swarm_consensus.core.settings.swarm import Swarm
     from swarm_consensus.examples.demo.search.mission import Search
+    from swarm_consensus.features.site.site import Site
+    from swarm_consensus.simulation.fleet.fleet import KinematicFleet
     from swarm_consensus.simulation.in_process import InProcessSwarm
 
 GROUP = 'try'
@@ -81,7 +84,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         '--seconds',
         type=seconds,
-        help='virtual run time with a file (default: 30), or time limit of a search (default: 240)',
+        help='virtual run time with a file (default: 30, or 300 with a site), or time limit of a '
+        'search (default: 240)',
     )
     parser.add_argument('--objects', type=int, help='number of objects (default: 8)')
     parser.add_argument(
@@ -228,7 +232,10 @@ def _gazebo(arguments: argparse.Namespace) -> int:
 
 @contextmanager
 def _watched(
-    arguments: argparse.Namespace, swarm: InProcessSwarm, search: Search | None = None
+    arguments: argparse.Namespace,
+    swarm: InProcessSwarm,
+    search: Search | None = None,
+    fleet: KinematicFleet | None = None,
 ) -> Iterator[None]:
     """Serve a dashboard for an in-process swarm if the flag is given, and print its address."""
     if not arguments.dashboard:
@@ -238,11 +245,17 @@ def _watched(
     if not 0.01 <= factor < math.inf:
         raise ValueError(f'--factor is {factor:g}, give a number from 0.01 up')
     port = dashboard_port()
-    from swarm_consensus.cli._support.simulation_dashboard import search_scene, watched_simulation
+    from swarm_consensus.cli._support.simulation_dashboard import (
+        fleet_survey,
+        search_scene,
+        watched_simulation,
+    )
     from swarm_consensus.views.console.scene import SimulationScene
 
     survey = SimulationScene if search is None else partial(search_scene, search)
-    with watched_simulation(swarm, port, factor, survey) as address:
+    with watched_simulation(
+        swarm, port, factor, fleet_survey(fleet) if fleet else survey
+    ) as address:
         print(f'dashboard: {address} (read only; it ends with the run)', flush=True)
         yield
 
@@ -286,6 +299,7 @@ def _search(arguments: argparse.Namespace) -> int:
 def _file(arguments: argparse.Namespace) -> int:
     from swarm_consensus.core.base.garbage import tamed_garbage_collector
     from swarm_consensus.core.settings.swarm_file import load_swarm
+    from swarm_consensus.features.site.settings import SiteSettings
     from swarm_consensus.simulation.in_process import InProcessSwarm
     from swarm_consensus.simulation.robot_settings import resized, settings_of
     from swarm_consensus.simulation.synthetic_beliefs import watch
@@ -294,6 +308,8 @@ def _file(arguments: argparse.Namespace) -> int:
     if arguments.robots is not None:
         swarm = resized(swarm, arguments.robots)
     settings = settings_of(swarm)
+    if site := settings[0].config.of(SiteSettings).site:
+        return _shift(arguments, site)
     robots = InProcessSwarm(settings, _seed(arguments), loss=arguments.loss or 0.0)
     with _watched(arguments, robots), tamed_garbage_collector():
         report = watch(
@@ -317,3 +333,31 @@ def _file(arguments: argparse.Namespace) -> int:
     if report.contradictions:
         print(f'FAULT: robots reported different answers on {report.contradictions} objects')
     return 1 if report.contradictions else 0
+
+
+def _shift(arguments: argparse.Namespace, site: Site) -> int:
+    from swarm_consensus.core.base.garbage import tamed_garbage_collector
+    from swarm_consensus.simulation.fleet.shift import TransportShift
+
+    _refuse(arguments, 'objects moving', 'has no effect on a site without --ros or --gazebo')
+    swarm = _swarm(arguments, arguments.file)
+    shift = TransportShift(swarm, site, loss=arguments.loss or 0.0)
+    robots, seconds, began_s = shift.swarm, arguments.seconds or 300.0, time.perf_counter()
+    half, code = len(robots.robots) // 2, 0
+    with _watched(arguments, robots, fleet=shift.fleet), tamed_garbage_collector():
+        try:
+            robots.run(seconds / 3)
+            if arguments.split:
+                robots.radio.split([robots.robots[:half], robots.robots[half:]])
+            robots.run(seconds / 3)
+            robots.radio.heal()
+            robots.run(seconds / 3)
+        except KeyboardInterrupt:
+            code = 130
+    real_s = time.perf_counter() - began_s
+    print(
+        f'{len(robots.robots)} robots of {swarm.name}, {robots.now_s:.1f} s in {real_s:.1f} s: '
+        f'{robots.now_s / real_s:.1f} times real time'
+    )
+    print(*shift.lines(), sep='\n')
+    return code or (0 if shift.done and not shift.failed else 1)

@@ -15,15 +15,19 @@ from aiohttp import web
 
 from swarm_consensus.cli._support.dashboard_flag import HOST
 from swarm_consensus.cli._support.simulation_source import SimulationSource, object_lines
+from swarm_consensus.core.geometry.occupancy import OCCUPIED
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.simulation.in_process import SLOT_NS, InProcessSwarm
+from swarm_consensus.simulation.nav2.course import Polyline
 from swarm_consensus.views.console.panel import Panel
 from swarm_consensus.views.console.scene import SimulationScene
+from swarm_consensus.views.fleet_map.floor import floor_of_grid
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.server import Dashboard, Settings
 
 if TYPE_CHECKING:
     from swarm_consensus.examples.demo.search.mission import Search
+    from swarm_consensus.simulation.fleet.fleet import KinematicFleet
 
 STEP_NS = SECOND // 4
 # The server waits this long for the interpreter after each system call. The default is 5 ms.
@@ -105,4 +109,20 @@ def search_scene(search: Search) -> SimulationScene:
         ),
         objects=object_lines(mapper.sharing),
         workers=tuple(robots),
+    )
+
+
+def fleet_survey(fleet: KinematicFleet) -> Callable[[], SimulationScene]:
+    """Return a function for the state of a fleet, with the true poses."""
+    grid = fleet.floor.walls
+    floor = floor_of_grid(grid.walls.astype('int8') * OCCUPIED, grid.resolution, grid.origin)
+    return lambda: SimulationScene(
+        poses={name: robot.body.at for name, robot in fleet.robots.items()},
+        routes={
+            name: (robot.body.at[:2], *robot.nav2.course.waypoints)
+            for name, robot in fleet.robots.items()
+            if isinstance(robot.nav2.course, Polyline)
+        },
+        workers=tuple(name for name, robot in fleet.robots.items() if robot.on_duty),
+        floor=floor,
     )

@@ -1,81 +1,69 @@
-"""An occupancy grid as a round robot sees it: where it fits, and the shortest paths."""
+"""The floor that simulated robots share: its walls, its bodies, and the contacts between them."""
 
 from __future__ import annotations
 
-from functools import lru_cache
 import math
+from typing import TYPE_CHECKING
 
 import numpy as np
-from numpy.typing import NDArray
 from scipy.ndimage import distance_transform_edt
-from scipy.sparse import coo_matrix
-from scipy.sparse.csgraph import dijkstra
 
-from swarm_consensus.core.geometry.occupancy import FREE
+from swarm_consensus.features.site.graph.grid import FloorGrid
+from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.simulation.nav2.course import Place
 
-# The radius of a robot, and the distance that its paths keep from walls.
-RADIUS_M, CLEAR_M = 0.2, 0.35
-# Spacing of the waypoints; less than 2 * CLEAR_M, so that no step crosses a wall.
-SPACING_M = 0.2
-# A path starts and ends at most this far from a waypoint, as with Nav2's default planner.
-TOLERANCE_M = 0.5
-GOALS_CACHED = 64
+if TYPE_CHECKING:
+    from swarm_consensus.simulation.fleet.body import KinematicBody
+
+# A contact has ended once the gap is this wide.
+PARTED_M = 0.1
 
 
-class DrivableFloor:
+class SharedFloor:
     """
-    A map with its origin at the lower left corner.
+    The true state of a site.
 
-    :param cells: the values of `nav_msgs/OccupancyGrid`, bottom row first.
-    :raises ValueError: the cells are too large, or a robot fits nowhere.
+    :ivar walls: the floor without its keepout mask, which no robot can touch or see.
+    :ivar bodies: the bodies that block each other.
     """
 
-    def __init__(self, cells: NDArray[np.int8], cell_m: float) -> None:
-        if not 0.0 < cell_m <= SPACING_M:
-            raise ValueError(f'cell_m is {cell_m:g}, must be above 0 and at most {SPACING_M:g}')
-        self._cell_m = cell_m
-        self._clearance = distance_transform_edt(np.pad(cells == FREE, 1), cell_m)[1:-1, 1:-1]
-        stride = int(SPACING_M / cell_m + 1e-6)
-        free = self._clearance[::stride, ::stride] > CLEAR_M
-        rows, columns = np.nonzero(free)
-        if not len(rows):
-            raise ValueError(f'the map has no free cell that is {CLEAR_M:g} m from all walls')
-        self._points = (np.stack([columns, rows], axis=1) * stride + 0.5) * cell_m
-        index = np.full((free.shape[0] + 1, free.shape[1] + 1), -1)
-        index[rows, columns] = np.arange(len(rows))
-        steps = (0, 1), (1, 0), (1, 1), (1, -1)
-        ends = np.concatenate([index[rows + up, columns + right] for up, right in steps])
-        starts, ends = np.tile(np.arange(len(rows)), len(steps))[ends >= 0], ends[ends >= 0]
-        lengths = np.hypot(*(self._points[starts] - self._points[ends]).T)
-        graph = coo_matrix((lengths, (starts, ends)), shape=(len(rows), len(rows))).tocsr()
-        # For a goal, the next waypoint from each waypoint; negative at the goal or without a path.
-        self._toward = lru_cache(GOALS_CACHED)(
-            lambda goal: dijkstra(graph, False, goal, return_predecessors=True)[1]
-        )
+    def __init__(self, roadmap: Roadmap) -> None:
+        self.roadmap, self.radius_m, grid = roadmap, roadmap.radius, roadmap.floor
+        self.walls = FloorGrid(grid.walls, grid.resolution, grid.origin, None)
+        # The distance from each cell to the nearest wall; the exact query is too slow here.
+        self._cells = distance_transform_edt(np.pad(~grid.walls, 1)).astype(np.float32)
+        self.bodies: list[KinematicBody] = []
+        self.wall_contacts = self.robot_contacts = 0
+        self._touching: set[frozenset[KinematicBody | None]] = set()
 
-    def contains(self, place: Place) -> bool:
-        """Return whether a position is within the bounds of the map."""
-        rows, columns = self._clearance.shape
-        return bool(0 <= place[0] / self._cell_m < columns and 0 <= place[1] / self._cell_m < rows)
+    def wall_m(self, place: Place) -> float:
+        """Return the distance to the nearest wall; near a corner it is exact to 0.2 cells."""
+        if not self.walls.contains(place):
+            return 0.0
+        x, y = self.walls.local(place)
+        (column, right), (row, up) = divmod(x + 0.5, 1.0), divmod(y + 0.5, 1.0)
+        (a, b), (c, d) = self._cells[
+            int(row) : int(row) + 2, int(column) : int(column) + 2
+        ].tolist()
+        cells = (a + (b - a) * right) * (1.0 - up) + (c + (d - c) * right) * up
+        return float(cells - 0.5) * self.walls.resolution
 
-    def fits(self, place: Place) -> bool:
-        """Return whether a robot can stand at a position."""
-        column, row = (int(each / self._cell_m) for each in place)
-        return self.contains(place) and bool(self._clearance[row, column] >= RADIUS_M)
+    def near(self, body: KinematicBody, range_m: float) -> list[KinematicBody]:
+        """Return the other bodies whose centre is within a range of a body's."""
+        x_m, y_m, _ = body.at
+        return [
+            each
+            for each in self.bodies
+            if math.hypot(each.at[0] - x_m, each.at[1] - y_m) < range_m and each is not body
+        ]
 
-    def path(self, start: Place, goal: Place) -> list[Place] | None:
-        """Return the start and the waypoints to the goal, or None if there is no path."""
-        here, there = self._nearest(start), self._nearest(goal)
-        if here is None or there is None or not self.fits(start):
-            return None
-        toward, route = self._toward(there), [here]
-        while toward[route[-1]] >= 0:
-            route.append(toward[route[-1]])
-        if route[-1] != there:
-            return None
-        return [start, *map(tuple, self._points[route[1:] or route].tolist())]
-
-    def _nearest(self, place: Place) -> int | None:
-        nearest = int(np.square(self._points - place).sum(axis=1).argmin())
-        return nearest if math.dist(self._points[nearest], place) <= TOLERANCE_M else None
+    def touch(self, body: KinematicBody, other: KinematicBody | None, gap_m: float) -> bool:
+        """Return whether a body touches another one or a wall (None); count each contact once."""
+        pair = frozenset((body, other))
+        if gap_m > PARTED_M:
+            self._touching.discard(pair)
+        elif gap_m < 0.0 and pair not in self._touching:
+            self._touching.add(pair)
+            self.wall_contacts += other is None
+            self.robot_contacts += other is not None
+        return gap_m < 0.0

@@ -59,7 +59,16 @@ class Polyline:
             self._ahead.pop()
         (x_m, y_m), beyond_m = self._ahead[-1]
         self.left_m = beyond_m + math.dist(pose[:2], (x_m, y_m))
-        off = math.remainder(math.atan2(y_m - pose[1], x_m - pose[0]) - pose[2], math.tau)
+        return self.toward(math.atan2(y_m - pose[1], x_m - pose[0]), pose)
+
+    @property
+    def waypoints(self) -> tuple[Place, ...]:
+        """The waypoints that are not passed yet."""
+        return tuple(point for point, _ in reversed(self._ahead))
+
+    def toward(self, yaw: float, pose: Pose) -> Velocity:
+        """Return the velocity for driving in a direction."""
+        off = math.remainder(yaw - pose[2], math.tau)
         return (self._speed_mps if abs(off) < math.pi / 4 else 0.0), turn_rate(off)
 
 

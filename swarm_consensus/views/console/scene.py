@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import field
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.views.fleet_map.floor import FloorPlan
 from swarm_consensus.views.values import ObjectLine
 
 
@@ -17,6 +18,7 @@ class SimulationScene:
     :param poses: (x, y, yaw in rad) by robot; empty if the simulation has no bodies.
     :param routes: remaining waypoints by robot.
     :param walls: axis-aligned boxes, as (x_min, y_min, x_max, y_max).
+    :param floor: a floor plan, instead of `walls`.
     :param objects: the shared object map; the snapshot has them too.
     :param workers: robots that are on duty for tasks.
     """
@@ -26,3 +28,4 @@ class SimulationScene:
     walls: tuple[tuple[float, float, float, float], ...] = ()
     objects: tuple[ObjectLine, ...] = ()
     workers: tuple[str, ...] = ()
+    floor: FloorPlan | None = None

@@ -47,7 +47,9 @@ class MapPanel(Panel):
         node.create_timer(FOLLOW_S, follow)
 
     def simulate(self, scene: SimulationScene) -> None:
-        if scene.walls != self._walls:
+        if scene.floor is not None:
+            self._fleet.floor = scene.floor
+        elif scene.walls != self._walls:
             self._walls = scene.walls
             self._fleet.floor = floor_of_walls(scene.walls) if scene.walls else None
         now_s = time.monotonic()

@@ -7,24 +7,23 @@ import math
 from random import Random
 
 import pytest
+from swarm_testing.floors import roadmap_of
 from swarm_testing.seeds import BASE
 
 from swarm_consensus.composition.swarm_file import parse_swarm
-from swarm_consensus.core.geometry.occupancy import grid_of_walls
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.tasks.messages import TaskChanged, TaskRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
-from swarm_consensus.simulation.fleet.floor import DrivableFloor
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.robot_settings import settings_of
 
 # Two rooms with a door. A closed pen stands in the left one, so its robot is near many tasks.
 PEN = [(2, 2, 3.2, 2.1), (2, 3.1, 3.2, 3.2), (2, 2, 2.1, 3.2), (3.1, 2, 3.2, 3.2)]
 WALLS = [*PEN, (5, 0, 5.1, 2.4), (5, 3.6, 5.1, 6)]
-FLOOR = DrivableFloor(*grid_of_walls(WALLS, (0, 0, 8, 6)))
+FLOOR = roadmap_of(WALLS, 8, 6)
 IN_PEN, DOOR = (2.6, 2.6), (5.05, 3.0)
 WALLED, RESTARTED, BLIND = 'robot_1', 'robot_2', 'robot_3'
 # A batch of tasks arrives in each period, so robots are sometimes busy and sometimes idle.
@@ -46,7 +45,7 @@ class Shift:
         starts = {name: (*self.place(), 0.0) for name in self.swarm.robots}
         if broken:
             starts[WALLED] = (*IN_PEN, 0.0)
-        self.fleet = KinematicFleet(self.swarm, FLOOR, starts)
+        self.fleet = KinematicFleet(self.swarm, FLOOR, starts, solid=False)
         self.records, self.found = {}, {}
         self.swarm.listen(self.on_output)
         self.swarm.run(5.0)
@@ -57,7 +56,7 @@ class Shift:
     def place(self):
         while True:
             place = self.random.uniform(0, 8), self.random.uniform(0, 6)
-            if FLOOR.path(place, DOOR):
+            if FLOOR.floor.clearance(place) > 0.3 and FLOOR.path(place, DOOR):
                 return place
 
     def later(self, seconds, action):
