@@ -13,9 +13,11 @@ from swarm_consensus.features.tasks.protocol.explanations import (
     TaskExplanation,
     WorkerSummary,
 )
+from swarm_consensus.features.tasks.protocol.itinerary import Itinerary
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 
 _IMPOSSIBLE = (
+    TaskCause.UNREACHABLE,
     TaskCause.NO_WORKER,
     TaskCause.NO_CAPABILITY,
     TaskCause.PAYLOAD,
@@ -33,6 +35,7 @@ class WorkExplanation(Answer):
     :param tasks: the tasks that have not ended, sorted by name.
     :param workers: all known workers, sorted by robot.
     :param more: whether more tasks follow; pass the last name as `after` to read them.
+    :param itineraries: the places and loads of the tasks that have a location or a destination.
     """
 
     _asked = 'the tasks'
@@ -43,6 +46,7 @@ class WorkExplanation(Answer):
     tasks: tuple[TaskExplanation, ...] = ()
     workers: tuple[WorkerSummary, ...] = ()
     more: bool = False
+    itineraries: tuple[Itinerary, ...] = ()
 
 
 async def if_available(asked: Awaitable[WorkExplanation]) -> WorkExplanation:

@@ -18,10 +18,8 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.features.tasks.protocol.explanations import UNKNOWN
 from swarm_consensus.features.tasks.protocol.operations import Award, TaskResult, TaskResultStatus
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
-from swarm_consensus.features.tasks.protocol.roster import distance_m
 from swarm_consensus.features.tasks.protocol.roster_values import DescribeAward
 from swarm_consensus.features.tasks.runtime.commands import TASKS
-from swarm_consensus.features.tasks.runtime.held_tasks import way_s
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 from swarm_consensus.features.tasks.settings import TaskSettings
 
@@ -102,7 +100,7 @@ class TaskClaims:
         bids = self.rivals.get(name, {}) | self._bidder.bids_for(name)
         others = [(robot, bid) for robot, bid in sorted(bids.items()) if robot not in winners]
         runner_up = max(others, key=lambda each: each[1], default=('', UNKNOWN))
-        reasons = bids[self._robot], distance_m(worker, record.task), *runner_up
+        reasons = bids[self._robot], self._bidder.distances.way_m(worker, record.task), *runner_up
 
         def ended(outcome: Outcome | None) -> None:
             self._claiming = False
@@ -141,4 +139,5 @@ class TaskClaims:
         if not record.task.opens_ms:
             return True
         ready_s = clock_s + self._settings.settle_ns / SECOND
-        return ready_s + way_s(worker, record) >= record.task.opens_ms / 1000
+        way_s = self._bidder.distances.way_m(worker, record.task) / worker.speed_mps
+        return ready_s + way_s >= record.task.opens_ms / 1000

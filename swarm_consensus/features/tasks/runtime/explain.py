@@ -2,9 +2,17 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.proposals import OperationKind
+from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.tasks.protocol.explainer import WorkExplainer
+from swarm_consensus.features.tasks.protocol.explanations import TaskCause
+from swarm_consensus.features.tasks.protocol.operations import TaskResult
 from swarm_consensus.features.tasks.protocol.roster import ROSTER_FORMAT
+from swarm_consensus.features.tasks.runtime.distances import distances_of
 
 
 def explainer(core: Core, now_ns: int) -> WorkExplainer:
@@ -13,4 +21,28 @@ def explainer(core: Core, now_ns: int) -> WorkExplainer:
     alive = {core.config.robot, *core.members.alive(now_ns)}
     now_ms = state.keyvalue.leases.time_ms
     members, complete = core.log_members.robots, state.format >= ROSTER_FORMAT
-    return WorkExplainer(state.tasks, state.roster, now_ms, alive, members, complete)
+    return WorkExplainer(
+        state.tasks, state.roster, now_ms, alive, members, complete, distances_of(core)
+    )
+
+
+class _WarningKinds(dict[OperationKind, OperationKind]):
+    """Proposals compare kinds by identity, so a robot derives each kind once."""
+
+
+def with_warning(core: Core, kind: OperationKind) -> OperationKind:
+    """Return a kind whose response says if the task that it has added is unreachable."""
+
+    def response(key: int, status: Status, reason: str, result: TaskResult | None) -> Output:
+        if status is Status.DECIDED and result is not None:
+            added = (
+                x for x in reversed(core.state.tasks.live.values()) if x.added_index == result.index
+            )
+            if record := next(added, None):
+                why = explainer(core, core.sender.now_ns).explain(record)
+                reason = why.text if why.code == TaskCause.UNREACHABLE else reason
+        return kind.response(key, status, reason, result)
+
+    if not distances_of(core).digest:
+        return kind
+    return core.shared(_WarningKinds).setdefault(kind, replace(kind, response=response))

@@ -30,6 +30,7 @@ from swarm_consensus.features.tasks.protocol.operations import (
 )
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.runtime.commands import TASKS, TASKS_AT_OBJECTS
+from swarm_consensus.features.tasks.runtime.explain import with_warning
 
 # Minimum displacement that moves a task, since every move makes the robots rebid.
 MOVED_M = 0.25
@@ -46,6 +47,7 @@ class TaskObjectFeature(Feature):
     """Runtime feature for tasks attached to objects."""
 
     def __init__(self, core: Core) -> None:
+        self._core = core
         self._config = core.config
         self._state = core.state
         self._raft = core.raft
@@ -87,7 +89,8 @@ class TaskObjectFeature(Feature):
             text = f"'{asked}' is {place.id} now, and task '{add.task.task}' refers to that object"
             outputs.append(Notice(text))
         request = replace(request, operation=operation)
-        self._proposals.request(TASKS_AT_OBJECTS, request, now_ns, outputs, refusal_reason)
+        kind = with_warning(self._core, TASKS_AT_OBJECTS)
+        self._proposals.request(kind, request, now_ns, outputs, refusal_reason)
 
     def _missing(self, name: str) -> str:
         known = [each.id for each in self._objects[:NAMED_MAX]]

@@ -4,11 +4,19 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import Any
 
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
+from swarm_consensus.features.tasks.protocol.allocation.distances import (
+    STRAIGHT,
+    DistanceRow,
+    TaskDistances,
+    end_position,
+    position,
+)
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 
@@ -48,13 +56,15 @@ class OpenTasks:
     Open tasks sorted by name; scoring identifies a task by its index.
 
     :param tasks: the tasks, with unique names.
+    :param distances: measures distances on first use, which may raise `DistancesPending`.
     :ivar places: task index by name.
     :ivar position_m: one (x, y, z) row per task.
     :ivar opens_s: earliest start of the work; this and the other times are in s on the task clock.
     :raises AllocationError: a task name is duplicated.
     """
 
-    def __init__(self, tasks: Iterable[Task]) -> None:
+    def __init__(self, tasks: Iterable[Task], distances: TaskDistances = STRAIGHT) -> None:
+        self.distances = distances
         ordered = sorted(tasks, key=lambda task: task.task)
         names = [task.task for task in ordered]
         if len(set(names)) != len(names):
@@ -70,7 +80,9 @@ class OpenTasks:
         self.opens_s: Floats = columns[5]
         self.closes_s: Floats = columns[6]
         self.deadline_s: Floats = columns[7]
-        self._distances: dict[int, Floats] = {}
+        self._end_m: Floats = columns[8:].T
+        self._from_task: dict[int, Floats] = {}
+        self._to_task: dict[int, Floats] = {}
 
     def changed(self, changes: Mapping[str, Task | None]) -> tuple[OpenTasks, Origins]:
         """
@@ -100,25 +112,41 @@ class OpenTasks:
                 added.append(task)
         keep(start, len(self))
         origins = origins[: len(names)]
-        field = OpenTasks(())
+        field = OpenTasks((), self.distances)
         field._fill(tasks, names, carried_over(self._columns, origins, _columns(added)))
         return field, origins
 
     def __len__(self) -> int:
         return len(self.tasks)
 
-    def from_task(self, place: int) -> Floats:
-        """Return the distances in m from one task to all."""
-        row = self._distances.get(place)
-        if row is None:
-            row = self._distances[place] = self.from_point(self.position_m[place])
-        return row
+    @cached_property
+    def trip_m(self) -> Floats:
+        """The distance from the start of each task to its end."""
+        trips = np.zeros(len(self))
+        for place in np.flatnonzero((self.position_m != self._end_m).any(axis=1)).tolist():
+            trips[place] = self.distances.trip_m(self.tasks[place])
+        return trips
 
-    def from_point(self, point: Floats) -> Floats:
-        """Return the distances in m from a point to all tasks."""
-        apart = self.position_m - point
-        distances: Floats = np.sqrt((apart * apart).sum(axis=1))
-        return distances
+    @cached_property
+    def from_point(self) -> DistanceRow:
+        """The function that returns the distances in m from a point to the starts of all tasks."""
+        return self.distances.rows(self.position_m, inbound=False)
+
+    @cached_property
+    def _to_point(self) -> DistanceRow:
+        return self.distances.rows(self._end_m, inbound=True)
+
+    def from_task(self, place: int) -> Floats:
+        """Return the distances in m from the end of one task to the starts of all."""
+        if place not in self._from_task:
+            self._from_task[place] = self.from_point(end_position(self.tasks[place]))
+        return self._from_task[place]
+
+    def to_task(self, place: int) -> Floats:
+        """Return the distances in m from the ends of all tasks to the start of one."""
+        if place not in self._to_task:
+            self._to_task[place] = self._to_point(position(self.tasks[place]))
+        return self._to_task[place]
 
     def suited(self, worker: Worker) -> Flags:
         """Return which tasks a robot can do, regardless of its position."""
@@ -139,10 +167,10 @@ def _columns(tasks: Sequence[Task]) -> Floats:
     """Return one column of numbers per task."""
     rows = [
         (x.x_m, x.y_m, x.z_m, x.work, x.worth)
-        + (x.opens_ms * 1e-3, _end_s(x.closes_ms), _end_s(x.deadline_ms))
+        + (x.opens_ms * 1e-3, _end_s(x.closes_ms), _end_s(x.deadline_ms), *end_position(x))
         for x in tasks
     ]
-    return np.array(rows, float).reshape(-1, 8).T.copy()
+    return np.array(rows, float).reshape(-1, 11).T.copy()
 
 
 def _end_s(time_ms: int) -> float:

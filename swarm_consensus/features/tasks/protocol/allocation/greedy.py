@@ -134,7 +134,7 @@ def without_unfilled(field: OpenTasks, assign: Callable[[OpenTasks], Assignment]
         if not lacking:
             return assignment
         gone = max(lacking, key=lambda name: (lacking[name], name))
-        field = OpenTasks([task for task in field.tasks if task.task != gone])
+        field = OpenTasks([task for task in field.tasks if task.task != gone], field.distances)
 
 
 def _check_names(workers: Sequence[Worker], robots: dict[str, Worker]) -> None:

@@ -5,6 +5,7 @@ A rule defines a path's score. A task's gain is the score with the task minus th
 (Choi, Brunet, How 2009, section IV-A, eq. 6 and 7). A robot that arrives early waits for the window
 to open. The gain is -inf if work would start after the window closes or finish after the deadline,
 or if the path exceeds the robot's range. The same applies to the tasks after the new one.
+A transport adds its trip to the path, and its reward is discounted by the time of that trip too.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from typing import Any
 import numpy as np
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.features.tasks.protocol.allocation.distances import position as position_of
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError, ScoringError
 from swarm_consensus.features.tasks.protocol.allocation.field import Flags, Floats, OpenTasks
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX, Worker
@@ -87,9 +89,10 @@ class PlannedRoute:
         leg = self.from_start()
         now_s, gone = self.now_s + worker.free_in_s, 0.0
         for place in self.path:
-            gone += float(leg[place])
+            trip = float(field.trip_m[place])
+            gone += float(leg[place]) + trip
             begin = max(now_s + float(leg[place]) / worker.speed_mps, float(field.opens_s[place]))
-            now_s = begin + float(field.work[place]) / worker.rate
+            now_s = begin + float(field.work[place]) / worker.rate + trip / worker.speed_mps
             begin_s.append(begin)
             end_s.append(now_s)
             gone_m.append(gone)
@@ -98,8 +101,7 @@ class PlannedRoute:
 
     def from_start(self) -> Floats:
         """Return the distances in m from the robot to all tasks."""
-        worker = self.worker
-        return self.field.from_point(np.array((worker.x_m, worker.y_m, worker.z_m)))
+        return self.field.from_point(position_of(self.worker))
 
 
 class Scoring(ABC):
@@ -141,25 +143,26 @@ class RuleScoring(Scoring):
         leave_s = [way.now_s + worker.free_in_s, *end_s]
         total_m = gone_m[-1] if path else 0.0
         origin_s = self._origin_s(way.now_s)
-        work_s = field.work / worker.rate
+        trip_s = field.trip_m / speed
+        work_s = field.work / worker.rate + trip_s
         # Find the path's tasks that have a closing time or deadline.
         ends_s = np.minimum(field.closes_s, field.deadline_s)
         strict = [math.isfinite(ends_s[p]) for p in path]
         before = [
-            self._reward(field.worth[p], begin - origin_s)
+            self._reward(field.worth[p], begin + trip_s[p] - origin_s)
             for p, begin in zip(path, begin_s, strict=True)
         ]
         gains = np.empty((len(path) + 1, len(field)))
         for position in range(len(path) + 1):
-            added_m = legs[position]
-            begin = np.maximum(leave_s[position] + added_m / speed, field.opens_s)
+            added_m = legs[position] + field.trip_m
+            begin = np.maximum(leave_s[position] + legs[position] / speed, field.opens_s)
             leave = begin + work_s
             possible: Flags = (begin <= field.closes_s) & (leave <= field.deadline_s)
-            gain = self._reward(field.worth, begin - origin_s)
+            gain = self._reward(field.worth, begin + trip_s - origin_s)
             for number in range(position, len(path)):
                 place = path[number]
                 if number == position:
-                    onward = legs[number + 1]
+                    onward = field.to_task(place)
                     added_m = added_m + onward - legs[position][place]
                     begin = leave + onward / speed
                 else:
@@ -170,7 +173,7 @@ class RuleScoring(Scoring):
                 if strict[number]:
                     possible &= begin <= field.closes_s[place]
                     possible &= leave <= field.deadline_s[place]
-                after = self._reward(field.worth[place], begin - origin_s)
+                after = self._reward(field.worth[place], begin + trip_s[place] - origin_s)
                 gain = gain + (after - before[number])
             if self._setting.rule == PATH_LENGTH:
                 gain = gain - self._setting.cost_per_m * added_m

@@ -29,11 +29,14 @@ class TermsBook:
     :ivar own: the local settings, sorted by name.
     """
 
-    def __init__(self, config: BidderConfig, scoring: Scoring) -> None:
+    def __init__(self, config: BidderConfig, scoring: Scoring, map_digest: str = '') -> None:
         settings = {'method': config.method.value, **scoring.settings()}
         if config.method is Method.GREEDY:
             # Each robot computes the others' bundles here; in CBBA this setting is local.
             settings['bundle_max'] = str(config.bundle_max)
+        if map_digest and config.method is not Method.CBBA:
+            # Each robot computes the others' distances here; in CBBA they are local.
+            settings['distances'] = f'by map {map_digest[:12]}'
         self.own: Terms = tuple(
             [(name, value[:TERM_CHARACTERS_MAX]) for name, value in sorted(settings.items())]
         )
@@ -54,6 +57,11 @@ class TermsBook:
             self._others.pop(robot, None)
         else:
             self._others[robot] = terms
+
+    def other_maps(self) -> set[str]:
+        """Return the robots that must measure distances like this robot, but do not."""
+        own = dict(self.own).get('distances')
+        return {name for name, terms in self._others.items() if dict(terms).get('distances') != own}
 
     def differences(self) -> dict[str, tuple[Difference, ...]]:
         """Return the differing settings by robot, sorted by name."""

@@ -3,82 +3,18 @@
 from __future__ import annotations
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.task_fleet import TaskFleet
 
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
-from swarm_consensus.features.tasks.messages import (
-    ExplainRequest,
-    ExplainResponse,
-    TaskEnded,
-    TaskGo,
-    TaskRequest,
-    TaskStop,
-    WorkerConditionUpdate,
-    WorkerPause,
-    WorkerUpdate,
-)
+from swarm_consensus.features.tasks.messages import WorkerConditionUpdate, WorkerPause, WorkerUpdate
 from swarm_consensus.features.tasks.protocol import roster
 from swarm_consensus.features.tasks.protocol.allocation.config import Method
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
-from swarm_consensus.features.tasks.protocol.operations import AddTask, ReportKind
+from swarm_consensus.features.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.settings import TaskSettings
 
 FAILED, STOPPED = ReportKind.FAILED, ReportKind.STOPPED
-
-
-class Site:
-    """Robots 10 m apart whose workers end each task at once; `ends` says how, None for never."""
-
-    def __init__(self, robots=3, ends=None, **settings):
-        self.swarm = Swarm(robots, **settings)
-        self.ends, self.tried, self._read = dict(ends or {}), [], 0
-        self.says = {
-            name: [WorkerUpdate(Worker(name, 10.0 * place, 0.0))]
-            for place, name in enumerate(self.swarm.robots)
-        }
-        self.swarm.elect()
-        self.run(3)
-
-    def run(self, seconds):
-        swarm = self.swarm
-        for _ in range(2 * seconds):
-            for robot in filter(swarm.world.up, swarm.robots):
-                for message in self.says[robot]:
-                    swarm.world.put(robot, message)
-            told, self._read = swarm.told[self._read :], len(swarm.told)
-            for _, robot, order in told:
-                if isinstance(order, TaskStop):
-                    swarm.world.put(robot, TaskEnded(order.task, order.award, STOPPED))
-                elif isinstance(order, TaskGo):
-                    self.tried.append(robot)
-                    if kind := self.ends.get(robot, ReportKind.DONE):
-                        swarm.world.put(
-                            robot, TaskEnded(order.record.name, order.record.award, kind)
-                        )
-            swarm.run(0.5)
-
-    def add(self, name, seconds, attempts=3, x=0.0, **fields):
-        operation = AddTask(Task(name, x, 0.0, **fields), attempts)
-        self.swarm.world.put('r1', TaskRequest(0, operation, '', SECOND))
-        self.run(seconds)
-        return self.record(name).status.name
-
-    @property
-    def state(self):
-        return self.swarm.world.runtime('r1').state
-
-    def record(self, name):
-        return self.state.tasks.record(name)
-
-    def explain(self, name='', robot='r1'):
-        self.swarm.world.put(robot, ExplainRequest(0, name))
-        self.swarm.run(0.01)
-        return self.swarm.outputs(robot, ExplainResponse)[-1]
-
-    def states(self):
-        return [worker.state for worker in self.explain().workers]
 
 
 def failing(count, kind=FAILED):
@@ -87,7 +23,7 @@ def failing(count, kind=FAILED):
 
 @pytest.mark.parametrize('method', list(Method))
 def test_three_broken_robots_do_not_fail_a_task(method):
-    site = Site(5, failing(3), tasks=TaskSettings(method=method))
+    site = TaskFleet(5, failing(3), tasks=TaskSettings(method=method))
     assert site.add('t', 8) == 'DONE'
     assert site.tried == ['r1', 'r2', 'r3', 'r4']
 
@@ -96,7 +32,7 @@ def test_three_broken_robots_do_not_fail_a_task(method):
     ('robots', 'attempts', 'tries'), [(1, 3, 3), (2, 3, 3), (5, 3, 5), (5, 2, 4), (3, 1, 1)]
 )
 def test_impossible_tasks_fail_and_make_no_robot_suspect(robots, attempts, tries):
-    site = Site(robots, failing(robots))
+    site = TaskFleet(robots, failing(robots))
     assert [site.add(name, 7, attempts) for name in 'ab'] == ['FAILED'] * 2
     assert len(site.tried) == 2 * tries
     site.ends = {'r1': FAILED} if robots > 1 and attempts > 1 else {}
@@ -108,7 +44,7 @@ def test_impossible_tasks_fail_and_make_no_robot_suspect(robots, attempts, tries
 @pytest.mark.parametrize('returns', [True, False])
 def test_task_waits_a_limited_time_for_a_paused_robot(monkeypatch, returns):
     monkeypatch.setattr(roster, 'ABSENCE_MS', 15_000)
-    site = Site(2, failing(1))
+    site = TaskFleet(2, failing(1))
     on_duty, site.says['r2'] = site.says['r2'], [WorkerPause()]
     assert site.add('t', 8) == 'OPEN'
     assert site.explain().tasks[0].text == 'r2 is paused; it has failed on r1'
@@ -122,7 +58,7 @@ def test_task_waits_a_limited_time_for_a_paused_robot(monkeypatch, returns):
 @pytest.mark.parametrize('kind', [FAILED, STOPPED])
 def test_suspect_survives_restarts_backs_off_and_returns_when_repaired(monkeypatch, kind):
     monkeypatch.setattr(roster, 'SUSPENSION_MS', 12_000)
-    site = Site(3, {'r2': kind})
+    site = TaskFleet(3, {'r2': kind})
     assert site.add('a', 4, x=10.0) == 'DONE'
     assert site.states() == ['idle'] * 3
     assert site.add('b', 3, x=10.0) == 'DONE'
@@ -146,7 +82,7 @@ def test_suspect_survives_restarts_backs_off_and_returns_when_repaired(monkeypat
 
 @pytest.mark.parametrize(('code', 'setbacks'), [('stop', 0), ('localization', 1)])
 def test_hand_back_counts_against_a_robot_except_in_a_stop(code, setbacks):
-    site = Site(1, {'r1': None})
+    site = TaskFleet(1, {'r1': None})
     site.add('t', 2)
     site.says['r1'] = [WorkerConditionUpdate(code=code), WorkerPause()]
     site.run(2)
@@ -155,7 +91,7 @@ def test_hand_back_counts_against_a_robot_except_in_a_stop(code, setbacks):
 
 
 def test_open_tasks_say_why_they_wait():
-    site = Site(3, dict.fromkeys(('r1', 'r2', 'r3')))
+    site = TaskFleet(3, dict.fromkeys(('r1', 'r2', 'r3')))
     site.says['r1'] = [WorkerUpdate(Worker('r1', 0, 0, capabilities=('gripper',), payload_kg=5))]
     site.says['r2'] = [WorkerUpdate(Worker('r2', 0, 0, capabilities=('arm',), range_m=50))]
     site.says['r3'] = [WorkerUpdate(Worker('r3', 0, 0, capabilities=('lift',)))]
@@ -182,7 +118,7 @@ def test_open_tasks_say_why_they_wait():
 
 
 def test_award_and_hand_back_are_explained():
-    site = Site(3, dict.fromkeys(('r1', 'r2', 'r3')))
+    site = TaskFleet(3, dict.fromkeys(('r1', 'r2', 'r3')))
     site.add('t', 2, x=3.0)
     (found,) = site.explain(robot='r3').tasks
     assert (found.robots, found.distance, found.runner_up) == (('r1',), 3.0, 'r2')
@@ -196,7 +132,7 @@ def test_award_and_hand_back_are_explained():
 
 
 def test_silent_workers_are_known_even_after_a_restart():
-    site = Site(5)
+    site = TaskFleet(5)
     site.says |= {'r3': [WorkerPause()], 'r4': [WorkerUpdate(None)]}
     site.run(1)
     site.says |= {'r2': [], 'r3': [], 'r4': []}
@@ -208,7 +144,7 @@ def test_silent_workers_are_known_even_after_a_restart():
 
 
 def test_idle_worker_proposes_no_description_for_small_changes():
-    site = Site(1)
+    site = TaskFleet(1)
     rows = []
     for step in range(12):
         condition = WorkerConditionUpdate(0.5 + 0.01 * (-1) ** step)
@@ -219,7 +155,7 @@ def test_idle_worker_proposes_no_description_for_small_changes():
 
 
 def test_swarm_with_an_older_robot_keeps_the_released_rules_and_says_unknown():
-    site = Site(3, failing(1), own={'r3': {'format_max': 17}})
+    site = TaskFleet(3, failing(1), own={'r3': {'format_max': 17}})
     assert (site.add('t', 5), site.tried) == ('FAILED', ['r1'] * 3)
     site.add('odd', 1, capabilities=('x',))
     assert (site.explain().tasks[0].code, site.states()) == ('unknown', ['unknown'] * 3)

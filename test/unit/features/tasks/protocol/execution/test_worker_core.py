@@ -1,7 +1,10 @@
 """Tests of nav_worker's logic in virtual time, with results that a real Nav2 gives."""
 
+import numpy as np
 import pytest
 
+from swarm_consensus.features.site.graph.cache import load_roadmap
+from swarm_consensus.features.site.graph.grid import FloorGrid
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     SECOND,
@@ -20,11 +23,11 @@ DONE, FAILED, HANDED_BACK = ExecutionOutcome
 class Robot:
     """A robot on a line; it is also the port of its driver."""
 
-    def __init__(self, active=True):
+    def __init__(self, active=True, roadmap=None):
         self.now_ns, self.x_m, self.present, self.active = SECOND, 0.0, True, active
         self.goals, self.result = [], None
         self.driver = Nav2Driver(self)
-        self.core = WorkerCore(self.now_ns, Duty(DutySettings()), self.driver)
+        self.core = WorkerCore(self.now_ns, Duty(DutySettings()), self.driver, roadmap)
         self.run(1.0)
 
     def send(self, goal, place, yaw):
@@ -192,3 +195,17 @@ def test_robot_that_only_recovers_is_reported_until_it_moves():
         assert codes == ['robot-stuck'] * (recoveries > 3)
     robot.run(1.0, 0.5)
     assert not worker_findings(robot.core, robot.now_ns)
+
+
+@pytest.mark.parametrize(('x_m', 'outcome'), [(0.85, FAILED), (0.55, FAILED), (0.35, DONE)])
+def test_done_needs_the_robot_on_the_side_of_the_task(x_m, outcome):
+    walls = np.zeros((40, 40), bool)
+    walls[:30, 23:26] = True  # x from 0.3 to 0.6
+    robot = Robot(roadmap=load_roadmap(FloorGrid(walls, 0.1, (-2.0, -2.0, 0.0)), 0.2))
+    robot.begin(x_m)
+    assert not 0.11 < robot.goals[0] < 0.79
+    for _ in range(3):
+        robot.end(CallEnd.SUCCEEDED)
+    robot.run(3.0)
+    assert robot.result.outcome is outcome
+    assert ('behind a wall' in robot.result.reason) == (outcome is FAILED)

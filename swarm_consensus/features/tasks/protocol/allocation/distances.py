@@ -1,0 +1,105 @@
+"""Distances between robots and tasks; without a site they are straight lines."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from contextlib import AbstractContextManager, nullcontext
+import math
+
+import numpy as np
+from numpy.typing import NDArray
+
+from swarm_consensus.features.tasks.protocol.allocation.values import (
+    NUMBER_MAX,
+    Task,
+    Worker,
+    destination_of,
+)
+
+Position = tuple[float, float, float]
+# Returns the distances in m between one position and many.
+DistanceRow = Callable[[Position], NDArray[np.float64]]
+# The distance where there is no path. It exceeds every range, and unlike inf it causes no NaN.
+NO_PATH_M = 1e12
+
+
+class DistancesPending(Exception):
+    """The work limit is reached. The results so far are cached, so a retry makes progress."""
+
+
+class TaskDistances:
+    """
+    Straight-line distances.
+
+    :ivar digest: identifies the map; '' if there is none.
+    """
+
+    digest = ''
+
+    def limited(self, factor: int = 1) -> AbstractContextManager[None]:
+        """Return a context in which methods raise `DistancesPending` after too much work."""
+        return nullcontext()
+
+    def between(self, start: Position, goal: Position) -> float:
+        """Return the distance in m, or NO_PATH_M."""
+        return math.dist(start, goal)
+
+    def connected(self, start: Position, goal: Position) -> bool:
+        """Return whether there is a path."""
+        return True
+
+    def rows(self, positions: NDArray[np.float64], inbound: bool) -> DistanceRow:
+        """Return the distances from a position to `positions`, or from them if `inbound`."""
+        return lambda position: np.sqrt(np.square(positions - position).sum(axis=1))
+
+    def obstacle(self, task: Task) -> str:
+        """Return why a task is unreachable wherever the robots are, or ''."""
+        return ''
+
+    def way_m(self, worker: Worker, task: Task) -> float:
+        """Return the distance from a robot to the place where a task starts, or an estimate."""
+        points = position(worker), position(task)
+        # A robot may hold a task to which its own map has no path.
+        return self.between(*points) if self.connected(*points) else math.dist(*points)
+
+    def trip_m(self, task: Task) -> float:
+        """Return the distance from the start of a task to its end."""
+        start, end = position(task), end_position(task)
+        return 0.0 if start == end else self.between(start, end)
+
+    def total_m(self, worker: Worker, task: Task) -> float:
+        """Return the distance that a robot drives for a task."""
+        return self.way_m(worker, task) + self.trip_m(task)
+
+    def in_range(self, worker: Worker, task: Task) -> bool:
+        """Return whether a robot has a path to a task, and enough range."""
+        return self.connected(position(worker), position(task)) and (
+            (bool(self.digest) and worker.range_m >= NUMBER_MAX)
+            or self.total_m(worker, task) <= worker.range_m
+        )
+
+    def in_time(self, worker: Worker, task: Task, now_ms: int) -> bool:
+        """Return whether a robot that sets off now meets a task's closing time and deadline."""
+        if not (task.closes_ms or task.deadline_ms):
+            return True
+        begin_ms = now_ms + 1000 * self.way_m(worker, task) / worker.speed_mps
+        end_ms = begin_ms + 1000 * (task.work / worker.rate + self.trip_m(task) / worker.speed_mps)
+        return not (0 < task.closes_ms < begin_ms or 0 < task.deadline_ms < end_ms)
+
+
+STRAIGHT = TaskDistances()
+
+
+def position(of: Task | Worker) -> Position:
+    """Return where a robot is, or where a task starts."""
+    return of.x_m, of.y_m, of.z_m
+
+
+def end_position(task: Task) -> Position:
+    """Return where a task leaves its robot."""
+    return destination_of(task) or position(task)
+
+
+def shown(point: Position) -> str:
+    """Return a position as text."""
+    return f'({point[0]:.2f}, {point[1]:.2f})'
