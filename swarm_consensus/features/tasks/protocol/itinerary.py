@@ -190,6 +190,11 @@ class ItineraryOutcome(OperationOutcome):
         """The status of the result."""
         return self.result.status
 
+    @property
+    def index(self) -> int:
+        """The log index of the result."""
+        return self.result.index
+
 
 @value
 class ItineraryImage:
