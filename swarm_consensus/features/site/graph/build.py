@@ -14,11 +14,17 @@ import math
 import numpy as np
 from scipy.spatial import KDTree
 
-from swarm_consensus.features.site.graph import waypoints
 from swarm_consensus.features.site.graph.clearance import FINE, ClearanceField, Ints, Territories
-from swarm_consensus.features.site.graph.grid import FloorGrid
+from swarm_consensus.features.site.graph.grid import FloorGrid, Mask
 from swarm_consensus.features.site.graph.placement import CentreLines, place_waypoints
-from swarm_consensus.features.site.graph.waypoints import MICROMETRES, WaypointGraph
+from swarm_consensus.features.site.graph.waypoints import (
+    BY_WALL,
+    CORRIDOR,
+    MICROMETRES,
+    OPEN,
+    PASSAGE,
+    WaypointGraph,
+)
 
 # The length of the edge to each neighbour, by node.
 _Links = dict[int, dict[int, int]]
@@ -53,18 +59,16 @@ def build_graph(floor: FloorGrid, radius: float, margin: float) -> WaypointGraph
 def classify(field: ClearanceField, lines: CentreLines, nodes: Ints) -> Ints:
     """Return the kind of a waypoint at each node."""
 
-    def near(line: Ints, reach: int) -> Ints:
+    def near(line: Ints, reach: int) -> Mask:
         # Half a node more keeps the comparison away from rounding errors.
         tree = KDTree(field.xy(line))
-        return np.isfinite(tree.query(field.xy(nodes), distance_upper_bound=reach + 0.5)[0])  # type: ignore[no-any-return]
+        return np.asarray(tree.query(field.xy(nodes), distance_upper_bound=reach + 0.5)[0] < np.inf)
 
     by_wall = field.values[nodes] < field.lane + FINE * field.spacing // 2
-    kinds = (
-        (near(lines.nodes[lines.single_lane], field.spacing), waypoints.PASSAGE),
-        (~by_wall, waypoints.OPEN),
-        (near(lines.nodes, 3 * field.spacing // 2), waypoints.CORRIDOR),
-    )
-    return np.select(*zip(*kinds, strict=True), waypoints.BY_WALL).astype(np.int64)
+    kinds = np.where(near(lines.nodes, 3 * field.spacing // 2), CORRIDOR, BY_WALL).astype(np.int64)
+    kinds[~by_wall] = OPEN
+    kinds[near(lines.nodes[lines.single_lane], field.spacing)] = PASSAGE
+    return kinds
 
 
 def _length(field: ClearanceField, a: int, b: int) -> int:

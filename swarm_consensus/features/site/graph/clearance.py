@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 import math
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -104,7 +105,7 @@ class ClearanceField:
 
 def _clearances(free: NDArray[np.bool_], width: int, limit: int) -> NDArray[np.uint16]:
     """Return the exact Euclidean distance transform, rounded down, up to `limit` nodes."""
-    squares = free.astype(np.uint16 if 2 * limit * limit < 2**16 else np.uint32)
+    squares: NDArray[Any] = free.astype(np.uint16 if 2 * limit * limit < 2**16 else np.uint32)
     squares *= limit * limit
     for stride in (width, 1):
         before, border = squares.copy(), limit * stride
@@ -117,7 +118,7 @@ def _clearances(free: NDArray[np.bool_], width: int, limit: int) -> NDArray[np.u
                 sides = before[start - shift : end - shift], before[start + shift : end + shift]
                 np.minimum(block, np.minimum(*sides) + distance * distance, out=block)
     roots = [math.isqrt(square * FINE * FINE) for square in range(limit * limit + 1)]
-    return np.array(roots, np.uint16)[squares]
+    return np.asarray(np.array(roots, np.uint16)[squares])
 
 
 class Territories:
