@@ -15,7 +15,7 @@ from swarm_consensus.core.client.loops import AsyncioLoop
 from swarm_consensus.features.keyvalue.protocol.operations import Item
 from swarm_consensus.features.tasks.client import worker as task_worker
 from swarm_consensus.features.tasks.client.worker import ReportAnswer, TaskWorker
-from swarm_consensus.msg import Task, TaskOrder, WorkerCondition, WorkerState
+from swarm_consensus.msg import Task, TaskOrder, TaskPlace, TaskStep, WorkerCondition, WorkerState
 from swarm_consensus.srv import ReportTask
 
 DONE, FAILED, STOPPED = (
@@ -449,3 +449,21 @@ def test_moved_callback_fires_when_task_position_changes() -> None:
 
     play(work, act, moved.append)
     assert [(task.x, task.data) for task in moved] == [(4.0, b'order 7'), (5.0, b'order 7')]
+
+
+def test_pickup_runs_only_after_an_approach_of_the_same_worker() -> None:
+    seen = []
+
+    async def work(task: AssignedTask) -> None:
+        seen.append((task.award, task.step, task.location, task.heading))
+
+    async def act(robot: Robot) -> None:
+        place = TaskPlace(location='dock', has_heading=True, heading=1.5)
+        for award, step in enumerate(('pickup', 'approach', 'pickup'), 1):
+            order = TaskOrder(order=GO, award=award, task=Task(task='t'), valid=60.0)
+            robot.steps.put_nowait(TaskStep(order=order, step=step, place=place))
+            await robot.reported(award)
+
+    _, reports = play(work, act)
+    assert [kind for _, _, kind, _ in reports] == [STOPPED, DONE, DONE]
+    assert seen == [(2, 'approach', 'dock', 1.5), (3, 'pickup', 'dock', 1.5)]

@@ -1,0 +1,83 @@
+"""Transports with real processes: through nav_worker, and beside a robot of an older release."""
+
+from __future__ import annotations
+
+from rclpy.parameter import Parameter
+from std_msgs.msg import String
+from swarm_testing.nav_robot import Body, FaultyNavigator
+from swarm_testing.node_probe import NodeProbe
+from swarm_testing.released import THIRD_RELEASE, sources_of
+from swarm_testing.robot_processes import RobotProcesses
+
+from swarm_consensus.client import Status
+from swarm_consensus.features.tasks.worker.nav_worker import NavWorker
+from swarm_consensus.msg import Task, TaskItinerary, TaskOrder, TaskPlace
+from swarm_consensus.srv import AddTask, AddTaskWithPlaces, ExplainWork, ResolveTransport
+
+PLACES = [TaskPlace(x=1.5, location='inbound'), TaskPlace(x=3.0, location='shelf')]
+TRANSPORT = AddTaskWithPlaces.Request(
+    task=Task(task='pallet', capabilities=['lift']), places=PLACES, request_id='pallet'
+)
+
+
+def call(probe, kind, name, request, until=lambda answer: True):
+    client = probe.node.create_client(kind, name)
+    probe.wait_for(client.service_is_ready)
+    future = client.call_async(request)
+
+    def answered():
+        nonlocal future
+        if future.done() and not until(future.result()):
+            probe.turn(0.2)
+            future = client.call_async(request)
+            return False
+        return future.done()
+
+    probe.wait_for(answered)
+    return future.result()
+
+
+def decided(answer):
+    return answer.status == Status.DECIDED
+
+
+def test_nav_worker_works_at_both_ends_of_a_transport(processes):
+    RobotProcesses(processes, 1).start_all()
+    works = ['lift=topic:lift:std_msgs/msg/String {data: "$step at $location"}']
+    with NodeProbe('/robot_1') as probe:
+        body, lifts, orders = Body(probe.node, 'robot_1'), [], []
+        FaultyNavigator(probe.node, body)
+        probe.node.create_subscription(String, 'lift', lambda x: lifts.append(x.data), 10)
+        probe.node.create_subscription(TaskOrder, 'task_order', orders.append, 10)
+        overrides = [Parameter('works', value=works)]
+        worker = NavWorker(
+            namespace='/robot_1', context=probe.context, parameter_overrides=overrides
+        )
+        probe.add(worker)
+        worker.start()
+        call(probe, AddTaskWithPlaces, 'add_task_with_places', TRANSPORT, decided)
+        probe.wait_for(lambda: len(lifts) == 2)
+        assert lifts == ['pickup at inbound', 'dropoff at shelf'] and body.x_m > 2.5
+        read, done = ExplainWork.Request(task='pallet'), TaskItinerary.DELIVERED
+        call(probe, ExplainWork, 'explain_work', read, lambda x: x.itineraries[0].load == done)
+        assert not [each for each in orders if each.order == TaskOrder.GO]
+        for resolution, reason in ((3, 'has ended'), (0, 'LoadResolution')):
+            request = ResolveTransport.Request(task='pallet', resolution=resolution)
+            assert reason in call(probe, ResolveTransport, 'resolve_transport', request).reason
+        probe.wait_for(worker.leave())
+        worker.end()
+        worker.destroy_node()
+
+
+def test_transports_are_refused_until_an_old_robot_is_updated(processes, repository, tmp_path):
+    robots = RobotProcesses(processes, 2)
+    robots.start('robot_1')
+    robots.start('robot_2', environment=sources_of(THIRD_RELEASE, repository, tmp_path / 'old'))
+    with NodeProbe('/robot_1') as probe:
+        plain = AddTask.Request(task=Task(task='plain'), request_id='plain')
+        call(probe, AddTask, 'add_task', plain, decided)
+        answer = call(probe, AddTaskWithPlaces, 'add_task_with_places', TRANSPORT)
+        assert answer.status == Status.REFUSED and 'update the robots' in answer.reason
+        robots.kill(['robot_2'])
+        robots.start('robot_2')
+        call(probe, AddTaskWithPlaces, 'add_task_with_places', TRANSPORT, decided)

@@ -1,0 +1,151 @@
+"""Transports through crashes and partitions, judged by where the loads physically are."""
+
+from __future__ import annotations
+
+import pytest
+from swarm_testing.transport_world import PICKUP, SHELF, TransportWorld, run_with_faults
+
+from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.tasks.protocol.itinerary import (
+    AddTaskWithPlaces,
+    Itinerary,
+    LoadResolution,
+    LoadState,
+    ResolveTransport,
+    TaskPlace,
+)
+from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask, ReportKind
+from swarm_consensus.features.tasks.runtime.feature import TaskFeature
+
+
+@pytest.mark.parametrize('seed', range(3))
+def test_no_load_is_picked_up_twice_or_forgotten(seed):
+    run_with_faults(seed)
+
+
+@pytest.mark.parametrize('first', range(0, 200, 50))
+def test_two_hundred_seeds(first):
+    for seed in range(first, first + 50):
+        print('seed', seed)
+        run_with_faults(seed)
+
+
+def test_checker_finds_a_pickup_that_is_not_recorded_before_it_begins(monkeypatch):
+    monkeypatch.setattr(Itinerary, 'carried', property(lambda x: x.load is LoadState.ON_ROBOT))
+    with pytest.raises(AssertionError, match='picked up twice|while it carries'):
+        for seed in range(20):
+            run_with_faults(seed)
+
+
+def held_at(step, **fields):
+    """Return a world in which r1 stays in a step of the transport `t`."""
+    site = TransportWorld()
+    site.workers['r1'].frozen = step
+    site.add('t', **fields)
+    site.run(5)
+    assert site.workers['r1'].go.itinerary.step == step
+    return site
+
+
+def findings(site):
+    feature = site.world.runtime('r3').feature(TaskFeature)
+    return [x.text for x in feature.findings(site.world.now_ns) if x.code == 'load-waiting']
+
+
+def test_lost_carrier_is_reported_and_continues_before_other_tasks_when_it_returns():
+    site = held_at('dropoff', deadline_ms=30_000)
+    site.workers['r1'].x = 7.0
+    site.run(6)
+    site.power_off('r1')
+    site.run(30)
+    assert 'the load is on r1, last seen near (7.0, 0.0)' in findings(site)[0]
+    copy = ReplicatedState()
+    restore_state(copy, encode_state(site.state))
+    assert copy.tasks.loads == {'r1': 't'} and copy.image() == site.state.image()
+    site.workers['r2'].paused = site.workers['r3'].paused = True
+    site.add('a', worth=100.0)
+    site.world.start('r1')
+    site.run(12)
+    assert site.loads.at == {'t': 'shelf', 'a': 'shelf'} and not findings(site)
+
+
+def test_robot_that_is_lost_on_its_approach_needs_no_person():
+    site = held_at('approach')
+    site.power_off('r1')
+    site.run(14)
+    assert site.state.tasks.record('t').status.name == 'DONE'
+
+
+def test_pickup_that_the_log_has_missed_is_settled_by_the_worker():
+    site = held_at('pickup')
+    site.world.crash('r1')
+    site.workers['r1'].frozen = ''
+    site.run(9)
+    assert 'the load is at inbound, or on r1' in findings(site)[0]
+    site.world.start('r1')
+    site.run(7)
+    assert site.state.tasks.record('t').status.name == 'DONE'
+
+
+@pytest.mark.parametrize(
+    ('said', 'status', 'x'),
+    [
+        ('AT_PICKUP', 'CANCELLED', 1),
+        ('AT_PLACE', 'CANCELLED', 4),
+        ('DELIVERED', 'DONE', 9),
+        ('GIVE_UP', 'CANCELLED', 9),
+        ('ON_ROBOT', 'DONE', 9),
+    ],
+)
+def test_cancelled_transport_keeps_its_load_until_a_person_resolves_it(said, status, x):
+    site = held_at('dropoff')
+    resolve = ResolveTransport('t', LoadResolution[said], TaskPlace(4.0, 0.0))
+    assert 'cancel it first' in site.ask(resolve).reason
+    site.ask(CancelTask('t'))
+    site.workers['r1'].frozen = ''
+    site.run(3)
+    assert site.loads.at == {'t': 'r1'} and 'cancelled' in findings(site)[0]
+    assert site.ask(resolve).reason == ''
+    site.run(3)
+    record = site.state.tasks.record('t')
+    assert (record.status.name, record.task.x_m) == (status, x)
+    assert not site.state.tasks.loads and not site.state.keyvalue.get('swarm_consensus/tasks/t')
+
+
+def test_another_robot_fetches_the_load_where_a_person_has_put_it():
+    site = held_at('dropoff')
+    site.power_off('r1')
+    site.run(8)
+    site.loads.at['t'], site.workers['r2'].frozen = 'inbound', 'pickup'
+    site.ask(ResolveTransport('t', LoadResolution.AT_PLACE, TaskPlace(4.0, 0.0)))
+    site.run(4)
+    assert site.workers['r2'].go.record.task.x_m == 4.0
+
+
+def test_failures_never_end_a_loaded_transport():
+    site = held_at('dropoff', attempts=1)
+    site.workers['r1'].end(ReportKind.FAILED)
+    site.workers['r1'].frozen = ''
+    site.run(1)
+    assert findings(site)
+    site.run(5)
+    assert site.state.tasks.record('t').status.name == 'DONE'
+
+
+def test_worker_without_transports_gets_none():
+    site = TransportWorld()
+    for worker in site.workers.values():
+        worker.capabilities = ()
+    site.run(1)
+    site.add('t')
+    site.run(3)
+    assert site.state.tasks.record('t').revision == 1
+    assert (
+        'no robot has touched' in site.ask(ResolveTransport('t', LoadResolution.DELIVERED)).reason
+    )
+    urgent = AddTaskWithPlaces(AddTask(Task('u', 0.0, 0.0)), (PICKUP, SHELF), priority=1)
+    assert 'supports only 0' in site.ask(urgent).reason
+    with pytest.raises(ValueError, match='takes one robot'):
+        site.add('team', robots=2)
