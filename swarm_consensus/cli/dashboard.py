@@ -57,7 +57,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         '--map-topic',
         default='',
         metavar='TOPIC',
-        help="topic with the floor plan (default: /map, /floor_plan or a robot's map)",
+        help="topic with the floor plan (default: the site's map, /map, or a robot's map)",
     )
     parser.add_argument(
         '--map-frame',
@@ -124,12 +124,19 @@ def run(arguments: argparse.Namespace) -> int:
 
 def _map_options(arguments: argparse.Namespace) -> FleetMapOptions:
     from swarm_consensus.core.graph.topic_names import validate_topic
-    from swarm_consensus.views.fleet_map.map_file import read_map_file
+    from swarm_consensus.views.fleet_map.floor import read_map_file
     from swarm_consensus.views.fleet_map.state import FleetMapOptions
 
     topic = arguments.map_topic and f'/{arguments.map_topic.removeprefix("/")}'
     validate_topic('--map-topic', topic)
     floor = None if arguments.map is None else read_map_file(arguments.map)
+    site_map = arguments.described.site.get('map') if arguments.described else ''
+    if site_map and floor is None and not topic:
+        try:
+            floor = read_map_file(Path(site_map))
+        except ValueError as error:
+            # A laptop may have only the swarm.yaml.
+            print(f'warning: site.map: {error}', file=sys.stderr)
     return FleetMapOptions(floor, topic, arguments.map_frame, arguments.public_map)
 
 

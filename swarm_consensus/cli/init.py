@@ -26,6 +26,7 @@ from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.errors import KeysError
 from swarm_consensus.core.transport.key_files import KEY_SUFFIX, write_keys, write_own_key
 from swarm_consensus.core.transport.signing import SEED_BYTES, Signer
+from swarm_consensus.features.site.checks import site_settings
 from swarm_consensus.operations.setup.new_swarm import (
     DEFAULT_TOPIC,
     KEYS_FOLDER,
@@ -43,7 +44,7 @@ _LABELS_INLINE_MAX = 20
 _LABELS_FILE = 'swarm_labels.txt'
 _MODEL_HINT = 'give the labels of the model with --labels, and add --detector if it is a detector'
 _MODEL_OPTIONS = ('detector', 'subject', 'labels', 'topic')
-_OPTIONS = ('name', 'robots', 'network', 'hosts', 'model', 'nav2', *_MODEL_OPTIONS)
+_OPTIONS = ('name', 'robots', 'network', 'hosts', 'model', 'nav2', 'map', *_MODEL_OPTIONS)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -80,6 +81,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument('--topic', help=f'topic of the images (default: {DEFAULT_TOPIC})')
     parser.add_argument('--nav2', action='store_true', help='drive to tasks with Nav2')
+    parser.add_argument(
+        '--map', type=file_name, metavar='FILE', help='Nav2 map file of the site; implies --nav2'
+    )
 
 
 def run(arguments: argparse.Namespace) -> int:
@@ -169,12 +173,13 @@ def _chosen(arguments: argparse.Namespace, file: Path) -> NewSwarm:
         robots=int(robots) if robots.removeprefix('-').isdecimal() else _listed(robots),
         network=arguments.network or bool(arguments.hosts),
         hosts=_listed(arguments.hosts),
-        model=_model_path(arguments.model, file.parent) if arguments.model else '',
+        model=_named_path(arguments.model, file.parent) if arguments.model else '',
         detector=arguments.detector,
         subject=arguments.subject or SUBJECT,
         labels=_listed(arguments.labels),
         topic=arguments.topic or DEFAULT_TOPIC,
-        nav2=arguments.nav2,
+        nav2=arguments.nav2 or bool(arguments.map),
+        map=_named_path(arguments.map, file.parent) if arguments.map else '',
     )
 
 
@@ -182,14 +187,14 @@ def _listed(joined: str | None) -> tuple[str, ...]:
     return tuple(each.strip() for each in joined.split(',')) if joined else ()
 
 
-def _model_path(given: str, directory: Path) -> str:
-    """Return the model as swarm.yaml names it: relative if it is below the file's directory."""
+def _named_path(given: str, directory: Path) -> str:
+    """Return a file as swarm.yaml names it: relative if it is below the file's directory."""
     if '://' in given:
         return given
     path = Path(os.path.abspath(os.path.expanduser(given)))
     named = str(path.relative_to(directory) if path.is_relative_to(directory) else path)
     if not named.isprintable():
-        raise ValueError(f'swarm.yaml cannot hold the path {named!r}; rename the model')
+        raise ValueError(f'swarm.yaml cannot hold the path {named!r}; rename the file')
     return named
 
 
@@ -206,6 +211,11 @@ def _checked(new: NewSwarm, file: Path) -> NewSwarm:
         swarm = parse_swarm(swarm_yaml(new), file)
     if new.network and OPERATOR in names:
         raise ValueError(f'"{OPERATOR}" is the name of your own key; give the robot another name')
+    if (site := site_settings(swarm).load()) is not None:
+        from swarm_consensus.features.site.problems import example_points
+
+        new = replace(new, points=example_points(site))
+        swarm = parse_swarm(swarm_yaml(new), file)
     # All robots have the same nodes.
     specs = compose(swarm, names[0])
     require_valid(swarm, specs)

@@ -10,7 +10,12 @@ MANIFEST = Manifest(
     name='views',
     schema='view_spec:SCHEMA',
     executables=(
-        Executable(VIEW_NODE, 'live.view_node', publishes=('swarm_markers',), subscribes=('odom',)),
+        Executable(
+            VIEW_NODE,
+            'live.view_node',
+            publishes=('swarm_markers', 'site_map'),
+            subscribes=('odom',),
+        ),
     ),
     names=(
         topic(
@@ -18,6 +23,15 @@ MANIFEST = Manifest(
             'visualization_msgs/msg/MarkerArray',
             'Markers of the swarm for RViz and Foxglove.',
             name='/swarm_markers',
+            rank=38,
+            stations=LOCAL,
+        ),
+        topic(
+            'site_map',
+            'nav_msgs/msg/OccupancyGrid',
+            'The map of the site for RViz and Foxglove.',
+            name='/site_map',
+            overridable=False,
             rank=38,
             stations=LOCAL,
         ),

@@ -8,6 +8,7 @@ from swarm_consensus.core.base.parameter import Option, SettingsGroup
 
 # Relative to the node's namespace, since the markers show a single swarm.
 MARKERS_TOPIC = 'swarm_markers'
+SITE_TOPIC = 'site_map'
 
 
 class ViewSettings(SettingsGroup):
@@ -26,6 +27,8 @@ class ViewSettings(SettingsGroup):
     """Time between two updates of the markers."""
     size: Annotated[float, Option(0.01, 1000.0, 'm')] = 0.5
     """Diameter of a robot's marker. All other markers scale with it."""
+    site_map: str = ''
+    """Nav2 map file to publish on `site_map`; the launch files take it from `site`. Empty: none."""
 
 
 VIEW_PARAMETERS = ViewSettings.parameters()

@@ -16,4 +16,5 @@ SCHEMA = YamlSchema(tables=(ParameterTable(_TITLE, VIEW_PARAMETERS, rank=100),))
 def compose_view(swarm: Swarm, *, use_sim_time: bool = False) -> NodeSpec:
     """Return the visualization node; one is enough for the whole swarm."""
     clock = {'use_sim_time': True} if use_sim_time else {}
-    return swarm_node(swarm, VIEW_NODE, {**clock, 'swarm': swarm.name})
+    floor = {'site_map': swarm.site['map']} if swarm.site.get('map') else {}
+    return swarm_node(swarm, VIEW_NODE, {**clock, **floor, 'swarm': swarm.name})

@@ -77,6 +77,7 @@ def test_markers_show_robot_positions_and_follow_a_leader_change(
     swarm, probe, processes, repository: Path, tmp_path: Path
 ):
     text = 'swarm: test_swarm\nrobots: 3\nsubjects: {animal: }\n'
+    text += f'site: {{map: {repository}/worlds/two_rooms/map.yaml}}\n'
     composed = parse_swarm(text, tmp_path / 'swarm.yaml')
     (command,) = node_commands([compose_view(composed)], tmp_path)
     variables = {**processes.environment, **command.environment}
@@ -100,7 +101,10 @@ def test_markers_show_robot_positions_and_follow_a_leader_change(
     for display in rviz['Visualization Manager']['Displays']:
         if 'Topic' in display:
             kind = display['Class'].removeprefix('rviz_default_plugins/')
-            assert published[display['Topic']['Value']] == [f'visualization_msgs/msg/{kind}']
+            message = (
+                'nav_msgs/msg/OccupancyGrid' if kind == 'Map' else f'visualization_msgs/msg/{kind}'
+            )
+            assert published[display['Topic']['Value']] == [message]
 
     odometry = probe.publisher(Odometry, '/robot_2/odom')
     worker = probe.publisher(WorkerState, '/robot_3/worker')

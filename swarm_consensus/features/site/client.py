@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
+from typing import TypeVar
 
 from swarm_consensus import srv
 from swarm_consensus.core.client.answers import Outcome
 from swarm_consensus.core.client.attempts import Resend
+from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.given import carried
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.features.site.locations import Location
+from swarm_consensus.features.site.locations import Location, find_location
+
+T = TypeVar('T')
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,6 +60,7 @@ class SiteMethods(ClientMethods):
             otherwise=lambda why: SiteLocations(Status.UNKNOWN, why),
             timeout=timeout,
             retry=Resend.READ,
+            optional=True,
         )
 
 
@@ -71,3 +77,34 @@ class AsyncioSiteMethods(Twin):
 
     locations = awaited(SiteMethods.locations)
     location = awaited(SiteMethods.location)
+
+
+def with_locations(
+    connection: RobotConnection,
+    places: Sequence[object],
+    send: Callable[[Sequence[Location]], PollingFuture[T]],
+    failed: Callable[[Status, str], T],
+    timeout: float,
+) -> PollingFuture[T]:
+    """
+    Send a request, and first read the robot's locations if one of `places` is a name.
+
+    :param failed: builds the result if the locations cannot be read, or a name is unknown.
+    """
+    names = [carried(each) for each in places if isinstance(each, str)]
+    if not names:
+        return send(())
+    asked = SiteMethods(connection).locations(timeout=timeout)
+
+    async def resolved() -> T:
+        found = await asked
+        if not found.status.answered:
+            return failed(found.status, f'cannot look up "{names[0][:80]}": {found.reason}')
+        try:
+            for name in names:
+                find_location(found.locations, name)
+        except ValueError as error:
+            return failed(Status.REFUSED, str(error))
+        return await send(found.locations)
+
+    return connection.loop.spawn(resolved())

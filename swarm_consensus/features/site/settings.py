@@ -38,7 +38,7 @@ class SiteSettings(FeatureSettings):
     locations: tuple[str, ...] = ()
     """Named poses. In swarm.yaml, a mapping of names to `[x, y]` or `{at: [x, y], heading: 90 deg,
     charger: true}`. As a node parameter, each is `<name> <x> <y> [heading <rad>] [charger]`."""
-    # A `Site`; that class needs numpy, which robots without a site do not import.
+    # A `Site`; that class needs SciPy, which robots without a site do not import.
     built: Annotated[Any, DERIVED] = None
 
     @property

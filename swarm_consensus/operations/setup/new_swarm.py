@@ -33,6 +33,8 @@ class NewSwarm:
     :param hosts: the host of each robot, if known; `robots` then has their names.
     :param model: as swarm.yaml names it; '' for none.
     :param labels_file: replaces `labels` if there are many.
+    :param map: the site's map as swarm.yaml names it; '' for none.
+    :param points: points of its floor, for the first locations.
     """
 
     name: str
@@ -46,6 +48,8 @@ class NewSwarm:
     labels_file: str = ''
     topic: str = DEFAULT_TOPIC
     nav2: bool = False
+    map: str = ''
+    points: tuple[tuple[float, float], ...] = ()
 
 
 def swarm_yaml(new: NewSwarm, operator_key: str = '') -> str:
@@ -61,6 +65,7 @@ def swarm_yaml(new: NewSwarm, operator_key: str = '') -> str:
         _keys(operator_key) if operator_key else [],
         _model(new),
         _nav2() if new.nav2 else [],
+        _site(new) if new.map else [],
     ]
     return '\n\n'.join('\n'.join(lines) for lines in sections if lines) + '\n'
 
@@ -145,6 +150,17 @@ def _nav2() -> list[str]:
     ]
 
 
+def _site(new: NewSwarm) -> list[str]:
+    return [
+        'site:',
+        _line(f'  map: {_scalar(new.map)}', 'relative to this file, or absolute'),
+        _line('  robot_radius: 0.25', 'm; change it to that of your largest robot'),
+        _line('  locations:', 'examples; `swarm site` draws them with coordinates'),
+        *(f'    location_{n}: [{x}, {y}]' for n, (x, y) in enumerate(new.points, 1)),
+        '    #dock: {at: [1.0, 2.0], heading: 90 deg, charger: true}',
+    ]
+
+
 def _line(text: str, comment: str) -> str:
     return f'{text.ljust(_COMMENT_COLUMN - 2)}  # {comment}'
 
@@ -165,6 +181,10 @@ def next_steps(new: NewSwarm, swarm: Swarm) -> list[str]:
     notes = []
     if len(names) == 2:
         notes.append('Two robots cannot commit anything while one is away; three can lose one.')
+    if new.map:
+        notes.append(f'Draw the site, then name your locations in the file:\n  swarm site {file}')
+        if new.network:
+            notes.append(f'Each robot also needs the map {new.map} and its image.')
     if new.nav2:
         notes.append('Start Nav2 yourself, in the namespace of each robot.')
     if not new.network:

@@ -25,7 +25,7 @@ from swarm_consensus.features.stations.node.demand import MIRROR_NODE
 from swarm_consensus.views.fleet_map.floor import floor_of_grid
 from swarm_consensus.views.fleet_map.state import FleetMap, FleetMapOptions, wrong_frame
 
-FLOOR_TOPICS = ('/map', '/floor_plan')
+FLOOR_TOPICS = ('/site_map', '/map', '/floor_plan')
 # The pose topics are those of AMCL, of slam_toolbox and the simulation, and of `map_from_objects`.
 ROBOT_TOPICS = {
     'amcl_pose': PoseWithCovarianceStamped,

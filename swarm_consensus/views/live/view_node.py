@@ -7,13 +7,17 @@ of them for tasks. It does so only while it is active.
 
 from __future__ import annotations
 
+from array import array
 from collections.abc import Callable, Iterable, Mapping, Sequence
+import math
+from pathlib import Path
 import sys
 import time
 from typing import Any
 
 from builtin_interfaces.msg import Time
 from geometry_msgs.msg import Point, Vector3
+from nav_msgs.msg import OccupancyGrid
 from rclpy.clock import Clock, ClockType
 from rclpy.duration import Duration
 from rclpy.exceptions import InvalidTopicNameException
@@ -29,7 +33,7 @@ from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.views.live.swarm_observer import SwarmObserver
 from swarm_consensus.views.markers import Marker, Shape, markers
-from swarm_consensus.views.settings import MARKERS_TOPIC, VIEW_PARAMETERS
+from swarm_consensus.views.settings import MARKERS_TOPIC, SITE_TOPIC, VIEW_PARAMETERS
 
 _TYPES = {
     Shape.CUBE: MarkerMessage.CUBE,
@@ -81,6 +85,21 @@ def _message(marker: Marker, number: int) -> MarkerMessage:
     return message
 
 
+def map_message(path: Path, frame_id: str) -> OccupancyGrid:
+    """Return the content of a map file; raise ValueError if it is unusable."""
+    # Imported late, because it needs numpy and Pillow.
+    from swarm_consensus.features.site.graph.map_file import read_map_cells
+
+    cells, resolution, (x, y, yaw) = read_map_cells(path)
+    message = OccupancyGrid(data=array('b', cells.tobytes()))
+    message.header.frame_id = frame_id
+    info = message.info
+    info.resolution, (info.height, info.width) = resolution, cells.shape
+    info.origin.position = Point(x=x, y=y)
+    info.origin.orientation.z, info.origin.orientation.w = math.sin(yaw / 2), math.cos(yaw / 2)
+    return message
+
+
 class ViewNode(ManagedNode):
     """
     The lifecycle node; see docs/interfaces.md (topics) and docs/parameters.md.
@@ -91,6 +110,7 @@ class ViewNode(ManagedNode):
     def __init__(self, **arguments: Any) -> None:
         super().__init__('view_node', **arguments)
         self._publisher: Any = None
+        self._floor: Any = None
         self._timer: Any = None
         self._observer: SwarmObserver | None = None
         self._settings = NodeParameters(self, frozen=lambda: self._publisher is not None)
@@ -118,6 +138,13 @@ class ViewNode(ManagedNode):
             reliability=ReliabilityPolicy.RELIABLE,
             durability=DurabilityPolicy.TRANSIENT_LOCAL,
         )
+        if values['site_map']:
+            try:
+                grid = map_message(Path(values['site_map']), values['frame_id'])
+            except ValueError as error:
+                raise StartError(f'site_map: {error}') from None
+            self._floor = self.create_publisher(OccupancyGrid, SITE_TOPIC, newest)
+            self._floor.publish(grid)
         self._publisher = self.create_lifecycle_publisher(
             MarkerArray,
             MARKERS_TOPIC,
@@ -163,6 +190,9 @@ class ViewNode(ManagedNode):
         self._draw(())
 
     def release(self) -> None:
+        if self._floor is not None:
+            self.destroy_publisher(self._floor)
+            self._floor = None
         if self._timer is not None:
             self.destroy_timer(self._timer)
             self._timer = None

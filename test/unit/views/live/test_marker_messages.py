@@ -66,7 +66,8 @@ def test_rviz_config_matches_view_node_markers(repository: Path) -> None:
     manager = rviz['Visualization Manager']
     default = {parameter.name: parameter.default for parameter in VIEW_PARAMETERS}
     assert manager['Global Options']['Fixed Frame'] == default['frame_id']
-    (display,) = [each for each in manager['Displays'] if 'Topic' in each]
+    floor, display = (each for each in manager['Displays'] if 'Topic' in each)
+    assert floor['Topic'] == display['Topic'] | {'Value': '/site_map'}
     assert display['Class'] == 'rviz_default_plugins/MarkerArray' and display['Enabled']
     assert display['Topic']['Value'] == f'/{MARKERS_TOPIC}'
     # The QoS matches the publisher's, so an RViz opened later shows the swarm immediately.
