@@ -134,6 +134,8 @@ topics:
   #worker_condition: worker_condition
   # Topic. Tasks that this robot has to do.
   #task_order: task_order
+  # Topic. Steps of transports, and tasks with a location or heading, that this robot has to do.
+  #task_step: task_step
   # Topic. The battery of this robot, for nav_worker.
   #battery_state: battery_state
   # Topic. Changes of tasks, as this robot applies them.
@@ -173,6 +175,8 @@ topics:
   #diagnostics: /diagnostics
   # Topic. Markers of the swarm for RViz and Foxglove.
   #swarm_markers: /swarm_markers
+  # Topic. The map of the site for RViz and Foxglove.
+  #site_map: /site_map
   # Topic. Position of robots that take no tasks, for the markers.
   #odom: odom
   # Topic. In a simulation: which frames arrive where.
@@ -211,6 +215,10 @@ topics:
   #add_task: add_task
   # Service. Add a task that has data, or is at an object of the map.
   #add_task_with_data: add_task_with_data
+  # Service. Add a transport, or a task with a location name or a heading.
+  #add_task_with_places: add_task_with_places
+  # Service. Say where the load of a waiting transport is.
+  #resolve_transport: resolve_transport
   # Service. Cancel a task.
   #cancel_task: cancel_task
   # Service. List tasks.
@@ -242,6 +250,8 @@ topics:
   #backup: backup
   # Service. Acknowledge a finding about past events.
   #acknowledge_finding: acknowledge_finding
+  # Service. List the locations of the site, or look one up.
+  #list_locations: list_locations
   # Action. Wait for the decision on a subject.
   #decide: decide
   # Action. Drive this robot to a place; Nav2 offers it.
@@ -775,6 +785,23 @@ judges:
   # 8192 pixels.
   #picture_side_max: 1024
 
+# The floor plan, the size of the robots, and named locations.
+site:
+  # Nav2 map file (YAML) with the floor plan. Empty: the swarm has no site.
+  #map: ""
+  # Nav2 keepout mask (YAML) with the floor that robots must not enter.
+  #keepout: ""
+  # Nav2 route graph (GeoJSON). Empty: the graph is computed from the map.
+  #graph: ""
+  # Radius of a circle that contains the largest robot. Between 0.01 and 10 m.
+  #robot_radius: 0.25
+  # Gap between robots on neighbouring waypoints, for errors of tracking and localization. Between 0
+  # and 10 m.
+  #margin: 0.1
+  # Named poses. In swarm.yaml, a mapping of names to `[x, y]` or `{at: [x, y], heading: 90 deg,
+  # charger: true}`. As a node parameter, each is `<name> <x> <y> [heading <rad>] [charger]`.
+  #locations: []
+
 # The program that executes each robot's tasks; parameters of nav_worker.
 worker:
   # The program that executes tasks. `nav2`: `nav_worker`, which drives the robot with Nav2. `none`:
@@ -847,10 +874,12 @@ simulation:
   #autostart: true
   # Seed for the positions of objects and robots. Between 0 and 2147483647.
   #seed: 1
-  # Number of objects in the world. Between 1 and 12.
+  # Number of objects in the world. With a site the default is 0; without, at least 1. Between 0 and
+  # 12.
   #objects: 8
   # Start poses: x and y in m and yaw in rad for each robot, from the lower left corner of an area
-  # of 10 m x 8 m. Empty: random, within radio range of each other. Between -10 and 10.
+  # of 10 m x 8 m. Empty: random, within radio range of each other. With a site: in the frame of its
+  # map, and by default on parking spots. Between -10000000 and 10000000.
   #starts: []
   # Target speed of the simulation relative to real time. 0: as fast as possible. Between 0 and 100.
   # Can be changed while the node runs.
@@ -870,7 +899,8 @@ simulation:
   # Velocity topic of the robots, e.g. `cmd_vel`, with which `sim_node` offers `navigate_to_pose`
   # for each robot instead of Nav2. Empty: disabled. `worker: nav2` sets `cmd_vel`.
   #navigator: ""
-  # Radio range between robots without obstacles. Between 0 and 1000 m.
+  # Radio range between robots without obstacles. With a site the default is 1000 m. Between 0 and
+  # 1000 m.
   #radio_range: 8.0
   # Distance added to a radio link for each wall in the line of sight. Between 0 and 1000 m.
   #radio_wall: 2.0
@@ -878,6 +908,17 @@ simulation:
   #image_width: 64
   # Height of the camera images. Between 16 and 960 pixels.
   #image_height: 48
+  # With a site: the distance that alone empties a full battery. 0: driving costs nothing. Between 0
+  # and 10000000 m.
+  #battery_range: 5000.0
+  # With a site: the time that alone empties a full battery. 0: time costs nothing. Between 0 and
+  # 10000000 s.
+  #battery_idle_time: 28800.0
+  # With a site: the time on a charger from empty to full. 0: chargers do not charge. Between 0 and
+  # 10000000 s.
+  #battery_charge_time: 1800.0
+  # With a site: the charge of each battery at the start, from 0 to 1. Between 0 and 1.
+  #battery_start: 1.0
 
 # What robots decide on, and how. The policy of 'sign' also applies to 'sign/object_17'.
 subjects:
