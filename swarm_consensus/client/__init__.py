@@ -84,6 +84,12 @@ from swarm_consensus.features.tasks.protocol.explanations import (
     WorkerActivity,
     WorkerSummary,
 )
+from swarm_consensus.features.tasks.protocol.itinerary import (
+    Itinerary,
+    LoadResolution,
+    LoadState,
+    TaskPlace,
+)
 from swarm_consensus.features.tasks.protocol.operations import ReportKind, TaskResultStatus
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 
@@ -160,6 +166,10 @@ __all__ = [
     'WorkerSummary',
     'TaskList',
     'TaskOutcome',
+    'TaskPlace',
+    'Itinerary',
+    'LoadResolution',
+    'LoadState',
     'TaskResultStatus',
     'TaskState',
     'TaskStatus',

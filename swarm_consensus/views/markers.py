@@ -349,9 +349,9 @@ class _Drawing:
         side = 0.6 * self._size
         held: list[Place] = []
         for task in going[:TASKS_SHOWN]:
-            if not all(math.isfinite(each) for each in task.place_m):
+            if not all(math.isfinite(each) for each in task.goal_m):
                 continue
-            x, y, z = task.place_m
+            x, y, z = task.goal_m
             color = _TASKS.get(task.status, WHITE)
             middle = (x, y, z + side / 2.0)
             size = (side, side, side)

@@ -8,6 +8,7 @@ from enum import Enum
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.features.site.locations import Location
 
 
 class LinkDirection(Enum):
@@ -230,6 +231,9 @@ class TaskLine:
     :param added_s: Unix time at which the observer saw it being added; None if it did not.
     :param since_s: Unix time at which the observer saw it get this status; None if it did not.
     :param why: why it waits, or why its robots got it; '' if that is not known.
+    :param location: name of `place_m`; '' if it has none.
+    :param to_m: destination of a transport, and `destination` its name. `place_m` is the pickup.
+    :param load: where the load is, in words; `carrier` is the robot that is known to have it.
     """
 
     task: str
@@ -243,6 +247,16 @@ class TaskLine:
     added_s: float | None = None
     since_s: float | None = None
     why: str = ''
+    location: str = ''
+    to_m: tuple[float, float] | None = None
+    destination: str = ''
+    load: str = ''
+    carrier: str = ''
+
+    @property
+    def goal_m(self) -> tuple[float, float, float]:
+        """Where a robot must go next: the destination once the load is picked up."""
+        return (*self.to_m, 0.0) if self.carrier and self.to_m else self.place_m
 
     @property
     def ended(self) -> bool:
@@ -282,6 +296,7 @@ class WorkView:
     :param problem: why the lists are incomplete or out of date; '' if they are not.
     :param task_counts: number of tasks by status; `mission_counts` is the same for missions.
     :param suspects: why a robot is suspect, by robot; known only while there are unfinished tasks.
+    :param locations: the locations of that robot's site.
     """
 
     robot: str = ''
@@ -291,6 +306,7 @@ class WorkView:
     task_counts: Mapping[str, int] = field(default_factory=dict)
     mission_counts: Mapping[str, int] = field(default_factory=dict)
     suspects: Mapping[str, str] = field(default_factory=dict)
+    locations: tuple[Location, ...] = ()
 
 
 @value

@@ -14,7 +14,9 @@ from dataclasses import replace
 import threading
 from typing import ClassVar, Generic, TypeVar
 
+from swarm_consensus.features.tasks.client.places import load_text
 from swarm_consensus.features.tasks.protocol.book import ENDED_MAX
+from swarm_consensus.features.tasks.protocol.itinerary import Itinerary, LoadState
 from swarm_consensus.views.values import MissionLine, TaskLine, WorkView
 
 Line = TypeVar('Line', TaskLine, MissionLine)
@@ -177,6 +179,23 @@ class MissionCopy(WorkCopy[MissionLine]):
     def _is_gap(self, line: MissionLine, old: MissionLine | None) -> bool:
         # A mission that runs again was forgotten, which has no event, and its name was reused.
         return not self._is_first(line) if old is None else old.ended and not line.ended
+
+
+def with_itinerary(line: TaskLine, itinerary: Itinerary | None, current: bool = True) -> TaskLine:
+    """
+    Return a line with the places and the load of its task.
+
+    :param current: False if the load may have moved since the itinerary was read.
+    """
+    # The name of an ended task can be used again for other places.
+    if itinerary is None or all(line.place_m != (p.x, p.y, p.z) for p in itinerary.places):
+        return line
+    first, last = itinerary.places[0], itinerary.places[-1]
+    line = replace(line, place_m=(first.x, first.y, first.z), location=first.location)
+    if itinerary.transport:
+        line = replace(line, to_m=(last.x, last.y), destination=last.location)
+    carrier = itinerary.carrier if itinerary.load is LoadState.ON_ROBOT else ''
+    return replace(line, load=load_text(itinerary), carrier=carrier) if current else line
 
 
 def work_view(robot: str, tasks: TaskCopy, missions: MissionCopy, problem: str = '') -> WorkView:

@@ -27,12 +27,12 @@ READS = {
     *('decide', 'read', 'read_log', 'status', 'get', 'range', 'list', 'data', 'motion', 'recall'),
     *('decisions', 'statuses', 'key_events', 'changes', 'leader', 'leaders', 'read_model'),
     *('mission', 'missions', 'mission_changes', 'query_mission', 'wait_mission', 'member_changes'),
-    *('of', 'shared', 'explain'),
+    *('of', 'shared', 'explain', 'location', 'locations'),
 }
 # These only call other methods of the client.
 COMPOSED = {'swarm.lock', 'swarm.election', 'swarm.log.consume', 'shared.consume', 'shared.append'}
 # These need a worker or an operator's key; their repetitions are tested with their features.
-ELSEWHERE = {'swarm.tasks.serve', 'swarm.keys.commit'}
+ELSEWHERE = {'swarm.tasks.serve', 'swarm.tasks.resolve', 'swarm.keys.commit'}
 
 
 def changes(swarm, leases=(0, 0), steps=''):

@@ -92,6 +92,7 @@ COMMANDS: dict[str, dict[str, str]] = {
     'tasks add': {'task': NEW, 'x': '1', 'y': '1'},
     'tasks cancel': {'task': NEW},
     'tasks list': {},
+    'tasks resolve': {'task': NEW, 'load': 'delivered'},
     'top': {},
     'transfer': {},
     'up': {'file': 'swarm.yaml'},

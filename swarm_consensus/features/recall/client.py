@@ -22,6 +22,8 @@ from swarm_consensus.core.ros.convert import seconds_to_ns, stamp_from_ns, stamp
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.settings.size_limits import SizeLimit
 from swarm_consensus.features.recall.protocol import messages as recall
+from swarm_consensus.features.site.client import with_locations
+from swarm_consensus.features.site.locations import Location, find_location
 from swarm_consensus.msg import MemoryRelation
 from swarm_consensus.srv import Recall, Remember
 
@@ -128,7 +130,7 @@ class Memories(ClientMethods):
         text: str,
         *,
         kind: str = 'note',
-        place: Place | None = None,
+        place: str | Place | None = None,
         about: str = '',
         time: float = 0.0,
         event: str = '',
@@ -142,7 +144,7 @@ class Memories(ClientMethods):
 
         :param text: text of the memory, up to 1000 characters.
         :param kind: category, used by the rules in `swarm.yaml` and as a query filter.
-        :param place: x and y in the map frame, m.
+        :param place: x and y in the map frame, m, or the name of a location.
         :param about: name of the thing it refers to, such as an object.
         :param time: when it happened, s since 1970; 0 means now.
         :param event: optional event name; a named event is stored once, and merged across robots.
@@ -157,7 +159,7 @@ class Memories(ClientMethods):
         request = Remember.Request(
             text=carried(text),
             kind=carried(kind),
-            place=[] if place is None else list(map(float, place)),
+            place=[] if place is None or isinstance(place, str) else list(map(float, place)),
             about=carried(about),
             # Robots store an event once, so a unique name makes retries idempotent.
             event=carried(event) or f'request/{uuid.uuid4().hex}',
@@ -169,6 +171,16 @@ class Memories(ClientMethods):
             picture=octets(picture),
             stamp=stamp_from_ns(_time_ns(time)),
         )
+
+        def send(locations: Sequence[Location]) -> PollingFuture[RememberOutcome]:
+            if isinstance(place, str):
+                location = find_location(locations, place)
+                request.place = [location.x, location.y]
+            return self._store(request, timeout)
+
+        return with_locations(self._connection, [place], send, RememberOutcome, timeout)
+
+    def _store(self, request: Remember.Request, timeout: float) -> PollingFuture[RememberOutcome]:
         return self._connection.ask(
             Remember,
             'remember',
@@ -205,8 +217,8 @@ class Memories(ClientMethods):
             in double quotes are required.
         :param kinds: only memories of these kinds.
         :param about: only memories about this name, such as an object.
-        :param near: only memories near this position (x and y, m), or near a thing with this name
-            or description.
+        :param near: only memories near this position (x and y, m), this location, or a thing
+            with this name or description.
         :param within: radius for `near`, m.
         :param since: earliest time of a memory, s since 1970.
         :param until: latest time of a memory, s since 1970.

@@ -25,6 +25,7 @@ _OWN_EVENT = re.compile(r'(decision|mission|task)/.+/\d+', re.DOTALL)
 
 MANIFEST = Manifest(
     name='recall',
+    requires=('site',),
     consensus_settings=NodeSettings('settings:RecallSettings', rank=7),
     runtime=(
         RuntimePart(

@@ -7,20 +7,31 @@ from collections.abc import Awaitable, Callable
 import sys
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.cli.arguments import metres, quantity, seconds
+from swarm_consensus.core.cli.arguments import metres, place_or_name, quantity, seconds
 from swarm_consensus.core.cli.asking import ask, robot_actions
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.features.tasks.client.explanations import TaskTexts, if_available, obstacle
+from swarm_consensus.features.tasks.client.places import itinerary_text
+from swarm_consensus.features.tasks.protocol.itinerary import Itinerary, LoadResolution
 
 if TYPE_CHECKING:
     from swarm_consensus.features.tasks.client.methods import AsyncioTasks, TaskOutcome, TaskState
+
+_LOADS = {
+    'at-pickup': LoadResolution.AT_PICKUP,
+    'at': LoadResolution.AT_PLACE,
+    'on-robot': LoadResolution.ON_ROBOT,
+    'delivered': LoadResolution.DELIVERED,
+    'give-up': LoadResolution.GIVE_UP,
+}
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     action = robot_actions(parser, timeout=5.0)
-    add = action('add', 'Add a task at a place, or at an object.')
+    add = action('add', 'Add a task at a place or at an object, or a transport.')
     cancel = action('cancel', 'Cancel a task; its assigned robots stop first.')
+    resolve = action('resolve', 'Report where the load of a waiting transport is.')
     listing = action('list', 'Print tasks by name, with why each waits or went to its robot.')
     add.add_argument('task', help='name of the task')
     add.add_argument('x', type=metres, nargs='?', help='coordinate in metres')
@@ -28,12 +39,22 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add.add_argument('z', type=metres, nargs='?', default=0.0, help='coordinate in metres')
     add.add_argument(
         '--at',
-        metavar='OBJECT',
+        metavar='PLACE',
+        type=place_or_name,
         default='',
-        help='id of a map object, such as object_17, instead of x and y; the task follows the '
-        'object',
+        help='instead of x and y: a location, or the id of a map object such as object_17, which '
+        'the task follows',
     )
-    add.add_argument('--work', type=float, default=0.0, help='amount of work')
+    for flag, name, text in (('--from', 'pickup', 'picks up'), ('--to', 'to', 'delivers')):
+        add.add_argument(
+            flag,
+            dest=name,
+            metavar='PLACE',
+            type=place_or_name,
+            default='',
+            help=f'where a transport {text} its load: a location, or x,y in metres',
+        )
+    add.add_argument('--work', type=float, default=0.0, help='amount of work at each place')
     add.add_argument(
         '--worth', type=float, default=1.0, help='value of completing the task (default: 1)'
     )
@@ -61,22 +82,46 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     cancel.add_argument('task')
     cancel.add_argument('why', nargs='?', default='', help='reason to record for the cancellation')
+    resolve.add_argument('task')
+    resolve.add_argument(
+        'load',
+        choices=_LOADS,
+        help='at-pickup or at PLACE: any robot fetches it; on-robot: its robot continues; '
+        'delivered or give-up: the task ends',
+    )
+    resolve.add_argument(
+        'place', nargs='?', type=place_or_name, default='', help='a location, or x,y in metres'
+    )
+    resolve.add_argument('--why', default='', help='reason to record')
     listing.add_argument('task', nargs='?', default='', help='only this task')
     listing.add_argument('--ended', action='store_true', help='include tasks that have ended')
     listing.add_argument('--prefix', default='', help='only names with this prefix')
 
 
-def row(state: TaskState, why: str = '') -> str:
+def row(state: TaskState, why: str = '', itinerary: Itinerary | None = None) -> str:
     """Format a task and its explanation as one line."""
     who = ', '.join(state.holders or state.robots) or '-'
-    reasons = '; '.join(filter(None, (why, state.reason)))
+    places = itinerary_text(itinerary) if itinerary else ''
+    reasons = '; '.join(filter(None, (places, why, state.reason)))
     return f'{state.status.name:<9} {state.task}  {who}' + (reasons and f'  {reasons}')
+
+
+def _misuse(arguments: argparse.Namespace) -> str:
+    if arguments.action == 'resolve' and bool(arguments.place) != (arguments.load == 'at'):
+        return "give a place after 'at', and only there"
+    if arguments.action != 'add':
+        return ''
+    if bool(arguments.pickup) != bool(arguments.to):
+        return 'a transport needs both --from and --to'
+    if sum(map(bool, (arguments.at, arguments.pickup, arguments.y is not None))) != 1:
+        return 'give x and y, or --at with a location or the id of an object, or --from and --to'
+    return ''
 
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
-    if arguments.action == 'add' and bool(arguments.at) == (arguments.y is not None):
-        print('give x and y, or --at with the id of an object', file=sys.stderr)
+    if problem := _misuse(arguments):
+        print(problem, file=sys.stderr)
         return 2
     question = _QUESTIONS[arguments.action]
     return ask(arguments, lambda client: question(arguments, client.tasks))
@@ -96,7 +141,8 @@ async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
             arguments.x,
             arguments.y,
             arguments.z,
-            at=arguments.at,
+            at=arguments.at or arguments.pickup,
+            to=arguments.to,
             work=arguments.work,
             worth=arguments.worth,
             payload=arguments.payload,
@@ -114,7 +160,9 @@ async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
     except ValueError as error:
         print(error, file=sys.stderr)
         return 2
-    if outcome.done and (arguments.capability or arguments.payload or arguments.robots > 1):
+    if outcome.done and outcome.reason:
+        print(escaped(f'the task was added, but waits: {outcome.reason}'), file=sys.stderr)
+    elif outcome.done and (arguments.capability or arguments.payload or arguments.robots > 1):
         found = await if_available(client.explain(arguments.task, timeout=arguments.timeout))
         if why := obstacle(found):
             print(escaped(f'the task was added, but waits: {why}'), file=sys.stderr)
@@ -123,6 +171,13 @@ async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
 
 async def _cancel(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
     return _tell(await client.cancel(arguments.task, arguments.why, timeout=arguments.timeout))
+
+
+async def _resolve(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
+    where = _LOADS[arguments.load], arguments.place
+    return _tell(
+        await client.resolve(arguments.task, *where, why=arguments.why, timeout=arguments.timeout)
+    )
 
 
 async def _list(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
@@ -139,17 +194,19 @@ async def _list(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
         if arguments.task and not page.tasks:
             print(f"there is no task '{arguments.task}'", file=sys.stderr)
             return 1
-        texts = TaskTexts({})
-        if explains and not all(state.status.ended for state in page.tasks):
+        texts, itineraries = TaskTexts({}), {}
+        if explains and (arguments.task or not all(state.status.ended for state in page.tasks)):
             asked = client.explain(
                 arguments.task, prefix=arguments.prefix, after=after, timeout=arguments.timeout
             )
             found = await if_available(asked)
             texts, explains = TaskTexts.of(found.tasks), found.status.answered
+            itineraries = {each.task: each for each in found.itineraries}
             if not explains:
                 print(escaped(f'tasks are not explained: {found.reason}'), file=sys.stderr)
         for state in page.tasks:
-            print(escaped(row(state, texts.why(state.task, state.status, state.holders))))
+            why = texts.why(state.task, state.status, state.holders)
+            print(escaped(row(state, why, itineraries.get(state.task))))
         more = page.more
         after = page.tasks[-1].task if page.tasks else ''
     return 0
@@ -158,5 +215,6 @@ async def _list(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
 _QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioTasks], Awaitable[int]]] = {
     'add': _add,
     'cancel': _cancel,
+    'resolve': _resolve,
     'list': _list,
 }

@@ -150,7 +150,7 @@ class FleetMap:
         if now_s - at_s > FRESH_S and not any(
             task.status == 'STARTED'
             and robot in task.robots
-            and math.dist(task.place_m[:2], points[-1]) <= SAME_GOAL_M
+            and math.dist(task.goal_m[:2], points[-1]) <= SAME_GOAL_M
             for task in view.work.tasks
         ):
             del self._routes[robot]

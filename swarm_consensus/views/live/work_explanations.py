@@ -8,9 +8,19 @@ import time
 
 from rclpy.node import Node
 
-from swarm_consensus.client import SwarmClient, TaskStatus, WorkerActivity, WorkExplanation
+from swarm_consensus.client import (
+    Status,
+    SwarmClient,
+    SwarmClientError,
+    TaskStatus,
+    WorkerActivity,
+    WorkExplanation,
+)
+from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.tasks.client.explanations import TaskTexts, if_available
+from swarm_consensus.features.tasks.protocol.itinerary import Itinerary
 from swarm_consensus.views.values import TaskLine, WorkView
+from swarm_consensus.views.work import with_itinerary
 
 ANSWER_S = 5.0
 # Pause between reads. A line has about 150 bytes, so they cost at most 3 kB/s.
@@ -18,11 +28,13 @@ POLL_S = 2.0
 POLL_PER_LINE_S = 0.05
 # Pause after a robot has not answered, as one of an older release never does.
 RETRY_S = 10.0
+# Pause after the locations could not be read.
+LOCATIONS_RETRY_S = 60.0
 
 
 class WorkExplanations:
     """
-    The newest explanations of one robot; call its methods in the callbacks of a node.
+    One robot's explanations and locations; call its methods in the callbacks of a node.
 
     :ivar changed: whether `added_to` would add something new.
     """
@@ -30,27 +42,54 @@ class WorkExplanations:
     def __init__(self) -> None:
         self._texts = TaskTexts({})
         self._suspects: dict[str, str] = {}
-        self._due_s = -math.inf
+        # Robots send no itineraries for ended tasks, so the last ones are kept for their places.
+        self._itineraries: dict[str, Itinerary] = {}
+        self._locations: tuple[Location, ...] = ()
+        self._due_s = self._locations_due_s = -math.inf
         self.changed = True
+
+    def restarted(self) -> None:
+        """Read the locations again, because the robot may have another site now."""
+        self._locations_due_s = -math.inf
 
     def step(self, node: Node, client: SwarmClient, work: WorkView) -> None:
         """Start a read if it is due; none is needed once all tasks have ended."""
+        assert node.executor is not None
+        if time.monotonic() >= self._locations_due_s:
+            self._locations_due_s = time.monotonic() + LOCATIONS_RETRY_S
+            node.executor.create_task(self._read_locations, client)
         if not work.tasks or work.tasks[0].ended:
             self._keep(TaskTexts({}), {})
         elif time.monotonic() >= self._due_s:
             self._due_s = math.inf
-            assert node.executor is not None
             node.executor.create_task(self._read, client)
+
+    async def _read_locations(self, client: SwarmClient) -> None:
+        try:
+            found = await client.site.locations(timeout=ANSWER_S)
+        except SwarmClientError:
+            # Older releases lack the service; other causes also show in the list of tasks.
+            return
+        # A robot without a site refuses.
+        if found.status in (Status.DECIDED, Status.REFUSED):
+            self.changed |= found.locations != self._locations
+            self._locations, self._locations_due_s = found.locations, math.inf
 
     async def _read(self, client: SwarmClient) -> None:
         async def ask(after: str) -> WorkExplanation:
             return await client.tasks.explain(after=after, timeout=ANSWER_S)
 
         page = await if_available(ask(''))
-        found = list(page.tasks)
+        found, itineraries = list(page.tasks), list(page.itineraries)
         while page.more and page.tasks:
             page = await if_available(ask(found[-1].task))
             found += page.tasks
+            itineraries += page.itineraries
+        live = {each.task for each in found}
+        kept = {name: each for name, each in self._itineraries.items() if name not in live}
+        kept |= {each.task: each for each in itineraries}
+        self.changed |= kept != self._itineraries
+        self._itineraries = kept
         suspects = {x.robot: x.reason for x in page.workers if x.state == WorkerActivity.SUSPECT}
         self._keep(TaskTexts.of(found), suspects)
         pause_s = max(POLL_S, POLL_PER_LINE_S * (len(found) + len(page.workers)))
@@ -63,9 +102,15 @@ class WorkExplanations:
     def added_to(self, work: WorkView) -> WorkView:
         """Return a snapshot with the explanations that fit its tasks."""
         self.changed = False
-        tasks = tuple(map(self._explained, work.tasks)) if self._texts.by_task else work.tasks
-        return replace(work, tasks=tasks, suspects=self._suspects)
+        tasks = work.tasks
+        if self._texts.by_task or self._itineraries:
+            known = self._itineraries
+            self._itineraries = {x.task: known[x.task] for x in tasks if x.task in known}
+            tasks = tuple(map(self._explained, tasks))
+        return replace(work, tasks=tasks, suspects=self._suspects, locations=self._locations)
 
     def _explained(self, line: TaskLine) -> TaskLine:
+        current = line.task in self._texts.by_task and not line.ended
+        line = with_itinerary(line, self._itineraries.get(line.task), current)
         why = self._texts.why(line.task, TaskStatus[line.status], line.robots)
         return replace(line, why=why) if why else line

@@ -214,6 +214,7 @@ class WorkFollower:
     def _resync(self) -> None:
         self._tasks.resync()
         self._missions.resync()
+        self._explanations.restarted()
 
 
 async def _read_tasks(client: SwarmClient) -> tuple[list[TaskLine], str]:

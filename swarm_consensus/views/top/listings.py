@@ -218,6 +218,13 @@ def decisions(found: Sequence[DecisionLine]) -> Listing:
     return Listing('decisions', columns, rows)
 
 
+def _places(line: TaskLine) -> str:
+    if line.to_m is None:
+        return line.location and f'at {line.location}'
+    ends = (line.location, line.place_m), (line.destination, line.to_m)
+    return 'from ' + ' to '.join(name or f'{at[0]:g}, {at[1]:g}' for name, at in ends)
+
+
 def tasks(found: Iterable[TaskLine]) -> Listing:
     """Return the tasks, in the given order."""
     rows = [
@@ -227,7 +234,9 @@ def tasks(found: Iterable[TaskLine]) -> Listing:
                 'task': each.task,
                 'status': each.status,
                 'robots': ', '.join(each.robots),
-                'reason': '; '.join(filter(None, (each.why, each.reason))),
+                'reason': '; '.join(
+                    filter(None, (_places(each), each.load, each.why, each.reason))
+                ),
             },
             'dim' if each.ended else '',
             each.robots,

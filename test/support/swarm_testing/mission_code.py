@@ -77,3 +77,8 @@ def step(context: ActivityContext, given: Any) -> object:
     with (folder / f'effect {token}').open('a') as file:
         file.write(f'{context.attempt}\n')
     return given['number']
+
+
+async def locate(mission: Mission, name: str) -> object:
+    """Return the coordinates of a location."""
+    return list((await mission.location(name)).point)

@@ -17,6 +17,7 @@ from mcp.server.mcpserver import Image
 from mcp.server.mcpserver.exceptions import ToolError
 
 from swarm_consensus.core.base.json_text import json_text
+from swarm_consensus.core.cli.arguments import place_or_name
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
 from swarm_consensus.core.client.attributes import methods_of
@@ -45,9 +46,11 @@ from swarm_consensus.features.missions.client.methods import AsyncioMissionMetho
 from swarm_consensus.features.missions.client.pages import MissionPages
 from swarm_consensus.features.objects.client import AsyncioObjects
 from swarm_consensus.features.recall.client import AsyncioMemories
+from swarm_consensus.features.site.client import AsyncioSiteMethods
 from swarm_consensus.features.stop.client import AsyncioFleet
 from swarm_consensus.features.tasks.client.explanations import TaskTexts, if_available, obstacle
 from swarm_consensus.features.tasks.client.methods import AsyncioTasks
+from swarm_consensus.features.tasks.client.places import itinerary_text
 from swarm_consensus.inference.errors import FrameError
 
 # Time spent collecting the current decisions.
@@ -135,6 +138,17 @@ class SwarmTools:
         objects = {each.id: each for each in found.objects}
         return {'frame': plain(found.frame)} | _by_name('objects', objects, after)
 
+    async def read_locations(self, cursor: str = '') -> Result:
+        """
+        Read the named locations of the site, which tasks and memories accept as places.
+
+        Args:
+            cursor: cursor from the previous result, to read the next page.
+        """
+        after = position_of('locations', cursor, '')
+        found = await answered(methods_of(self._swarm, AsyncioSiteMethods).locations())
+        return _by_name('locations', {each.name: each for each in found.locations}, after)
+
     async def read_tasks(self, ended: bool = False, cursor: str = '') -> Result:
         """
         Read the robots' tasks: why open ones wait, who is assigned and why, and why any failed.
@@ -153,6 +167,9 @@ class SwarmTools:
             for each in live:
                 if why := texts.why(each.task, each.status, each.holders):
                     entries[each.task]['why'] = plain(why)
+            for itinerary in explained.itineraries:
+                if itinerary.task in entries:
+                    entries[itinerary.task]['where'] = plain(itinerary_text(itinerary))
             if not explained.status.answered:
                 notes.append(f'the tasks are not explained: {quoted(explained.reason)}')
         return noted(page('tasks', entries.items(), found.more), *notes)
@@ -189,7 +206,7 @@ class SwarmTools:
 
         Args:
             text: search text; words in double quotes are required; empty finds the newest.
-            near: only memories near the entity with this name or description.
+            near: only memories near this location, or the entity with this name or description.
             minutes: maximum age of the memories in minutes; 0 for no limit.
             kinds: only memories of these kinds: note, object, decision, task, mission.
             about: only memories about the entity with this name, such as object_17.
@@ -303,7 +320,13 @@ class SwarmTools:
         return await done(self._swarm.propose(subject, choice))
 
     async def remember(
-        self, text: str, about: str = '', kind: str = 'note', relation: str = '', target: str = ''
+        self,
+        text: str,
+        about: str = '',
+        kind: str = 'note',
+        relation: str = '',
+        target: str = '',
+        at: str = '',
     ) -> Result:
         """
         Store a memory on the robot.
@@ -314,9 +337,13 @@ class SwarmTools:
             kind: kind of memory, such as note.
             relation: its relation to `target`: on, in, near, carried_by, part_of, seen_by.
             target: name of the related entity.
+            at: where it is: a location, or "x,y" in metres; may be empty.
         """
         edges = [(relation, target)] if relation or target else []
-        await answered(self._memory.remember(text, about=about, kind=kind, relations=edges))
+        place = place_or_name(at) or None
+        await answered(
+            self._memory.remember(text, place=place, about=about, kind=kind, relations=edges)
+        )
         return {'status': 'the robot remembers it'}
 
     async def add_task(
@@ -327,20 +354,24 @@ class SwarmTools:
         at: str = '',
         needs: list[str] | None = None,
         data: str = '',
+        to: str = '',
     ) -> Result:
         """
-        Add a task at a location; the best-placed robot performs it once.
+        Add a task at a place, or a transport from there; the best-placed robot performs it once.
 
         Args:
             task: a unique name for the task.
             x: x coordinate in the map, in metres.
             y: y coordinate in the map, in metres.
-            at: id of an object, such as object_17, instead of x and y.
+            at: a location, or the id of an object such as object_17, instead of x and y.
             needs: capabilities that the robot must have.
             data: additional data for the robot.
+            to: where a transport delivers the load: a location, or "x,y" in metres.
         """
-        place = {'at': at} if at else {'x': x, 'y': y}
-        asked = self._tasks.add(task, **place, capabilities=needs or (), data=data)
+        place = {'at': place_or_name(at)} if at else {'x': x, 'y': y}
+        asked = self._tasks.add(
+            task, **place, to=place_or_name(to), capabilities=needs or (), data=data
+        )
         result = await done(asked)
         if needs and (why := obstacle(await if_available(self._tasks.explain(task)))):
             result['waits_because'] = plain(why)

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Coroutine, Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import asdict
 from random import Random
 from typing import Any, NoReturn
 
@@ -55,6 +56,7 @@ from swarm_consensus.features.missions.protocol.events import (
     SideEffectRecorded,
     TimerStarted,
 )
+from swarm_consensus.features.site.locations import Location, find_location
 from swarm_consensus.features.tasks.protocol.allocation.values import Task as Search
 
 _RETRY = Retry()
@@ -203,7 +205,7 @@ class Mission:
 
     def robot(
         self,
-        at: Sequence[float],
+        at: str | Sequence[float],
         *,
         capabilities: Sequence[str] = (),
         payload: float = 0.0,
@@ -218,7 +220,7 @@ class Mission:
         Task allocation selects the robot. It does nothing else until the block ends, and the
         reservation survives restarts of any robot.
 
-        :param at: position where the robot is needed, in m.
+        :param at: where the robot is needed: a position in m, or the name of a location.
         :param capabilities: capabilities that the robot must all have.
         :param payload: mass that it must be able to carry, in kg.
         :param work: amount of work; this and `worth` mean the same as for a task.
@@ -227,8 +229,8 @@ class Mission:
         :raises TimedOutError: on entering the block, if no robot was found in time.
         :raises RobotLostError: when awaiting one of its steps, if the robot is lost or off duty.
         """
-        x, y, z = place(at)
         # Validate here, so that the mission's author sees the error.
+        x, y, z = (0.0, 0.0, 0.0) if isinstance(at, str) else place(at)
         Search('robot', x, y, z, work, worth, payload, tuple(capabilities))
         wanted = {
             'at': [x, y, z],
@@ -237,11 +239,14 @@ class Mission:
             'work': work,
             'worth': worth,
         }
-        data = pack(wanted, 'what is wanted of a robot')
         start_ms = milliseconds(schedule_to_start, 'schedule_to_start')
         milliseconds(patience, 'patience')
 
-        def begin() -> RobotHandle:
+        async def begin() -> RobotHandle:
+            if isinstance(at, str):
+                location = await self.location(at)
+                wanted['at'] = [location.x, location.y, 0.0]
+            data = pack(wanted, 'what is wanted of a robot')
             engine = self._engine
             self._may_step()
             number = engine.number()
@@ -261,6 +266,17 @@ class Mission:
             return RobotHandle(engine, number)
 
         return RobotBlock(self, begin, patience)
+
+    async def location(self, name: str) -> Location:
+        """
+        Return a location of the site. It is recorded, so a changed site does not affect replay.
+
+        :raises MissionError: there is no such location; the message has the nearest name.
+        """
+        found: Any = await self.side_effect(
+            lambda: asdict(find_location(self._engine.locations, name))
+        )
+        return Location(**found)
 
     def sleep(self, seconds: float) -> TimerHandle:
         """Start a durable timer, which keeps running even while the mission has no worker."""

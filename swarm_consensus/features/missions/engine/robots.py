@@ -8,7 +8,7 @@ leader. The block loses the robot only if it stays unreachable or goes off duty.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, Protocol
 
 from swarm_consensus.features.missions.engine.commands import Engine
@@ -117,7 +117,7 @@ class RobotBlock:
     """
 
     def __init__(
-        self, mission: MissionCalls, begin: Callable[[], RobotHandle], patience: float
+        self, mission: MissionCalls, begin: Callable[[], Awaitable[RobotHandle]], patience: float
     ) -> None:
         self._mission = mission
         self._begin = begin
@@ -126,7 +126,7 @@ class RobotBlock:
         self._over = False
 
     async def __aenter__(self) -> HeldRobot:
-        handle = self._handle = self._begin()
+        handle = self._handle = await self._begin()
         try:
             name = await handle.found
         except Cancelled:

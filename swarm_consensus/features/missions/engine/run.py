@@ -2,20 +2,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Sequence
 from typing import Any
 
 from swarm_consensus.features.missions.engine.commands import Engine
 from swarm_consensus.features.missions.engine.course import Course
 from swarm_consensus.features.missions.engine.signals import Signals
+from swarm_consensus.features.site.locations import Location
 
 
 class MissionExecution(Engine):
-    """The engine with its lifecycle and signals; see `Engine` for the parameters."""
+    """
+    The engine with its lifecycle and signals; see `Engine` for the parameters.
+
+    :ivar locations: this robot's locations. Robots may differ, so only side effects read them.
+    """
 
     def __init__(
         self, function: Callable[[Any, Any], Coroutine[Any, Any, object]], mission_id: str
     ) -> None:
         super().__init__(function, mission_id)
+        self.locations: Sequence[Location] = ()
         self.course = Course(self)
         self.signals = Signals(self, self.course)

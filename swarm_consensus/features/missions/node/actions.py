@@ -10,7 +10,7 @@ logged as unknown and the goal is still cancelled as an orphan (`OrphanGoals`).
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 import threading
@@ -33,7 +33,9 @@ from swarm_consensus.features.missions.engine.errors import MissionError
 from swarm_consensus.features.missions.engine.payload import pack
 from swarm_consensus.features.missions.node.action_types import action_of
 from swarm_consensus.features.missions.node.activities import ActivityContext, OutcomeUnknown
+from swarm_consensus.features.missions.node.goal_poses import with_poses
 from swarm_consensus.features.missions.runtime.goal_journal import GoalJournal
+from swarm_consensus.features.site.locations import Location
 
 # A server that is not discovered within this time is considered down.
 DISCOVERY_S = 10.0
@@ -114,8 +116,11 @@ class OrphanCanceller:
 class RosActions:
     """Action clients used by activities."""
 
-    def __init__(self, node: ManagedNode, group: CallbackGroup) -> None:
+    def __init__(
+        self, node: ManagedNode, group: CallbackGroup, locations: Sequence[Location] = ()
+    ) -> None:
         self._node = node
+        self._locations = locations
         self._group = group
         self._clients: list[tuple[str, ActionClient]] = []
         self._orphans: OrphanCanceller | None = None
@@ -145,7 +150,7 @@ class RosActions:
                 setattr(goal, field, context.token)
             assert self._orphans is not None
             sent = _Goal(self._node, client, topic, context, self._closed, self._orphans)
-            return sent.run(goal, given)
+            return sent.run(goal, given, self._locations)
 
         return call
 
@@ -214,13 +219,13 @@ class _Goal:
         self._id = uuid.uuid4().bytes
         self._given_up = False
 
-    def run(self, goal: Any, given: object) -> object:
+    def run(self, goal: Any, given: object, locations: Sequence[Location]) -> object:
         """Send the goal and return its result."""
         if given is not None:
             if not isinstance(given, Mapping):
                 raise MissionError('the input must be the fields of the goal, by name', 'BadGoal')
             try:
-                fill(goal, given)
+                fill(goal, with_poses(goal, given, locations))
             except ValueError as error:
                 raise MissionError(f'the goal: {error}', 'BadGoal') from None
         self._find()

@@ -59,6 +59,7 @@ from swarm_consensus.features.missions.runtime.observer import MissionObserver
 from swarm_consensus.features.missions.runtime.requests import MISSIONS, MissionRequests
 from swarm_consensus.features.missions.runtime.robots import MissionRobots
 from swarm_consensus.features.missions.settings import MissionSettings
+from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 
 RENEW_NS = PAUSE_MS * MILLISECOND // 3
@@ -160,6 +161,7 @@ class MissionFeature(Feature):
         registry = core.arguments.get('missions') or Registry()
         self._robot = config.robot
         self._tick_ns = config.tick_ns
+        self._locations = config.of(SiteSettings).named()
         self._state = state
         self._registry = registry
         self._observer = core.shared(MissionObserver)
@@ -374,6 +376,7 @@ class MissionFeature(Feature):
                 # This robot lacks the code, e.g. of a child mission; other robots may have it.
                 return
             local = self._locals[mission] = _Local(row, code)
+            local.interpreter.locations = self._locations
         interpreter = local.interpreter
         before = interpreter.position
         whole = interpreter.advance(row.history, max(1, REPLAY_EVENTS_MAX - self._replayed))

@@ -31,8 +31,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar='PLACE',
         type=place_or_name,
         default='',
-        help='only memories near this place: x,y in metres, or the name or description of '
-        'something with a position',
+        help='only memories near this place: x,y in metres, a location, or the name or '
+        'description of something with a position',
     )
     parser.add_argument(
         '--within', type=metres, default=5.0, help='radius of --near in metres (default: 5)'

@@ -46,7 +46,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     parser.add_argument('text', help='text of the memory')
     add_robot_arguments(parser, timeout=5.0)
-    parser.add_argument('--at', metavar='X,Y', type=place_or_name, help='position in metres')
+    parser.add_argument(
+        '--at', metavar='PLACE', type=place_or_name, help='x,y in metres, or a location'
+    )
     parser.add_argument(
         '--about', default='', help='entity that the memory is about, such as object_17'
     )
@@ -66,9 +68,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
-    if isinstance(arguments.at, str):
-        print(f"--at is '{arguments.at}', give x and y in m, such as 3.5,4", file=sys.stderr)
-        return 2
 
     async def question(client: AsyncioMemories) -> int:
         outcome = await client.remember(

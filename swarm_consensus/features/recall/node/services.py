@@ -16,6 +16,7 @@ from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.parking import YieldingFuture
+from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.core.storage.journal import JOURNAL_FORMAT
 from swarm_consensus.features.recall.messages import (
     MemoryCheck,
@@ -40,12 +41,14 @@ from swarm_consensus.features.recall.protocol.messages import (
     Memory,
     RecallReply,
 )
+from swarm_consensus.features.recall.protocol.plan import unknown_place
 from swarm_consensus.features.recall.protocol.words import UNICODE, Analyzer, analyzer_for
 from swarm_consensus.features.recall.settings import KindRules, RecallSettings
 from swarm_consensus.features.recall.store.database import MemoryStore
 from swarm_consensus.features.recall.store.sketcher import SketchChange
 from swarm_consensus.features.recall.store.stems import word_stems
 from swarm_consensus.features.recall.store.worker import MemorySettings, MemoryWorker
+from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.msg import Decision, MissionState, TaskState
 from swarm_consensus.srv import Recall, Remember
 
@@ -164,6 +167,7 @@ class MemoryServices(NodePart):
         config = context.config
         self._failed = context.failed
         self._format_in_force = context.format_in_force
+        self._locations = {each.name: each for each in config.of(SiteSettings).named()}
         given = config.of(RecallSettings)
         self._settings = MemorySettings(
             model=given.memory_model,
@@ -259,15 +263,25 @@ class MemoryServices(NodePart):
         return response
 
     def _completed(self, request: RecallRequest) -> RecallRequest:
-        """Return the request with the word stems of its query and the default timeout."""
+        """Return the request with its location, its word stems and the default timeout."""
         question = request.question
+        if (at := self._locations.get(question.near)) is not None:
+            query = replace(question.query, near=(at.x, at.y, question.within_m))
+            question = replace(question, query=query, near='')
         stems = word_stems(question.query.text, analyzer_for(self._format_in_force()))
         timeout_ns = request.timeout_ns or TIMEOUT_DEFAULT_NS
         return RecallRequest(request.key, replace(question, stems=stems), timeout_ns)
 
+    def _hinted(self, request: RecallRequest, answer: RecallResponse) -> RecallResponse:
+        """Add the nearest name of a location to the refusal of an unknown `near`."""
+        near = request.question.near
+        if answer.reason != unknown_place(near):
+            return answer
+        return replace(answer, reason=answer.reason + did_you_mean(near, self._locations))
+
     def _submit(self, request: RecallRequest, respond: Callable[[RecallResponse], None]) -> None:
         """Serve `recall` on the local channel."""
-        self._requests.submit(self._completed(request), respond)
+        self._requests.submit(self._completed(request), lambda x: respond(self._hinted(request, x)))
 
     async def _on_recall(
         self, request: Recall.Request, response: Recall.Response
@@ -279,5 +293,6 @@ class MemoryServices(NodePart):
         else:
             asked = self._completed(RecallRequest(0, question, duration_ns(request.timeout)))
             answer = await self._ask(lambda key: replace(asked, key=key))
+            answer = answer and self._hinted(asked, answer)
         fill_recall_response(response, answer or RecallResponse(0, Status.REFUSED, INACTIVE))
         return response

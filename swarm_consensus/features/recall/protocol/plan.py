@@ -31,6 +31,11 @@ SYMMETRIC = ('near', 'same_as')
 _ID = re.compile(r'\S+_\d+')
 
 
+def unknown_place(name: str) -> str:
+    """Return the refusal of a question whose `near` has no known position."""
+    return f"no robot remembers where '{name}' is, or may share it"
+
+
 class _UnknownStart(Exception):
     """No robot remembers the question's starting point."""
 
@@ -112,7 +117,7 @@ class QueryPlan:
             found = yield replace(query, near=ANYWHERE, count=1, audience=self._robots), ()
             if found:
                 return found[0].memory.place
-        raise _UnknownStart(f"no robot remembers where '{name}' is, or may share it")
+        raise _UnknownStart(unknown_place(name))
 
     def _start_of(self, step: Step) -> Queries[str]:
         """Return the name that a step starts from."""

@@ -26,6 +26,7 @@ from swarm_consensus.client import (
     TaskOutcome,
     TaskStatus,
 )
+from swarm_consensus.core.cli.arguments import place_or_name
 from swarm_consensus.views.console.panel import Collections, Panel, PanelContext
 from swarm_consensus.views.console.web_requests import (
     json_response,
@@ -68,6 +69,7 @@ class WorkPanel(Panel):
                 'y': round(line.place_m[1], 2),
                 'status': line.status,
                 'robots': () if line.status == 'OPEN' else line.robots,
+                **({'to': line.to_m, 'carrier': line.carrier} if line.to_m else {}),
             }
             for line in _unfinished(work.tasks, TASKS_SENT)
         }
@@ -84,7 +86,11 @@ class WorkPanel(Panel):
             'tasks_left_out': max(0, live - len(tasks)),
             'versions': dict(self._versions),
         }
-        return {'work': {'': summary}, 'tasks': tasks, 'missions': missions}
+        locations = {
+            each.name: {'x': each.x, 'y': each.y, 'yaw': each.heading, 'charger': each.charger}
+            for each in work.locations
+        }
+        return {'work': {'': summary}, 'tasks': tasks, 'missions': missions, 'locations': locations}
 
     def routes(self) -> list[web.RouteDef]:
         """Return the routes; names are parameters, since they may contain slashes."""
@@ -172,12 +178,24 @@ class WorkPanel(Panel):
 
     async def _add_task(self, request: web.Request) -> web.StreamResponse:
         fields = await self._fields(
-            request, ['task'], task=str, x=float, y=float, object=str, work=float, capabilities=list
+            request,
+            ['task'],
+            task=str,
+            x=float,
+            y=float,
+            object=str,
+            location=str,
+            to=str,
+            work=float,
+            capabilities=list,
         )
         if not all(isinstance(each, str) and each for each in fields.get('capabilities', ())):
             raise refusal(web.HTTPBadRequest, "'capabilities' must be a list of names")
         refuse_reserved('add_task', fields['task'])
-        at = fields.pop('object', '')
+        if fields.get('object') and fields.get('location'):
+            raise refusal(web.HTTPBadRequest, "give 'object' or 'location', not both")
+        at = fields.pop('object', '') + fields.pop('location', '')
+        fields['to'] = place_or_name(fields.get('to', ''))
         try:
             outcome = await self.context.ask_any(lambda client: client.tasks.add(at=at, **fields))
         except OverflowError as error:
@@ -220,7 +238,7 @@ def _unfinished(lines: Sequence[Line], count_max: int) -> list[Line]:
 
 
 def _task_words(line: TaskLine) -> tuple[str, ...]:
-    return line.task, line.why, line.reason, *line.robots
+    return line.task, line.why, line.reason, line.location, line.destination, *line.robots
 
 
 def _mission_words(line: MissionLine) -> tuple[str, ...]:

@@ -179,9 +179,9 @@ class MapView {
   }
 
   #grow() {
-    const { robots, objects, tasks } = this.#scene;
+    const { robots, objects, locations, tasks } = this.#scene;
     // A mistyped task far away must not shrink the floor plan to a dot.
-    this.#bounds = enclose(this.#bounds, [...robots, ...objects, ...(this.#floor ? corners(this.#floor) : tasks)]);
+    this.#bounds = enclose(this.#bounds, [...robots, ...objects, ...locations, ...(this.#floor ? corners(this.#floor) : tasks)]);
   }
 
   #fit() {
@@ -216,7 +216,9 @@ class MapView {
   #pick(at) {
     const mark = this.#markAt(at);
     const [x, y] = this.#view.toMap(...at).map((metres) => Math.round(metres * 100) / 100);
-    if (mark) {
+    if (mark?.kind === 'location') {
+      this.#offer({ x: mark.x, y: mark.y, location: mark.id });
+    } else if (mark) {
       this.#offer(mark.kind === 'object' && mayChange() ? { x: mark.x, y: mark.y, object: mark.id } : null);
       open(mark.kind, mark.id);
     } else {
@@ -234,7 +236,7 @@ class MapView {
       canvas.focus();
       this.#onAdd(place.object ? { object: place.object } : place);
     }, 'primary');
-    offer.replaceChildren(make('div', place.object ?? coordinates(place)), mayChange() ? add : make('div', whyReadOnly(), 'muted'));
+    offer.replaceChildren(make('div', place.object ?? place.location ?? coordinates(place)), mayChange() ? add : make('div', whyReadOnly(), 'muted'));
     this.#placeOffer();
     if (!place.object) add.focus({ preventScroll: true });
   }
@@ -326,7 +328,7 @@ export const createMap = (element, onAdd = null) => new MapView(element, onAdd);
 
 page('map', 'Map', (element) => {
   const map = createMap(element, addTaskAt);
-  const names = ['poses', 'routes', 'objects', 'links', 'tasks', 'robots', 'activities'];
+  const names = ['poses', 'routes', 'objects', 'locations', 'links', 'tasks', 'robots', 'activities'];
   const unwatch = watch([...names, 'map', 'work', 'connection'], () => {
     const shown = Object.fromEntries(names.map((name) => [name, collection(name)]));
     if (!connected) shown.poses = new Map([...shown.poses].map(([id, pose]) => [id, { ...pose, stale: true }]));

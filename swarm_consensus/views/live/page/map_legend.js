@@ -11,8 +11,8 @@ const SWATCH = [32, 18];
 export const coordinates = ({ x, y }) => `x ${x.toFixed(1)} m, y ${y.toFixed(1)} m`;
 
 /** Return the keys of the legend's entries that a scene needs. */
-export function stylesOf({ robots, tasks, objects, lines }) {
-  const styles = new Set([robots, tasks, objects, lines].flat().map(({ style }) => style));
+export function stylesOf({ robots, tasks, objects, locations, lines }) {
+  const styles = new Set([robots, tasks, objects, locations, lines].flat().map(({ style }) => style));
   if (objects.some(({ ellipse }) => ellipse)) styles.add('ellipse');
   return styles;
 }
@@ -53,12 +53,13 @@ function section(title, headings, items, cells) {
   return make('div', [table(`${title} on the map`, headings, rows), more], '', { 'data-key': title });
 }
 
-export function sceneTables({ robots, tasks, objects, lines }) {
+export function sceneTables({ robots, tasks, objects, locations, lines }) {
   const cells = (mark) => [link(mark.kind, mark.id), coordinates(mark), describe(mark)];
   const tables = [
     section('Robots', ['Robot', 'Position', 'State'], robots, cells),
     section('Tasks', ['Task', 'Position', 'State'], tasks, cells),
     section('Objects', ['Object', 'Position', 'Label'], objects, cells),
+    section('Locations', ['Location', 'Position', 'Kind'], locations, (mark) => [mark.id, coordinates(mark), mark.note]),
     section('Links', ['Link', 'Quality'], lines.filter(({ ends }) => ends),
       ({ ends, style }) => [ends.join(' – '), LINES[style].title]),
   ];

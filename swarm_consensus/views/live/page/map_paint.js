@@ -17,7 +17,7 @@ const NOTES_MAX = 15;
 const OPEN_NAMES_MAX = 6;
 const LINE_PX = 15;
 const TEXT_MAX = 28;
-const LABEL_ORDER = ['troubled', 'stale', 'held', 'working', 'idle', 'decided', 'undecided', 'taken', 'open'];
+const LABEL_ORDER = ['troubled', 'stale', 'held', 'working', 'idle', 'decided', 'undecided', 'taken', 'charger', 'location', 'open'];
 
 function paintGrid(pen, theme, view) {
   const step = view.roundLength(GRID_PX) * view.scale;
@@ -122,7 +122,7 @@ export function paint(pen, theme, view, scene, { showsLinks, emphasized, covered
   const [tasks, objects, robots] = [scene.tasks, scene.objects, scene.robots].map(visible);
   const open = tasks.filter(({ mark }) => mark.style === 'open');
   const drawn = thinned(open);
-  const items = [...drawn, ...tasks.filter(({ mark }) => mark.style !== 'open'), ...objects, ...robots];
+  const items = [...visible(scene.locations), ...drawn, ...tasks.filter(({ mark }) => mark.style !== 'open'), ...objects, ...robots];
   const size = items.length * CROWDED_AREA > view.width * view.height ? 0.65 : 1;
   for (const item of items) item.radius = size * (SYMBOLS[item.mark.style].radius + (item.mark.yaw == null ? 0 : 5));
   const links = showsLinks ? scene.lines.filter(({ ends }) => ends) : [];

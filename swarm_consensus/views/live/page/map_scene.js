@@ -1,4 +1,4 @@
-// Turns collections into the marks and lines of the map. A mark is a robot, a task or an object.
+// Turns collections into the marks and lines of the map. A mark is a robot, a task, an object or a location.
 
 import { percent } from './format.js';
 
@@ -21,14 +21,19 @@ function objectMark([id, item]) {
   return { ...item, kind: 'object', id, style: item.decided ? 'decided' : 'undecided', text, note: id };
 }
 
-function taskMark([id, { x, y, status, robots = [] }]) {
+const locationMark = ([id, { x, y, yaw, charger }]) => (
+  { kind: 'location', id, x, y, yaw, style: charger ? 'charger' : 'location', text: id, note: charger ? 'charger' : '' });
+
+function taskMark([id, { x, y, status, robots = [], to, carrier }]) {
   // An open task may still name the robots that had it before.
   const holders = status.toUpperCase() === 'OPEN' ? [] : robots;
-  const note = [status.toLowerCase(), ...holders].join(', ');
-  return { kind: 'task', id, x, y, style: holders.length ? 'taken' : 'open', text: id, note, holders };
+  const note = [status.toLowerCase(), ...holders, ...(carrier ? [`load on ${carrier}`] : [])].join(', ');
+  // After the pickup, only the destination is still ahead.
+  if (to && carrier) [x, y] = to;
+  return { kind: 'task', id, x, y, style: holders.length ? 'taken' : 'open', text: id, note, holders, to: carrier ? null : to };
 }
 
-/** Return {robots, tasks, objects, lines, unplaced}; `unplaced` names robots without a position. */
+/** Return {robots, tasks, objects, locations, lines, unplaced}; `unplaced` names robots without a position. */
 export function buildScene(given) {
   const [rows, routes, activities] = [given.robots, given.routes, given.activities].map(asMap);
   const tasks = placed(given.tasks).map(taskMark);
@@ -51,6 +56,8 @@ export function buildScene(given) {
     if (route) lines.push({ style: 'plan', points: [[x, y], ...route.points] });
     else if (task) lines.push({ style: 'straight', points: [[x, y], [task.x, task.y]] });
   }
+  for (const { x, y, to, holders } of tasks) if (to && holders.length) lines.push({ style: 'transport', points: [[x, y], to] });
+  const locations = placed(given.locations).map(locationMark);
   const unplaced = [...rows].filter(([id, row]) => !robots.has(id) && row.state !== 'left').map(([id]) => id);
-  return { robots: [...robots.values()], tasks, objects: placed(given.objects).map(objectMark), lines, unplaced };
+  return { robots: [...robots.values()], tasks, objects: placed(given.objects).map(objectMark), locations, lines, unplaced };
 }

@@ -30,6 +30,8 @@ export const SYMBOLS = {
   stale: { title: 'Last known position', radius: 11, color: 'faint', dash: [3, 3], sign: '?' },
   taken: { title: 'Assigned task', radius: 10, color: 'blue', diamond: true, filled: true },
   open: { title: 'Open task', radius: 7, color: 'faint', diamond: true },
+  location: { title: 'Location', radius: 4, color: 'ink', square: true },
+  charger: { title: 'Charger', radius: 4, color: 'good', square: true, filled: true },
   decided: { title: 'Object', radius: 5, color: 'map-object', filled: true },
   undecided: { title: 'Object, label not sure', radius: 5, color: 'map-object' },
 };
@@ -37,6 +39,7 @@ export const SYMBOLS = {
 export const LINES = {
   plan: { title: 'Planned route', color: 'blue', width: 3 },
   straight: { title: 'Straight line to the task', color: 'blue', width: 1.5, dash: [7, 5] },
+  transport: { title: 'Transport, from pickup to destination', color: 'faint', width: 1.5, dash: [1, 4] },
   good: { title: 'Good link', color: 'good', width: 1 },
   heard: { title: 'Link, not measured', color: 'edge', width: 1, dash: [2, 3] },
   weak: { title: 'Weak link', color: 'warn', width: 2, dash: [10, 3, 2, 3], sign: '!' },
@@ -52,10 +55,13 @@ function drawSign(pen, theme, sign, [x, y], color) {
 /** Draw a symbol. A robot gets a tip only if its heading `yaw` is known. */
 export function drawSymbol(pen, theme, style, [x, y], size, yaw = null) {
   const radius = size * SYMBOLS[style].radius;
-  const { color, filled, diamond, dash = [], sign } = SYMBOLS[style];
+  const { color, filled, diamond, square, dash = [], sign } = SYMBOLS[style];
   pen.beginPath();
   if (diamond) {
     for (const [right, down] of [[1, 0], [0, 1], [-1, 0], [0, -1]]) pen.lineTo(x + right * radius, y + down * radius);
+  } else if (square) {
+    pen.rect(x - radius, y - radius, 2 * radius, 2 * radius);
+    if (yaw !== null) for (const far of [1, 3]) pen[far > 1 ? 'lineTo' : 'moveTo'](x + far * radius * Math.cos(yaw), y - far * radius * Math.sin(yaw));
   } else if (yaw === null) {
     pen.arc(x, y, radius, 0, TURN);
   } else {
@@ -64,7 +70,7 @@ export function drawSymbol(pen, theme, style, [x, y], size, yaw = null) {
   }
   pen.closePath();
   pen.fillStyle = theme[filled ? color : 'card'];
-  pen.strokeStyle = theme[filled ? 'card' : color];
+  pen.strokeStyle = theme[filled && !square ? 'card' : color];
   pen.lineWidth = filled || diamond ? 1.5 : 2;
   pen.setLineDash(dash);
   pen.fill();

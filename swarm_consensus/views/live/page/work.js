@@ -26,7 +26,8 @@ const STATUSES = {
 const ENDED = ['DONE', 'FAILED', 'CANCELLED', 'EXPIRED', 'COMPLETED'];
 
 const ended = (line) => ENDED.includes(line.status);
-const place = ({ place_m: [x, y] }) => `${x.toFixed(1)}, ${y.toFixed(1)} m`;
+const spot = (name, [x, y]) => name || `${x.toFixed(1)}, ${y.toFixed(1)} m`;
+const place = (task) => spot(task.location, task.place_m) + (task.to_m ? ` → ${spot(task.destination, task.to_m)}` : '');
 const robotLinks = (names) => names.filter(Boolean).map((name, at) => [at ? ', ' : '', link('robot', name)]);
 // A task that is open again still names the robots of its last attempt.
 const taskRobots = (task) => [task.status === 'OPEN' && task.robots.length ? 'last: ' : '', robotLinks(task.robots)];
@@ -56,7 +57,7 @@ page('tasks', 'Tasks', (element) => listPage(element, {
   headings: ['Task', 'Status', 'Robots', 'Since', 'Total time', 'Place', 'Details'],
   key: (task) => task.task,
   cells: (task) => [link('task', task.task), status(task), taskRobots(task), time(task.since_s), total(task),
-    make('span', place(task), 'nowrap'), lines([task.why, task.reason, failures(task)])],
+    make('span', place(task), 'nowrap'), lines([task.load, task.why, task.reason, failures(task)])],
 }));
 
 page('missions', 'Missions', (element) => listPage(element, {
@@ -116,6 +117,7 @@ detail('task', (element, id) => sheet(element, id, {
     ['Status', status(task)],
     ['Robots', taskRobots(task)],
     ['Place', place(task)],
+    ['Load', task.load],
     [{ OPEN: 'Why it waits', STOPPING: 'Why it stops' }[task.status] ?? 'Why this robot', task.why],
     ['Reason', task.reason],
     ['Failures', failures(task)],

@@ -72,18 +72,35 @@ export function actionForm({ path, title, fields, submit: [text, className], mor
   return { element: form, offer: (shown) => { controls.hidden = !shown; }, close };
 }
 
-/** Open the dialog for a new task at `{x, y}` in m, at `{object}`, or at a place that the user enters. */
-export function addTaskAt({ x, y, object } = {}) {
+/** Return the place in a text: [x, y] for "3, 4", or else the name of a location. */
+function placeOf(text) {
+  const numbers = text.split(',').map((each) => (each.trim() ? Number(each) : NaN));
+  return numbers.length === 2 && numbers.every(Number.isFinite) ? numbers : text.trim();
+}
+
+/** Open the dialog for a new task at `{x, y}` in m, `{location}`, `{object}`, or a place that the user enters. */
+export function addTaskAt({ x, y, object, location } = {}) {
   const number = { type: 'number', step: 'any', required: true };
   const label = collection('objects').get(object)?.label;
+  const names = [...collection('locations').keys()];
+  const named = { list: 'work-locations' };
   const where = object
     ? make('p', `At ${object}${label ? ` (${label})` : ''}. The task follows the object when it moves.`)
-    : make('div', [field('x in m', 'x', { ...number, value: x?.toFixed(2) }), field('y in m', 'y', { ...number, value: y?.toFixed(2) })], 'work-pair');
+    : names.length
+      ? field('Location, or x, y in m', 'at', { ...named, required: true, value: location ?? (x == null ? '' : `${x}, ${y}`) })
+      : make('div', [field('x in m', 'x', { ...number, value: x?.toFixed(2) }), field('y in m', 'y', { ...number, value: y?.toFixed(2) })], 'work-pair');
+  const places = (values) => {
+    const at = placeOf(values.at ?? `${values.x}, ${values.y}`);
+    const from = Array.isArray(at) ? { x: at[0], y: at[1] } : { location: at };
+    return values.to.trim() ? { ...from, to: values.to.trim() } : from;
+  };
   const form = actionForm({
     path: '/api/task/add',
     fields: [
       field('Name', 'task', { required: true, value: `task_${randomHex(3)}` }),
       where,
+      !object && field('Carry a load from there to: location, or x, y in m (optional)', 'to', named),
+      make('datalist', names.map((value) => make('option', '', '', { value })), '', { id: named.list }),
       field('Amount of work (seconds at rate 1)', 'work', { ...number, min: 0, value: '0' }),
       field('Required capabilities, separated by commas (optional)', 'capabilities'),
     ],
@@ -91,7 +108,7 @@ export function addTaskAt({ x, y, object } = {}) {
     more: button('Close', () => dialog.close()),
     body: (values) => ({
       task: values.task,
-      ...(object ? { object } : { x: Number(values.x), y: Number(values.y) }),
+      ...(object ? { object } : places(values)),
       work: Number(values.work),
       capabilities: values.capabilities.split(',').map((name) => name.trim()).filter(Boolean),
     }),

@@ -1,0 +1,47 @@
+"""The places of tasks, as users give them and as lists show them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from swarm_consensus.features.site.locations import Location, find_location
+from swarm_consensus.features.tasks.protocol.itinerary import Itinerary, LoadState, TaskPlace
+
+# The name of a location, or x and y, or x, y and z, in m.
+PlaceOrName = str | Sequence[float]
+
+_LOADS = {
+    LoadState.WAITING: 'not picked up',
+    LoadState.PICKING_UP: 'the load may be on {}',
+    LoadState.ON_ROBOT: 'the load is on {}',
+    LoadState.DELIVERED: 'delivered',
+    LoadState.ABANDONED: 'given up',
+}
+
+
+def task_place(given: PlaceOrName, locations: Sequence[Location]) -> TaskPlace:
+    """
+    Return the place for a name or for coordinates.
+
+    :raises ValueError: the name is unknown, or the number of coordinates is wrong.
+    """
+    if isinstance(given, str):
+        at = find_location(locations, given)
+        return TaskPlace(at.x, at.y, 0.0, at.name, at.heading is not None, at.heading or 0.0)
+    if len(given) not in (2, 3):
+        raise ValueError(f'the place is {given!r}; give a location, or x and y in m')
+    x, y, z = (*map(float, given), 0.0)[:3]
+    return TaskPlace(x, y, z)
+
+
+def load_text(itinerary: Itinerary) -> str:
+    """Return where the load of a transport is; '' for another task."""
+    return _LOADS[itinerary.load].format(itinerary.carrier) if itinerary.transport else ''
+
+
+def itinerary_text(itinerary: Itinerary) -> str:
+    """Return a task's places and load, such as `from inbound to 3, 4; not picked up`."""
+    names = [each.location or f'{each.x:g}, {each.y:g}' for each in itinerary.places]
+    if not itinerary.transport:
+        return f'at {names[0]}'
+    return f'from {names[0]} to {names[1]}; {load_text(itinerary)}'
