@@ -17,9 +17,9 @@ from scipy import ndimage
 from scipy.sparse import csr_matrix
 from scipy.sparse.csgraph import dijkstra
 
+from bench.features.site import fleet
 from bench.features.site.driving import driving_rows
 from bench.features.site.maps import RADIUS_M, diagonal_aisles, given_floors, large_warehouse
-from bench.features.site import fleet
 from bench.rows import row
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid
