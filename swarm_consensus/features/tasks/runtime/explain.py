@@ -36,7 +36,7 @@ def with_warning(core: Core, kind: OperationKind) -> OperationKind:
     def response(key: int, status: Status, reason: str, result: TaskResult | None) -> Output:
         if status is Status.DECIDED and result is not None:
             added = (
-                x for x in reversed(core.state.tasks.live.values()) if x.added_index == result.index
+                x for x in [*core.state.tasks.live.values()][::-1] if x.added_index == result.index
             )
             if record := next(added, None):
                 why = explainer(core, core.sender.now_ns).explain(record)

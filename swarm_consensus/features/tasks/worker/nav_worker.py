@@ -145,7 +145,8 @@ class NavWorker(ManagedNode):
         self._entities.append(self._localization.destroy)
         self._navigator = Navigator(self, group, self._now_ns, values['map_frame'])
         self._entities.append(self._navigator.destroy)
-        self._core = WorkerCore(self._now_ns(), duty, self._navigator.driver, site and site.roadmap)
+        roadmap = None if site is None else site.roadmap
+        self._core = WorkerCore(self._now_ns(), duty, self._navigator.driver, roadmap)
         self._gate = self.create_publisher(String, 'hold_motion', 1)
         self._entities.append(lambda: self.destroy_publisher(self._gate))
         battery = self.create_subscription(
