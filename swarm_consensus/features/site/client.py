@@ -6,7 +6,6 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import TypeVar
 
-from swarm_consensus import srv
 from swarm_consensus.core.client.answers import Outcome
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.connection import RobotConnection
@@ -53,9 +52,9 @@ class SiteMethods(ClientMethods):
 
     def _list(self, name: str, timeout: float) -> PollingFuture[SiteLocations]:
         return self._connection.ask(
-            srv.ListLocations,
+            ListLocations,
             'list_locations',
-            srv.ListLocations.Request(name=carried(name)),
+            ListLocations.Request(name=carried(name)),
             convert=_converted,
             otherwise=lambda why: SiteLocations(Status.UNKNOWN, why),
             timeout=timeout,
@@ -64,7 +63,7 @@ class SiteMethods(ClientMethods):
         )
 
 
-def _converted(response: srv.ListLocations.Response) -> SiteLocations:
+def _converted(response: ListLocations.Response) -> SiteLocations:
     found = tuple(
         Location(at.name, at.x, at.y, at.heading if at.has_heading else None, at.charger)
         for at in response.locations

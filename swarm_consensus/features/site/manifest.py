@@ -9,7 +9,7 @@ _READ = Right('read_site', Use.PUBLIC, 'See the locations of the site.')
 MANIFEST = Manifest(
     name='site',
     consensus_settings=NodeSettings('settings:SiteSettings'),
-    part=Part('node:SiteServices', enabled_by=('site_map',)),
+    part=Part('node:SiteServices'),
     client=ClientAttribute('site', 'client:SiteMethods', 'client:AsyncioSiteMethods'),
     verbs=(Verb('site', 'cli'),),
     schema='checks:SCHEMA',
