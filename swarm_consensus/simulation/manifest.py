@@ -16,7 +16,7 @@ MANIFEST = Manifest(
             SIM_NODE,
             'node.sim_node',
             validator='node.settings:starts_from',
-            publishes=('odom', 'radio_links'),
+            publishes=('odom', 'radio_links', 'battery_state'),
             services=('navigate_to_pose',),
         ),
         Executable(GAZEBO_NODE, 'gazebo.gazebo_node'),

@@ -16,6 +16,7 @@ from scipy.ndimage import distance_transform_edt
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.occupancy import FREE, grid_of_walls
+from swarm_consensus.features.site.graph.survey import unreachable_floor
 from swarm_consensus.simulation.embedded import arena as plain
 from swarm_consensus.simulation.embedded.arena import Arena, Place, Pose, Thing, Wall
 

@@ -7,7 +7,7 @@ import math
 from xml.etree.ElementTree import Element
 
 from swarm_consensus.simulation.embedded import model, physics
-from swarm_consensus.simulation.embedded.arena import HEIGHT_M, WIDTH_M, Arena, Thing, Wall
+from swarm_consensus.simulation.embedded.arena import WIDTH_M, Arena, Thing, Wall
 from swarm_consensus.simulation.embedded.site_arena import SiteArena
 from swarm_consensus.simulation.gazebo.sdf import numbers, parse
 

@@ -18,7 +18,9 @@ from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.settings.compose import PACKAGE
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_paths import package_share
+from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.simulation.embedded.arena import Arena
+from swarm_consensus.simulation.embedded.site_arena import SiteArena
 from swarm_consensus.simulation.gazebo import (
     arena_sdf,
     bridge_config,
@@ -97,7 +99,7 @@ def prepare(swarm: Swarm, gazebo: Gazebo, options: GazeboOptions, directory: Pat
     # A user's world keeps its own settings unless swarm.yaml overrides them.
     applied = swarm.simulation if options.world else values
     model = _model(SimulationSettings.from_values(values), applied, options)
-    notes = list(_notes(swarm.simulation, world, options))
+    notes = list(_notes(swarm.simulation, world, options, isinstance(arena, SiteArena)))
     if 'real_time_factor' in applied:
         for physics in world.findall('physics') or [SubElement(world, 'physics', type='dart')]:
             sdf.put(physics, 'real_time_factor', applied['real_time_factor'])
@@ -113,6 +115,8 @@ def prepare(swarm: Swarm, gazebo: Gazebo, options: GazeboOptions, directory: Pat
     sdf.write(root, directory / WORLD_FILE)
     settings.write_arena(arena, directory / settings.ARENA_FILE)
     entries = _bridge_entries(list(namespaces.values()), dict(node.remappings), options)
+    if isinstance(arena, SiteArena):
+        entries += [bridge_config.motor_power(*each) for each in namespaces.items()]
     (directory / BRIDGE_FILE).write_text(yaml.safe_dump(entries), encoding='utf-8')
 
     network = network_environment(swarm.network)
@@ -136,6 +140,8 @@ def _world(
         root = sdf.read(fuel.world_file(options.world, gazebo))
     else:
         root = sdf.read(gazebo.find_world(options.world))
+    if SiteSettings.from_values(values).map:
+        return root, settings.arena_from({**values, 'objects': 0})
     robots = cast('list[str]', values['robots'])
     return root, floor_plan.arena_of(sdf.only(root, 'world'), robots, settings.starts_from(values))
 
@@ -155,16 +161,20 @@ def _model(
     return model
 
 
-def _notes(given: Mapping[str, Value], world: Element, options: GazeboOptions) -> Iterator[str]:
+def _notes(
+    given: Mapping[str, Value], world: Element, options: GazeboOptions, site: bool
+) -> Iterator[str]:
     unused = {'autostart': 'in Gazebo'}
     if options.world:
-        unused |= dict.fromkeys(('seed', 'objects'), f'with the world {options.world}')
+        unused |= dict.fromkeys(
+            ('objects',) if site else ('seed', 'objects'), f'with the world {options.world}'
+        )
     if options.model:
         unused |= dict.fromkeys(robot_model.SETTINGS, f'with the model {options.model}')
     yield from (f'simulation.{key} has no effect {unused[key]}' for key in given if key in unused)
     if not any('sensors' in each.get('filename', '') for each in world.iter('plugin')):
         yield f'{options.world} does not load gz-sim-sensors-system, which cameras and lidars need'
-    if not floor_plan.is_complete(world):
+    if not site and not floor_plan.is_complete(world):
         yield (
             f'{options.world} has meshes or included models, which start positions and '
             'simulation.radio_wall do not take into account'
@@ -200,7 +210,10 @@ def _nodes(
 ) -> Iterator[NodeSpec]:
     """Yield the two nodes that replace sim_node."""
     base = replace(sim_node, essential=True)
-    parameters = {**base.parameters, 'directory': str(directory)}
+    # gazebo_node reads the site from the arena file.
+    site = {each.name for each in SiteSettings.parameters()}
+    parameters = {key: each for key, each in base.parameters.items() if key not in site}
+    parameters['directory'] = str(directory)
     yield replace(base, executable=GAZEBO_NODE, name=GAZEBO_NODE, parameters=parameters)
     if options.ros_gz:
         base = replace(base, package='ros_gz_bridge', executable='parameter_bridge')

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
 from pathlib import Path
 
 import msgspec
 
 from swarm_consensus.core.base.parameter import Value
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
+from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.simulation.embedded.arena import START_APART_M, Arena, Place, Pose, draw, rooms
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 from swarm_consensus.simulation.node.parameters import SimulationSettings
@@ -26,16 +28,22 @@ def write_arena(arena: Arena, path: Path) -> None:
 
 def read_arena(path: Path) -> Arena:
     """Load a file saved by `write_arena`."""
-    return msgspec.json.decode(path.read_bytes(), type=Arena)
+    from swarm_consensus.simulation.embedded.site_arena import SiteArena
+
+    content = msgspec.json.decode(path.read_bytes())
+    return msgspec.convert(content, SiteArena if 'chargers' in content else Arena)
 
 
 def starts_from(values: Mapping[str, Value]) -> list[Pose]:
     """
     Return the start poses from the parameters, or an empty list if unset.
 
-    :raises ValueError: the number of poses does not match the number of robots.
+    :raises ValueError: the number of poses does not match the number of robots, or a world without
+        a site has no objects.
     """
     given = SimulationSettings.from_values(values)
+    if not given.objects and not SiteSettings.from_values(values).map:
+        raise ValueError('objects must be at least 1 without a site')
     robots, starts = given.robots, given.starts
     if len(starts) not in (0, 3 * len(robots)):
         raise ValueError(
@@ -60,11 +68,16 @@ def arena_from(values: Mapping[str, Value]) -> Arena:
         raise ValueError('robots: duplicate name')
     starts = starts_from(values)
     range_m, wall_m = given.radio_range, given.radio_wall
-    radio = ShadowedRadio(Arena(rooms(), (), {}), range_m, wall_m)
 
-    def close_by(here: Place, there: Place) -> bool:
-        return radio.path_m(here, there) <= CLOSE_BY * range_m
+    def close_by(arena: Arena, here: Place, there: Place) -> bool:
+        return ShadowedRadio(arena, range_m, wall_m).path_m(here, there) <= CLOSE_BY * range_m
 
+    if (site := SiteSettings.from_values(values).load()) is not None:
+        # Imported late, because reading swarm.yaml must not load scipy.
+        from swarm_consensus.simulation.embedded.site_arena import arena_of_site
+
+        return arena_of_site(site, given.seed, robots, given.objects, starts, close_by)
+    in_reach = partial(close_by, Arena(rooms(), (), {}))
     try:
         return draw(
             given.seed,
@@ -72,7 +85,7 @@ def arena_from(values: Mapping[str, Value]) -> Arena:
             given.objects,
             starts,
             # If the radio range is within the spacing of the robots, no position is in reach.
-            in_reach=close_by if CLOSE_BY * range_m > 2 * START_APART_M else None,
+            in_reach=in_reach if CLOSE_BY * range_m > 2 * START_APART_M else None,
         )
     except ValueError as error:
         raise ValueError(f'invalid parameter robots, objects or starts: {error}') from None

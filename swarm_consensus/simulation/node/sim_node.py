@@ -28,6 +28,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
+from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.stop.node.velocity_topics import twist_of
 from swarm_consensus.simulation.embedded.odometry import WheelOdometry
 from swarm_consensus.simulation.embedded.physics import Physics, missing
@@ -37,6 +38,8 @@ from swarm_consensus.simulation.node.settings import arena_from, namespaces_from
 from swarm_consensus.simulation.node.velocity_input import FOLLOW_S, VelocityInput
 from swarm_consensus.simulation.node.world import Timer, WorldThread
 from swarm_consensus.simulation.node.world_node import DEPTH, REPORT_S, WorldNode
+
+PARAMETERS = (*SIMULATION_PARAMETERS, *SiteSettings.parameters())
 
 
 @value
@@ -74,7 +77,7 @@ class SimNode(WorldNode):
 
     def configure(self) -> None:
         """Read the parameters, and create the world and the ROS entities."""
-        values = self._settings.declare(p for p in SIMULATION_PARAMETERS if p.name != 'autostart')
+        values = self._settings.declare(p for p in PARAMETERS if p.name != 'autostart')
         self._settings.warn_of_unknown()
         given = SimulationSettings.from_values(values)
         problem = missing(render=given.camera_rate > 0.0)
@@ -211,7 +214,7 @@ class SimNode(WorldNode):
 
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run sim_node and return the exit code."""
-    return program(SimNode, 'sim_node', __doc__, SIMULATION_PARAMETERS, arguments)
+    return program(SimNode, 'sim_node', __doc__, PARAMETERS, arguments)
 
 
 if __name__ == '__main__':

@@ -12,9 +12,10 @@ from swarm_consensus.core.settings.compose import compose, swarm_node
 from swarm_consensus.core.settings.schema import ParameterTable, Section, YamlSchema
 from swarm_consensus.core.settings.swarm import ListedNode, Robot, Swarm
 from swarm_consensus.core.settings.swarm_paths import resolve
+from swarm_consensus.features.site.checks import site_parameters
 from swarm_consensus.features.stop.manifest import VELOCITY_GATE
 from swarm_consensus.simulation.manifest import SIM_NODE
-from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS
+from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS, SimulationSettings
 
 RADIO_TOPIC = '/radio_links'
 # Settings for robots that find objects in this world and drive to them. With a lower score, the
@@ -28,6 +29,8 @@ DETECTOR: Mapping[str, Value] = {
     'score_min': SCORE_MIN,
 }
 CAMERA: Mapping[str, Value] = {'image_width': 320, 'image_height': 240, 'camera_rate': 4.0}
+# Objects would block routes, and the default radio range would split the swarm on a large site.
+ON_SITE: Mapping[str, Value] = {'objects': 0, 'radio_range': 1000.0}
 
 SIMULATION = Section(
     'simulation',
@@ -65,10 +68,12 @@ def simulated(
         # The navigator must not bypass a velocity gate.
         gated = any(robot.gate is not None for robot in everybody)
         driven = {'map_frame': frames[0], 'navigator': 'cmd_vel_in' if gated else 'cmd_vel'}
+    site = site_parameters(swarm)
     parameters = {
         'robots': [robot.name for robot in everybody],
         'namespaces': [robot.namespace for robot in everybody],
         **driven,
+        **({**site, **ON_SITE} if site else {}),
         **swarm.simulation,
         **(changes or {}),
     }
@@ -94,7 +99,8 @@ def with_tasks_at_objects(swarm: Swarm) -> Swarm:
 
     robots, guests = (tuple(map(complete, each)) for each in (swarm.robots, swarm.guests))
     swarm = replace(swarm, robots=robots, guests=guests)
-    return swarm.with_sections(simulation={**CAMERA, **swarm.simulation})
+    objects = {'objects': SimulationSettings().objects} if site_parameters(swarm) else {}
+    return swarm.with_sections(simulation={**CAMERA, **objects, **swarm.simulation})
 
 
 def _in_world(spec: NodeSpec, twist: bool) -> NodeSpec:
