@@ -15,6 +15,7 @@ from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.site.locations import Location, find_location
+from swarm_consensus.srv import ListLocations
 
 T = TypeVar('T')
 
