@@ -186,6 +186,6 @@ def _cover(mask: NDArray[np.bool_]) -> Iterator[tuple[int, int, int, int]]:
             yield column, row, column + width, row + height
 
 
-def _run(cells: NDArray[np.bool_]) -> int:
+def _run(cells: NDArray[np.bool_] | np.bool_) -> int:
     """Return the number of set cells at the start."""
-    return len(cells) if cells.all() else int(cells.argmin())
+    return cells.size if cells.all() else int(cells.argmin())
