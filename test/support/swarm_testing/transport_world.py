@@ -105,6 +105,7 @@ class TransportWorld:
         self.swarm = Swarm(3, crowd=True, **COARSE, **settings)
         self.world, self.loads, self._read = self.swarm.world, PhysicalLoads(), 0
         self.workers = {name: Carrier(name, self) for name in self.swarm.robots}
+        self.swarm.run(1)
         self.swarm.elect()
         self.run(3)
 

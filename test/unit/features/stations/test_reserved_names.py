@@ -49,7 +49,11 @@ def requests(space, name):
         NameSpace.STREAM: [('append_records', {'stream': name})],
         NameSpace.MEMORY_KIND: [('remember', {'kind': name})],
         NameSpace.TASK: [
-            *((key, {'task': Task(task=name)}) for key in ('add_task', 'add_task_with_data')),
+            *(
+                (key, {'task': Task(task=name)})
+                for key in ('add_task', 'add_task_with_data', 'add_task_with_places')
+            ),
+            ('resolve_transport', {'task': name}),
             ('cancel_task', {'task': name}),
         ],
     }[space]
