@@ -142,7 +142,7 @@ class TaskFeature(Feature):
         self._interlock = core.interlock
         # The start of the pause, or the last moment of a stop during it.
         self._paused_ns = 0
-        self._rebid_at_ns = 0
+        self._rebid_at_ns = self._rest_until_ns = 0
         # Time at which shutdown was requested; None if it was not.
         self._departing_ns: int | None = None
         self._handed_back = False
@@ -162,6 +162,7 @@ class TaskFeature(Feature):
 
     def handle(self, request: TaskInput, now_ns: int, outputs: list[Output]) -> None:
         """Process a user request or a worker update."""
+        self._rest_until_ns = 0
         if isinstance(request, DrainRequest):
             self._hand_back(request, now_ns, outputs)
             return
@@ -318,7 +319,7 @@ class TaskFeature(Feature):
 
         :param tell: whether to emit `TaskChanged` notifications.
         """
-        self.dormant = False
+        self.dormant, self._rest_until_ns = False, 0
         opened: dict[str, Task] = {}
         closed: dict[str, None] = {}
         own: list[str] = []
@@ -444,8 +445,15 @@ class TaskFeature(Feature):
         self._searches.away = self._duty.paused and now_ns - self._paused_ns > PAUSE_GRACE_NS
         if self._work.held or self._departing_ns is not None:
             self._watch_duty(now_ns, outputs)
-        if not self._log_held():
+        if not self._log_held() and not self._can_rest(now_ns):
             self._carry_out(ticked, now_ns, outputs)
+            if ticked and self._work.held and self._state.format >= ROSTER_FORMAT:
+                self._rest_until_ns = now_ns + LOOK_NS
+
+    def _can_rest(self, now_ns: int) -> bool:
+        """Return whether the held tasks run undisturbed, and nothing is new or due."""
+        quiet = now_ns < self._rest_until_ns and self.bidder.settled and self._searches.idle
+        return quiet and now_ns < min(self._duty.due_ns, self._work.due_ns)
 
     def _watch_duty(self, now_ns: int, outputs: list[Output]) -> None:
         """Stop running tasks if the duty is about to expire, even while the log is paused."""
