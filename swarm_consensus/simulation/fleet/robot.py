@@ -202,7 +202,8 @@ class FleetRobot:
             self._put(WorkerConditionUpdate(level))
             skills = tuple(sorted({*given.capabilities, TRANSPORT}))
             abilities = given.speed, given.rate, given.payload, skills, duty.range_m(NUMBER_MAX)
-            self._put(WorkerUpdate(Worker(self._name, *self.body.estimate[:2], 0.0, *abilities)))
+            x_m, y_m, _ = self.body.estimate
+            self._put(WorkerUpdate(Worker(self._name, x_m, y_m, 0.0, *abilities)))
 
 
 def _no_work(*_: object) -> NoReturn:
