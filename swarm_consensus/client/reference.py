@@ -28,6 +28,7 @@ from swarm_consensus.features.models.client import ModelMethods
 from swarm_consensus.features.objects.client import Objects
 from swarm_consensus.features.recall.client import Memories
 from swarm_consensus.features.shared_state.client.methods import SharedState
+from swarm_consensus.features.site.client import SiteMethods
 from swarm_consensus.features.stop.client import Fleet
 from swarm_consensus.features.tasks.client.methods import Tasks
 
@@ -49,6 +50,7 @@ GROUPS: tuple[tuple[str, str, type], ...] = (
     ('Elections', 'election', Election),
     ('Shared state', 'swarm.shared', SharedState),
     ('Tasks', 'swarm.tasks', Tasks),
+    ('Site', 'swarm.site', SiteMethods),
     ('Stops', 'swarm.fleet', Fleet),
     ('Map of objects', 'swarm.objects', Objects),
     ('Event log', 'swarm.log', EventLog),

@@ -37,7 +37,7 @@ def run(arguments: argparse.Namespace) -> int:
         settings = site_settings(swarm)
         if not settings.map:
             raise ValueError('has no `site`; add `site: {map: <Nav2 map file>}`')
-        site, problems = examined_site(settings)
+        site, problems = examined_site(settings.source())
     except SwarmFileError as error:
         print(error, file=sys.stderr)
         return 2

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from base64 import b64decode, b64encode
 from contextlib import suppress
-from dataclasses import replace
 from functools import lru_cache
 import hashlib
 from pathlib import Path
 from tempfile import TemporaryDirectory
-from typing import TYPE_CHECKING, Any
+from typing import Any
 import zlib
 
 import numpy as np
@@ -18,14 +17,12 @@ import yaml
 from swarm_consensus.core.settings.swarm_paths import missing
 from swarm_consensus.features.site.graph.cache import default_cache, load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid, read_floor
+from swarm_consensus.features.site.locations import SiteSource
 from swarm_consensus.features.site.problems import location_problems
 from swarm_consensus.features.site.site import Site
 
-if TYPE_CHECKING:
-    from swarm_consensus.features.site.settings import SiteSettings
 
-
-def checked_site(settings: SiteSettings, recorded: object = None) -> Site:
+def checked_site(settings: SiteSource, recorded: object = None) -> Site:
     """Implement `SiteSettings.load`. Robots in one process share one `Site`."""
     if recorded is not None:
         return _restored(settings, recorded)
@@ -35,12 +32,12 @@ def checked_site(settings: SiteSettings, recorded: object = None) -> Site:
     return site
 
 
-def examined_site(settings: SiteSettings) -> tuple[Site, tuple[str, ...]]:
+def examined_site(settings: SiteSource) -> tuple[Site, tuple[str, ...]]:
     """Return a site and the problems of its locations; raise ValueError for an unusable file."""
-    return _read(replace(settings, built=None), _fingerprint(settings))
+    return _read(settings, _fingerprint(settings))
 
 
-def _fingerprint(settings: SiteSettings) -> tuple[bytes, ...]:
+def _fingerprint(settings: SiteSource) -> tuple[bytes, ...]:
     """Hash the files, which is much faster than decoding them."""
     files = []
     for key in ('map', 'keepout', 'graph'):
@@ -61,7 +58,7 @@ def _file_hash(path: Path) -> bytes:
 
 
 @lru_cache(maxsize=4)
-def _read(settings: SiteSettings, fingerprint: tuple[bytes, ...]) -> tuple[Site, tuple[str, ...]]:
+def _read(settings: SiteSource, fingerprint: tuple[bytes, ...]) -> tuple[Site, tuple[str, ...]]:
     try:
         floor = read_floor(Path(settings.map), Path(settings.keepout) if settings.keepout else None)
         site = _built(settings, floor, Path(settings.graph) if settings.graph else None)
@@ -70,8 +67,8 @@ def _read(settings: SiteSettings, fingerprint: tuple[bytes, ...]) -> tuple[Site,
     return site, tuple(location_problems(site))
 
 
-def _built(settings: SiteSettings, floor: FloorGrid, graph: Path | None) -> Site:
-    locations, radius, margin = settings.named(), settings.robot_radius, settings.margin
+def _built(settings: SiteSource, floor: FloorGrid, graph: Path | None) -> Site:
+    locations, radius, margin = settings.locations, settings.robot_radius, settings.margin
     roadmap = load_roadmap(floor, radius, margin=margin, route_graph=graph, cache=default_cache())
     return Site(roadmap, margin, locations, graph.read_text('utf-8') if graph else '')
 
@@ -88,7 +85,7 @@ def content_of(site: Site) -> dict[str, Any]:
     }
 
 
-def _restored(settings: SiteSettings, content: Any) -> Site:
+def _restored(settings: SiteSource, content: Any) -> Site:
     try:
         bits = np.unpackbits(np.frombuffer(zlib.decompress(b64decode(content['masks'])), np.uint8))
         walls, *keepout = bits[: np.prod(content['shape'])].reshape(content['shape']).astype(bool)

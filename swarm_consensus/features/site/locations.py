@@ -51,6 +51,18 @@ class Location:
         return f'{self.name} {float(self.x)} {float(self.y)}{heading}{" charger" * self.charger}'
 
 
+@value
+class SiteSource:
+    """The paths and values from which a site is built; see `SiteSettings`."""
+
+    map: str
+    keepout: str
+    graph: str
+    robot_radius: float
+    margin: float
+    locations: tuple[Location, ...]
+
+
 def location_from(text: str) -> Location:
     """Parse the result of `Location.text`; raise ValueError if it is invalid."""
     found = _TEXT.fullmatch(text)

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self
 from swarm_consensus.core.base.parameter import DERIVED, Option
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.settings.consensus import FeatureSettings
-from swarm_consensus.features.site.locations import Location, location_from
+from swarm_consensus.features.site.locations import Location, SiteSource, location_from
 
 if TYPE_CHECKING:
     from swarm_consensus.features.site.site import Site
@@ -57,6 +57,11 @@ class SiteSettings(FeatureSettings):
                 raise ValueError(f'duplicate location "{name}"')
         return found
 
+    def source(self) -> SiteSource:
+        """Return the inputs of the loader."""
+        files = self.map, self.keepout, self.graph
+        return SiteSource(*files, self.robot_radius, self.margin, self.named())
+
     def load(self, recorded: object = None) -> Site | None:
         """
         Read and check the site; None if there is none. The first build of a graph takes seconds.
@@ -70,7 +75,7 @@ class SiteSettings(FeatureSettings):
             return None
         from swarm_consensus.features.site.loading import checked_site
 
-        return checked_site(self, recorded)
+        return checked_site(self.source(), recorded)
 
     def loaded(self, recorded: object = None) -> Self:
         """Return a copy that has `site`; see `load`."""
