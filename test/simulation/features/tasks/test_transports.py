@@ -34,9 +34,14 @@ def test_two_hundred_seeds(first):
 
 def test_checker_finds_a_pickup_that_is_not_recorded_before_it_begins(monkeypatch):
     monkeypatch.setattr(Itinerary, 'carried', property(lambda x: x.load is LoadState.ON_ROBOT))
-    with pytest.raises(AssertionError, match='picked up twice|while it carries'):
+    with pytest.raises(AssertionError, match='is forgotten|picked up twice|while it carries'):
         for seed in range(20):
             run_with_faults(seed)
+    site = held_at('pickup')
+    site.loads.touch('r1', 't', 'pickup')
+    site.power_off('r1')
+    with pytest.raises(AssertionError, match='picked up twice'):
+        site.run(14)
 
 
 def held_at(step, **fields):
