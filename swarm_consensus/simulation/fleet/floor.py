@@ -3,20 +3,23 @@
 from __future__ import annotations
 
 import math
-from typing import TYPE_CHECKING
+from typing import Protocol
 
 import numpy as np
 from scipy.ndimage import distance_transform_edt
 
 from swarm_consensus.features.site.graph.grid import FloorGrid
 from swarm_consensus.features.site.graph.roadmap import Roadmap
-from swarm_consensus.simulation.nav2.course import Place
-
-if TYPE_CHECKING:
-    from swarm_consensus.simulation.fleet.body import KinematicBody
+from swarm_consensus.simulation.nav2.course import Place, Pose
 
 # A contact has ended once the gap is this wide.
 PARTED_M = 0.1
+
+
+class FloorBody(Protocol):
+    """A disc on the floor."""
+
+    at: Pose
 
 
 class SharedFloor:
@@ -32,9 +35,9 @@ class SharedFloor:
         self.walls = FloorGrid(grid.walls, grid.resolution, grid.origin, None)
         # The distance from each cell to the nearest wall; the exact query is too slow here.
         self._cells = distance_transform_edt(np.pad(~grid.walls, 1)).astype(np.float32)
-        self.bodies: list[KinematicBody] = []
+        self.bodies: list[FloorBody] = []
         self.wall_contacts = self.robot_contacts = 0
-        self._touching: set[frozenset[KinematicBody | None]] = set()
+        self._touching: set[frozenset[FloorBody | None]] = set()
 
     def wall_m(self, place: Place) -> float:
         """Return the distance to the nearest wall; near a corner it is exact to 0.2 cells."""
@@ -48,7 +51,7 @@ class SharedFloor:
         cells = (a + (b - a) * right) * (1.0 - up) + (c + (d - c) * right) * up
         return float(cells - 0.5) * self.walls.resolution
 
-    def near(self, body: KinematicBody, range_m: float) -> list[KinematicBody]:
+    def near(self, body: FloorBody, range_m: float) -> list[FloorBody]:
         """Return the other bodies whose centre is within a range of a body's."""
         x_m, y_m, _ = body.at
         return [
@@ -57,7 +60,7 @@ class SharedFloor:
             if math.hypot(each.at[0] - x_m, each.at[1] - y_m) < range_m and each is not body
         ]
 
-    def touch(self, body: KinematicBody, other: KinematicBody | None, gap_m: float) -> bool:
+    def touch(self, body: FloorBody, other: FloorBody | None, gap_m: float) -> bool:
         """Return whether a body touches another one or a wall (None); count each contact once."""
         pair = frozenset((body, other))
         if gap_m > PARTED_M:
