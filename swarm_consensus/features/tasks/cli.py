@@ -102,7 +102,8 @@ def row(state: TaskState, why: str = '', itinerary: Itinerary | None = None) -> 
     """Format a task and its explanation as one line."""
     who = ', '.join(state.holders or state.robots) or '-'
     places = itinerary_text(itinerary) if itinerary else ''
-    reasons = '; '.join(filter(None, (places, why, state.reason)))
+    texts = (places, *(each for each in (why, state.reason) if not places.endswith(each)))
+    reasons = '; '.join(filter(None, texts))
     return f'{state.status.name:<9} {state.task}  {who}' + (reasons and f'  {reasons}')
 
 

@@ -235,7 +235,7 @@ def tasks(found: Iterable[TaskLine]) -> Listing:
                 'status': each.status,
                 'robots': ', '.join(each.robots),
                 'reason': '; '.join(
-                    filter(None, (_places(each), each.load, each.why, each.reason))
+                    filter(None, dict.fromkeys((_places(each), each.load, each.why, each.reason)))
                 ),
             },
             'dim' if each.ended else '',

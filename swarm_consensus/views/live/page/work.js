@@ -32,7 +32,7 @@ const robotLinks = (names) => names.filter(Boolean).map((name, at) => [at ? ', '
 // A task that is open again still names the robots of its last attempt.
 const taskRobots = (task) => [task.status === 'OPEN' && task.robots.length ? 'last: ' : '', robotLinks(task.robots)];
 const failures = (task) => (task.failures ? counted(task.failures, 'failed attempt') : '');
-const lines = (texts) => texts.filter(Boolean).map((text) => make('div', text));
+const lines = (texts) => [...new Set(texts)].filter(Boolean).map((text) => make('div', text));
 
 function status(line) {
   if (line.cancel_requested && line.status === 'RUNNING') return chip('Cancelling', 'warn');
