@@ -28,7 +28,7 @@ class SiteServices(NodePart):
 
         return {RECORDED: content_of(self._site)}
 
-    def _on_list(
+    async def _on_list(
         self, request: ListLocations.Request, response: ListLocations.Response
     ) -> ListLocations.Response:
         site, response.status = self._site, int(Status.REFUSED)
