@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import TypeAlias
+
 from swarm_consensus.core.ros.same_fields import fields_of, from_message, to_message
 from swarm_consensus.features.tasks.messages import (
     TaskEnded,
@@ -41,8 +43,8 @@ TaskChange = (
     | operations.CancelTask
     | itinerary.ItineraryOperation
 )
-AddRequest = AddTaskService.Request | AddTaskWithData.Request | AddTaskWithPlaces.Request
-ChangeRequest = AddRequest | CancelTask.Request | ResolveTransport.Request
+AddRequest: TypeAlias = AddTaskService.Request | AddTaskWithData.Request | AddTaskWithPlaces.Request
+ChangeRequest: TypeAlias = AddRequest | CancelTask.Request | ResolveTransport.Request
 
 _KINDS = {
     ReportTask.Request.DONE: ReportKind.DONE,

@@ -24,7 +24,7 @@ from collections import OrderedDict
 from collections.abc import Iterable, Mapping, Set
 from dataclasses import asdict
 import heapq
-from typing import Annotated
+from typing import Annotated, Any
 
 from swarm_consensus.core.base.bounds import SIGNED, Bounds
 from swarm_consensus.core.base.images import ImageError
@@ -203,7 +203,7 @@ class TaskBook:
         task = record.task
         if self.step_of(task.task) not in (APPROACH, PICKUP):
             return task
-        fields = asdict(task) | {'work': min(2 * task.work, NUMBER_MAX)}
+        fields: dict[str, Any] = asdict(task) | {'work': min(2 * task.work, NUMBER_MAX)}
         return PlannedTask(**fields, destination=self.itineraries[task.task].places[1].position)
 
     # -- operations -------------------------------------------------------------------------------

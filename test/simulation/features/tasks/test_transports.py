@@ -8,6 +8,7 @@ from swarm_testing.transport_world import PICKUP, SHELF, TransportWorld, run_wit
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.itinerary import (
     AddTaskWithPlaces,
     Itinerary,
@@ -37,6 +38,13 @@ def test_checker_finds_a_pickup_that_is_not_recorded_before_it_begins(monkeypatc
     with pytest.raises(AssertionError, match='is forgotten|picked up twice|while it carries'):
         for seed in range(20):
             run_with_faults(seed)
+
+
+def test_checker_finds_a_transport_that_starts_again_by_itself(monkeypatch):
+    def stop(book, record, *rest, original=TaskBook._stop):
+        original(book, book._set_load(record, book.itineraries['t'], LoadState.WAITING), *rest)
+
+    monkeypatch.setattr(TaskBook, '_stop', stop)
     site = held_at('pickup')
     site.loads.touch('r1', 't', 'pickup')
     site.power_off('r1')
