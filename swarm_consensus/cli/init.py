@@ -15,6 +15,7 @@ import sys
 from swarm_consensus.cli._support.models import try_models
 from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.base.owners import hand_over
+from swarm_consensus.core.base.typed_text import plain
 from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.decisions.tolerance import faults_most
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
@@ -176,7 +177,8 @@ def _chosen(arguments: argparse.Namespace, file: Path) -> NewSwarm:
         model=_named_path(arguments.model, file.parent) if arguments.model else '',
         detector=arguments.detector,
         subject=arguments.subject or SUBJECT,
-        labels=_listed(arguments.labels),
+        # The reader of the file drops invisible characters.
+        labels=_listed(plain(arguments.labels or '')),
         topic=arguments.topic or DEFAULT_TOPIC,
         nav2=arguments.nav2 or bool(arguments.map),
         map=_named_path(arguments.map, file.parent) if arguments.map else '',

@@ -9,12 +9,13 @@ import shutil
 import sys
 import tempfile
 
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 import pytest
 
 from swarm_consensus.cli import init
 from swarm_consensus.cli.main import main
+from swarm_consensus.core.base.typed_text import plain
 from swarm_consensus.core.settings.swarm_file import load_swarm
 
 MODELS = Path(__file__).resolve().parents[3] / 'models'
@@ -126,10 +127,12 @@ def test_failed_init_leaves_no_partial_files(step, error, monkeypatch: pytest.Mo
         st.text(st.characters(codec='utf-8', exclude_characters=',\0')), min_size=4, max_size=4
     )
 )
+@example(['a', 'b', 'c\xa0d', 'e \xad'])
 def test_labels_are_written_as_given_or_refused(labels: list[str]) -> None:
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder, 'swarm.yaml')
         if main(['init', folder, '--model=objects.onnx', f'--labels={",".join(labels)}']):
             assert not file.exists()
         else:
-            assert load_swarm(file).subjects['thing']['labels'] == [x.strip() for x in labels]
+            expected = [plain(label).strip() for label in labels]
+            assert load_swarm(file).subjects['thing']['labels'] == expected
