@@ -1,0 +1,1 @@
+"""Benchmarks of right of way."""
