@@ -1,0 +1,1 @@
+"""Right of way: routes in the replicated log."""

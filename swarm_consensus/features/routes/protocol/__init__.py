@@ -1,0 +1,1 @@
+"""The route table, the planner and the agent, without ROS."""
