@@ -136,7 +136,11 @@ class SteppedFleet:
 
 
 class PibtFleet(SteppedFleet):
-    """Priority inheritance with backtracking."""
+    """
+    Priority inheritance with backtracking.
+
+    :param aside: also push robots that stand beside the edge, not only those at its end.
+    """
 
     # The robots of the current push: all of them, those that move, and those that cannot.
     _pushed: set[int]
@@ -144,6 +148,10 @@ class PibtFleet(SteppedFleet):
     _failed: list[int]
     # Whether a robot outside of the current push was in its way.
     _crowded: bool
+
+    def __init__(self, load: Workload, aside: bool = True) -> None:
+        super().__init__(load)
+        self._aside = aside
 
     def decide(self, free: list[int]) -> None:
         """Let each robot choose, and push undecided robots out of its way."""
@@ -168,6 +176,8 @@ class PibtFleet(SteppedFleet):
             ]
             if decided := [each for each in in_way if to[each] >= 0]:
                 self._crowded |= self._pushed.isdisjoint(decided)
+                continue
+            if not (self._aside or all(self.collide(target, target, at[x], at[x]) for x in in_way)):
                 continue
             to[robot], kept = target, len(self._moved)
             self._pushed.update(in_way)
@@ -214,3 +224,8 @@ class GhostFleet(SteppedFleet):
         """Let each robot take its shortest path."""
         for robot in free:
             self.to[robot] = self.choices(robot)[0]
+
+
+def pibt_tasks(load: Workload) -> int:
+    """Return the tasks done by the better variant of PIBT; which one that is depends on the map."""
+    return max(sum(PibtFleet(load, aside).run().done) for aside in (True, False))
