@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 import numpy as np
 from numpy.typing import NDArray
 
@@ -50,13 +52,16 @@ def close_pairs(a: Ints, b: Ints, clearance: int) -> tuple[Ints, Ints]:
     return i[close], k[close]
 
 
-def closed_by(closure: FloorClosure, segments: Ints, clearance: int) -> Mask:
-    """Return which segments (rows) are the closed edge, or take the robot into the closed area."""
-    a, b = closure.a, closure.b
-    if not closure.area:
-        return np.asarray((segments == (*a, *b)).all(1) | (segments == (*b, *a)).all(1))
-    low, high = np.minimum(a, b) - clearance // 2, np.maximum(a, b) + clearance // 2
-    start, end = segments[:, :2], segments[:, 2:]
-    overlap = ((np.minimum(start, end) <= high) & (np.maximum(start, end) >= low)).all(1)
-    (dx, dy), (x, y), (width, height) = (end - start).T, (low + high - 2 * start).T, high - low
-    return np.asarray(overlap & (abs(x * dy - y * dx) <= width * abs(dy) + height * abs(dx)))
+def closed_by(closures: Iterable[FloorClosure], segments: Ints, clearance: int) -> Mask:
+    """Return which segments (rows) are a closed edge, or take the robot into a closed area."""
+    closed, start, end = np.zeros(len(segments), bool), segments[:, :2], segments[:, 2:]
+    for closure in closures:
+        a, b = closure.a, closure.b
+        if not closure.area:
+            closed |= (segments == (*a, *b)).all(1) | (segments == (*b, *a)).all(1)
+            continue
+        low, high = np.minimum(a, b) - clearance // 2, np.maximum(a, b) + clearance // 2
+        overlap = ((np.minimum(start, end) <= high) & (np.maximum(start, end) >= low)).all(1)
+        (dx, dy), (x, y), (width, height) = (end - start).T, (low + high - 2 * start).T, high - low
+        closed |= overlap & (abs(x * dy - y * dx) <= width * abs(dy) + height * abs(dx))
+    return closed

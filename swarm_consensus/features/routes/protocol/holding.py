@@ -17,7 +17,12 @@ from swarm_consensus.features.routes.protocol.operations import (
     RouteOutcome,
     RouteStatus,
 )
-from swarm_consensus.features.routes.protocol.ordering import StepPairs, is_circular, spread
+from swarm_consensus.features.routes.protocol.ordering import (
+    NO_ARRAYS,
+    StepPairs,
+    is_circular,
+    spread,
+)
 from swarm_consensus.features.routes.protocol.view import KEY, STRIDE, RobotRoute, RouteView
 
 STEPS_MAX = 2**15
@@ -33,7 +38,7 @@ def enters(route: RobotRoute, closures: Collection[FloorClosure]) -> bool:
     segments, edges = np.array(steps, np.int64).reshape(-1, 4), set(steps)
     for closure in closures:
         if closure.area:
-            closed = closed_by(closure, segments, route.clearance)
+            closed = closed_by([closure], segments, route.clearance)
             if closed[-1] or (closed[1:] & ~closed[:-1]).any():
                 return True
         elif (closure.a, closure.b) in edges or (closure.b, closure.a) in edges:
@@ -45,9 +50,19 @@ class RouteDraft:
     """The next version of the table, while an operation is applied. Arrays are only replaced."""
 
     def __init__(self, view: RouteView) -> None:
+        self._view, self.version = view, view.version + 1
         self.routes, self.closures = dict(view.routes), dict(view.closures)
-        self.steps, self.order = view.steps, view.order
+        self.steps, self.order = view.arrays or NO_ARRAYS
         self.cleared, self.turn, self.turn_left = view.cleared, view.turn, view.turn_left
+
+    def finish(self, time_ms: int) -> RouteView:
+        """Return the new version, or the old one if nothing has changed."""
+        names = 'turn', 'turn_left', 'closures', 'routes'
+        if all(getattr(self, name) == getattr(self._view, name) for name in names):
+            return self._view
+        self._hold_ahead()
+        rest = (self.steps, self.order), self.cleared, self.turn, self.turn_left
+        return RouteView(self.version, time_ms, self.routes, self.closures, *rest)
 
     def insert(self, route: RobotRoute, proposal: ProposeRoute) -> RouteOutcome:
         """Replace a robot's route, unless that is unsafe or circular."""
@@ -114,7 +129,7 @@ class RouteDraft:
         self.steps = self.steps.compress(self.steps[KEY] > done[self.steps[KEY] // STRIDE], 1)
         self.order = self.order.compress(self.order[1] > done[self.order[1] // STRIDE], 1)
 
-    def hold_ahead(self) -> None:
+    def _hold_ahead(self) -> None:
         """Let each route hold further steps that wait for no other, up to its horizon."""
         first = np.full(ROBOTS_MAX, STRIDE)
         np.minimum.at(first, self.order[0] // STRIDE, self.order[0] % STRIDE)

@@ -3,30 +3,19 @@
 from __future__ import annotations
 
 from itertools import pairwise
-from typing import Annotated
 
 import numpy as np
 
-from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.images import ImageError
-from swarm_consensus.core.base.values import value
 from swarm_consensus.features.routes.protocol import operations as ops
-from swarm_consensus.features.routes.protocol.ordering import is_circular
-from swarm_consensus.features.routes.protocol.view import KEY, STRIDE, RobotRoute, RouteView
-
-
-@value
-class RoutesImage:
-    """State image: the fields of a RouteView, sorted."""
-
-    version: int
-    time_ms: int
-    routes: Annotated[tuple[RobotRoute, ...], Bounds(length_max=ops.ROBOTS_MAX)]
-    closures: Annotated[tuple[ops.FloorClosure, ...], Bounds(length_max=ops.CLOSURES_MAX)]
-    order: Annotated[tuple[tuple[int, int], ...], Bounds(length_max=2**20)]
-    cleared: int
-    turn: str
-    turn_left: int
+from swarm_consensus.features.routes.protocol.ordering import NO_ARRAYS, is_circular, steps_of
+from swarm_consensus.features.routes.protocol.view import (
+    KEY,
+    STRIDE,
+    RobotRoute,
+    RoutesImage,
+    RouteView,
+)
 
 
 def in_range(*points: ops.Spot) -> bool:
@@ -53,7 +42,7 @@ def image_of(view: RouteView) -> RoutesImage:
     """Return the image of a table."""
     routes = tuple(view.routes[name] for name in sorted(view.routes))
     closures = tuple(view.closures[name] for name in sorted(view.closures))
-    order = tuple(sorted(zip(*view.order.tolist(), strict=True)))
+    order = tuple(sorted(zip(*(view.arrays or NO_ARRAYS)[1].tolist(), strict=True)))
     return RoutesImage(
         view.version, view.time_ms, routes, closures, order, view.cleared, view.turn, view.turn_left
     )
@@ -71,7 +60,7 @@ def view_of(image: RoutesImage) -> RouteView:
             raise ImageError(f'the route of {name} is invalid')
     if len(closures) < len(image.closures) or not all(in_range(c.a, c.b) for c in image.closures):
         raise ImageError('duplicate or invalid closure in the route table')
-    steps = np.concatenate([RouteView().steps, *(route.steps() for route in image.routes)], 1)
+    steps = np.concatenate([NO_ARRAYS[0], *map(steps_of, image.routes)], 1)
     order = np.array(image.order, np.int64).reshape(-1, 2).T.copy()
     held = [r.slot * STRIDE + n + 1 for r in image.routes for n in range(r.held)]
     stays = [r.slot * STRIDE + len(r.points) for r in image.routes]
@@ -82,4 +71,4 @@ def view_of(image: RoutesImage) -> RouteView:
     ):
         raise ImageError('the order of the routes is invalid or circular')
     rest = image.cleared, image.turn, image.turn_left
-    return RouteView(image.version, image.time_ms, routes, closures, steps, order, *rest)
+    return RouteView(image.version, image.time_ms, routes, closures, (steps, order), *rest)

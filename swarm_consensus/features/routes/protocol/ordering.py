@@ -32,6 +32,19 @@ from swarm_consensus.features.routes.protocol.view import (
     RouteView,
 )
 
+NO_ARRAYS: tuple[Ints, Ints] = np.empty((7, 0), np.int64), np.empty((2, 0), np.int64)
+
+
+def steps_of(route: RobotRoute) -> Ints:
+    """Return the unfinished steps, one in each column."""
+    points = np.array((*route.points[route.reached :], route.points[-1]), np.int64).T
+    steps = np.empty((7, points.shape[1] - 1), np.int64)
+    steps[KEY] = route.slot * STRIDE + np.arange(route.reached, len(route.points)) + 1
+    steps[TIME] = (*route.times[route.reached + 1 :], route.times[-1])
+    steps[CLEARANCE] = route.clearance
+    steps[3:5], steps[5:] = points[:, :-1], points[:, 1:]
+    return steps
+
 
 class StepPairs:
     """
@@ -43,7 +56,7 @@ class StepPairs:
     """
 
     def __init__(self, route: RobotRoute, routes: Iterable[RobotRoute], steps: Ints) -> None:
-        self.steps = own = route.steps()
+        self.steps = own = steps_of(route)
         reach = int(steps[CLEARANCE].max(initial=route.clearance))
         i, k = box_pairs(own[SEGMENT].T, steps[SEGMENT].T, reach)
         a, b = own.take(i, 1), steps.take(k, 1)
@@ -134,7 +147,7 @@ def propose_route(
     :param estimates: the same for other robots' routes. The default is what they proposed.
     """
     old = view.routes[robot]
-    steps = view.steps.copy()
+    steps = (view.arrays or NO_ARRAYS)[0].copy()
     steps[TIME] -= view.time_ms
     slots, numbers = np.divmod(steps[KEY], STRIDE)
     for name, arrivals in (estimates or {}).items():

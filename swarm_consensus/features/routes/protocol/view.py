@@ -9,19 +9,21 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Annotated
-
-import numpy as np
+from typing import TYPE_CHECKING, Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.routes.protocol.geometry import Ints, Mask, closed_by
 from swarm_consensus.features.routes.protocol.operations import (
+    CLOSURES_MAX,
     POINTS_MAX,
+    ROBOTS_MAX,
     FloorClosure,
     Robots,
     Spots,
 )
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.routes.protocol.geometry import Ints, Mask
 
 STRIDE = 2 * POINTS_MAX
 # The rows of an array of steps.
@@ -62,24 +64,14 @@ class RobotRoute:
     wanted_since: int = 0
     refusals: int = 0
 
-    def steps(self) -> Ints:
-        """Return the unfinished steps, one in each column."""
-        points = np.array((*self.points[self.reached :], self.points[-1]), np.int64).T
-        steps = np.empty((7, points.shape[1] - 1), np.int64)
-        steps[KEY] = self.slot * STRIDE + np.arange(self.reached, len(self.points)) + 1
-        steps[TIME] = (*self.times[self.reached + 1 :], self.times[-1])
-        steps[CLEARANCE] = self.clearance
-        steps[3:5], steps[5:] = points[:, :-1], points[:, 1:]
-        return steps
-
 
 @dataclass(frozen=True, eq=False)
 class RouteView:
     """
     The routes, their order and the closures.
 
-    :param steps: the unfinished steps of all routes, route after route.
-    :param order: two rows of keys. The first step is held only when the second is finished.
+    :param arrays: the unfinished steps, route by route, and the order: two rows of keys, of which
+        the first is held only when the second is finished. None before the first change.
     :param cleared: the version at which a robot was last cleared.
     :param turn: the robot whose proposal goes first, until `turn_left` others have been refused.
     """
@@ -88,37 +80,52 @@ class RouteView:
     time_ms: int = 0
     routes: Mapping[str, RobotRoute] = field(default_factory=dict)
     closures: Mapping[str, FloorClosure] = field(default_factory=dict)
-    steps: Ints = field(default_factory=lambda: np.empty((7, 0), np.int64))
-    order: Ints = field(default_factory=lambda: np.empty((2, 0), np.int64))
+    arrays: tuple[Ints, Ints] | None = None
     cleared: int = 0
     turn: str = ''
     turn_left: int = 0
 
     def all_waits(self) -> list[tuple[str, int, str, int]]:
         """Return (robot, step, other robot, the step that it must finish first) for all routes."""
-        return self._named(self.order)
+        return self._named()
 
     def waits(self, robot: str) -> list[tuple[int, str, int]]:
         """Return (step, other robot, the step that it must finish first) for one route."""
-        mine = self.order[0] // STRIDE == self.routes[robot].slot
-        return [each[1:] for each in self._named(self.order[:, mine])]
+        first = self.routes[robot].slot * STRIDE
+        return [each[1:] for each in self._named(first, first + STRIDE)]
 
     def waiting_for(self, robot: str) -> tuple[str, ...]:
         """Return the robots that keep a route from holding its next step."""
         route = self.routes[robot]
-        mine = self.order[0] == route.slot * STRIDE + route.held + 1
-        return tuple(sorted(each[2] for each in self._named(self.order[:, mine])))
+        key = route.slot * STRIDE + route.held + 1
+        return tuple(sorted(each[2] for each in self._named(key, key + 1)))
 
     def closed_steps(self, segments: Ints, clearance: int) -> Mask:
         """Return which segments (rows) are closed."""
-        closed = np.zeros(len(segments), bool)
-        for closure in self.closures.values():
-            closed |= closed_by(closure, segments, clearance)
-        return closed
+        from swarm_consensus.features.routes.protocol.geometry import closed_by
 
-    def _named(self, order: Ints) -> list[tuple[str, int, str, int]]:
-        names = {route.slot: name for name, route in self.routes.items()}
+        return closed_by(self.closures.values(), segments, clearance)
+
+    def _named(self, first: int = 0, end: int = 2**62) -> list[tuple[str, int, str, int]]:
+        if self.arrays is None:
+            return []
+        order, names = self.arrays[1], {route.slot: name for name, route in self.routes.items()}
+        chosen = order.compress((first <= order[0]) & (order[0] < end), 1)
         return [
             (names[a // STRIDE], a % STRIDE, names[b // STRIDE], b % STRIDE)
-            for a, b in zip(*order.tolist(), strict=True)
+            for a, b in zip(*chosen.tolist(), strict=True)
         ]
+
+
+@value
+class RoutesImage:
+    """State image: the fields of a RouteView, sorted."""
+
+    version: int
+    time_ms: int
+    routes: Annotated[tuple[RobotRoute, ...], Bounds(length_max=ROBOTS_MAX)]
+    closures: Annotated[tuple[FloorClosure, ...], Bounds(length_max=CLOSURES_MAX)]
+    order: Annotated[tuple[tuple[int, int], ...], Bounds(length_max=2**20)]
+    cleared: int
+    turn: str
+    turn_left: int
