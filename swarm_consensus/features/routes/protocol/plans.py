@@ -1,0 +1,57 @@
+"""Queries to the planner, and its results."""
+
+from __future__ import annotations
+
+from enum import Enum
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.features.routes.protocol.operations import ProposeRoute
+
+
+@value
+class RouteQuery:
+    """
+    Ask for a route through `goal`, in m, to a parking spot. Without a goal, the robot only parks.
+
+    The route begins with `keep` steps from the point `start` of the present route. By default,
+    these are all steps that the robot holds.
+    """
+
+    robot: str
+    goal: tuple[float, float] | None = None
+    work_s: float = 0.0
+    speed: float = 0.5
+    start: int | None = None
+    keep: int | None = None
+    tag: int = 0
+    pause: bool = True
+    last: bool = False
+
+
+@value
+class PlannedRoute:
+    """A route in mm. It reaches its goal in `arrival_s`, and the present route in `former_s`."""
+
+    operation: ProposeRoute
+    points: tuple[tuple[int, int], ...]
+    arrival_s: float
+    former_s: float
+
+
+class NoRouteReason(Enum):
+    """Why there is no route. Only UNREACHABLE is permanent."""
+
+    UNREACHABLE = 'the map has no path to the goal'
+    CLOSED = 'the path is closed'
+    BLOCKED = 'other robots block the path'
+    GAVE_UP = 'the search reached its limit'
+    STAY = 'there is no better place to park'
+
+
+@value
+class NoRoute:
+    """A failed search, with the robots that stand in the way and the path that they block."""
+
+    reason: NoRouteReason
+    blockers: tuple[str, ...] = ()
+    wanted: tuple[tuple[int, int], ...] = ()

@@ -1,0 +1,213 @@
+"""The planner, judged by the real route table."""
+
+from itertools import pairwise
+import math
+import random
+
+import numpy as np
+import pytest
+
+from swarm_consensus.features.routes.protocol import operations as ops
+from swarm_consensus.features.routes.protocol import planner_search
+from swarm_consensus.features.routes.protocol.parking import in_the_way, site_capacity
+from swarm_consensus.features.routes.protocol.planner import RoutePlanner
+from swarm_consensus.features.routes.protocol.plans import NoRouteReason, PlannedRoute, RouteQuery
+from swarm_consensus.features.routes.protocol.table import RouteTable
+from swarm_consensus.features.site.graph.cache import load_roadmap
+from swarm_consensus.features.site.graph.grid import FloorGrid
+from swarm_consensus.features.site.graph.roadmap import Roadmap
+from swarm_consensus.features.site.graph.waypoints import WaypointGraph
+
+# Two rooms with a door at (7, 3), and a dead end from (13, 3) to (17, 3).
+ROOMS = ['.' * 7 + '#' + '.' * 6 + '####'] * 3
+ROOMS = [*ROOMS, '.' * 18, *ROOMS]
+DOOR, DEAD_END = (7, 3), (17, 3)
+
+
+def metres(cell):
+    return (cell[0] + 0.5) * 0.7, (cell[1] + 0.5) * 0.7
+
+
+def mm(cell):
+    return tuple(round(each * 1000) for each in metres(cell))
+
+
+def roadmap_of(rows):
+    return load_roadmap(FloorGrid(np.array([[c == '#' for c in row] for row in rows]), 0.7), 0.25)
+
+
+class Floor:
+    def __init__(self, roadmap=None, **cells):
+        self.planner = RoutePlanner(roadmap or roadmap_of(ROOMS))
+        self.table = RouteTable()
+        for name, cell in cells.items():
+            self.do(ops.ClaimFloor(name, self.view.version, 0, mm(cell), 597))
+
+    @property
+    def view(self):
+        return self.table.view
+
+    def do(self, operation):
+        assert self.table.execute(operation, 0).status == ops.RouteStatus.DONE
+
+    def plan(self, robot, cell=None, **options):
+        query = RouteQuery(robot, cell and metres(cell), **{'speed': 1.0, **options})
+        return self.planner.plan(self.view, query)
+
+    def go(self, robot, cell=None, **options):
+        plan = self.plan(robot, cell, **options)
+        assert isinstance(plan, PlannedRoute), plan
+        self.do(plan.operation)
+        return plan
+
+    def advance(self, robot):
+        route = self.view.routes[robot]
+        report = ops.RouteProgress(
+            robot, route.id, min(route.reached + 1, route.held), route.reached == route.goal
+        )
+        self.table.execute(ops.ReportProgress((report,)), 0)
+
+    def finish(self):
+        for _ in range(300):
+            for name in self.view.routes:
+                self.advance(name)
+            if all(r.reached == len(r.points) - 1 for r in self.view.routes.values()):
+                return
+        pytest.fail('the routes do not finish')
+
+
+def test_route_leads_to_the_exact_goal_and_on_to_a_parking_spot():
+    floor = Floor(a=(1.2, 3.3))
+    plan = floor.go('a', (11.3, 2.6), work_s=10)
+    route = floor.view.routes['a']
+    assert (route.points[0], route.points[route.goal]) == (mm((1.2, 3.3)), mm((11.3, 2.6)))
+    assert floor.planner.is_parking_spot(route.points[-1])
+    assert 7 < plan.arrival_s < 8.5
+    assert route.times[route.goal + 1] - route.times[route.goal] > 10_000
+    floor.finish()
+    assert floor.plan('a').reason == NoRouteReason.STAY
+
+
+def test_route_in_the_open_has_one_bend():
+    plan = Floor(roadmap_of(['.' * 24] * 14), a=(2, 2)).go('a', (20, 10))
+    steps = np.diff(plan.points[: plan.operation.goal + 1], axis=0)
+    assert np.diff(steps, axis=0).any(axis=1).sum() == 1
+
+
+def test_new_route_begins_with_what_is_held_and_does_not_turn_back():
+    floor = Floor(roadmap_of(['.' * 24] * 14), a=(8, 6))
+    floor.go('a', (20, 6))
+    old = floor.view.routes['a']
+    plan = floor.go('a', (2, 6))
+    assert old.held > 1 and plan.points[: old.held + 1] == old.points[: old.held + 1]
+    steps = np.diff(plan.points[: plan.operation.goal + 1], axis=0)
+    assert all(a @ b >= 0 for a, b in pairwise(steps))
+
+
+@pytest.mark.parametrize('goal', [DEAD_END, DOOR, (0, 0)])
+def test_robots_with_one_goal_queue(goal):
+    floor = Floor(a=(3, 1), b=(3, 3), c=(3, 5), d=(10, 1))
+    arrivals = sorted(floor.go(name, goal, work_s=20).arrival_s for name in 'abcd')
+    assert all(20 < b - a < 35 for a, b in pairwise(arrivals))
+    floor.finish()
+
+
+def test_fast_robot_uses_the_gap_before_a_slow_one_and_does_not_delay_it():
+    floor = Floor(slow=(0, 0), fast=(10, 3))
+    slow = floor.go('slow', (11, 1), speed=0.2)
+    assert floor.go('fast', (6, 6)).arrival_s < 8
+    assert floor.plan('slow', (11, 1), speed=0.2).former_s == slow.arrival_s
+
+
+def test_robot_waits_for_held_floor():
+    floor = Floor(slow=(4, 3), fast=(10, 3))
+    floor.go('slow', (11, 1), speed=0.2)
+    assert floor.go('fast', (1, 6)).arrival_s > 15
+    floor.finish()
+
+
+def test_idle_robot_in_a_dead_end_is_named_and_makes_way():
+    floor = Floor(a=(1, 1), idle=(15, 3), aside=(12, 0))
+    failure = floor.plan('a', DEAD_END)
+    assert (failure.reason, failure.blockers) == (NoRouteReason.BLOCKED, ('idle',))
+    floor.do(ops.WantFloor('a', floor.view.version, failure.wanted))
+    assert (in_the_way(floor.view, 'idle'), in_the_way(floor.view, 'aside')) == (('a',), ())
+    floor.go('idle')
+    assert not in_the_way(floor.view, 'idle')
+    floor.go('a', DEAD_END)
+    floor.finish()
+
+
+def test_robot_that_cannot_make_way_names_the_next_one():
+    floor = Floor(a=(1, 1), inner=DEAD_END, outer=(15, 3))
+    floor.do(ops.WantFloor('a', floor.view.version, floor.plan('a', DEAD_END).wanted))
+    assert floor.plan('inner').blockers == ('outer',)
+
+
+def test_lost_robot_blocks_all_that_it_holds():
+    floor = Floor(lost=(5, 3), a=(1, 1))
+    floor.go('lost', (12, 3))
+    floor.do(ops.LoseRobot('lost'))
+    assert floor.plan('a', (12, 6)).blockers == ('lost',)
+    floor.go('a', (3, 6))
+
+
+def test_closed_area_is_avoided_and_can_be_left():
+    floor = Floor(a=(1, 3), inside=(10, 3))
+    floor.do(ops.CloseFloor(ops.FloorClosure('spill', mm((9, 2)), mm((11, 4)), True)))
+    assert floor.plan('a', (11, 2)).reason == NoRouteReason.CLOSED
+    floor.go('inside', (13, 6))
+    floor.finish()
+    floor.go('a', DEAD_END)
+    floor.finish()
+    floor.do(ops.CloseFloor(ops.FloorClosure('door', mm(DOOR), mm((8, 3)), False)))
+    assert floor.plan('a', (1, 1)).reason == NoRouteReason.CLOSED
+
+
+@pytest.mark.parametrize('goal', [(7, 0), (40, 3), (1e15, 0), (math.nan, 0), (math.inf, 0)])
+def test_goal_in_a_wall_or_outside_is_unreachable(goal):
+    assert Floor(a=(1, 1)).plan('a', goal).reason == NoRouteReason.UNREACHABLE
+
+
+def test_one_way_edges_are_respected():
+    ring = [(1, 1), (3, 1), (5, 1), (5, 3), (3, 3), (1, 3)]
+    edges = np.array([(i, (i + 1) % 6) for i in range(6)])
+    offsets = np.array([mm(cell) for cell in ring]) * 1000
+    graph = WaypointGraph(offsets, edges, np.zeros(6, int), (0, 0, 0), 0.6, given=True)
+    floor = Floor(Roadmap(FloorGrid(np.zeros((5, 7), bool), 0.7), graph, 0.25), a=ring[1])
+    assert floor.go('a', ring[0]).points[:6] == tuple(map(mm, [*ring[1:], ring[0]]))
+
+
+def test_search_gives_up_at_its_limit(monkeypatch):
+    monkeypatch.setattr(planner_search, '_STATES_MAX', 5)
+    assert Floor(a=(1, 1)).plan('a', DEAD_END).reason == NoRouteReason.GAVE_UP
+
+
+def test_corridors_hold_as_many_robots_as_the_capacity_says():
+    roadmap = roadmap_of(['.' * 12] * 2 + ['#' * 10 + '..'] + ['.' * 12] * 2)
+    goals = [(0, 0), (0, 4)]
+    spots = roadmap.parking_spots(map(metres, goals), corridors=True)
+    assert site_capacity(roadmap, map(metres, goals)) == len(spots) > 4
+    cells = roadmap.graph.points[list(spots)] / 0.7 - 0.5
+    floor = Floor(roadmap, **{f'r{i}': cell.tolist() for i, cell in enumerate(cells)})
+    floor.planner = RoutePlanner(roadmap, map(metres, goals))
+    for name in list(floor.view.routes):
+        for goal in goals:
+            assert floor.planner.is_parking_spot(floor.go(name, goal).points[-1])
+    floor.finish()
+
+
+@pytest.mark.parametrize('seed', range(3))
+def test_table_accepts_every_plan_in_dense_traffic(seed):
+    rng = random.Random(seed)
+    floor = Floor(**{f'r{i}': (i % 4 * 3 + 2, i // 4 * 4 + 1) for i in range(8)})
+    names = list(floor.view.routes)
+    for name in names:
+        floor.go(name, (3, 3))
+    goals = [DOOR, DEAD_END, (3.3, 3.2), (10.4, 3), (15.5, 3)]
+    for _ in range(40):
+        robot = rng.choice(names)
+        floor.go(robot, rng.choice(goals), work_s=5, speed=0.4 + names.index(robot) / 10)
+        for _ in range(20):
+            floor.advance(rng.choice(names))
+    floor.finish()
