@@ -53,6 +53,7 @@ MODULES = {
     'missions': 'bench.features.missions.missions',
     'search': 'bench.search',
     'site': 'bench.features.site.site',
+    'routes': 'bench.features.routes.routes',
 }
 OUTPUT = Path('build/bench.json')
 BUSY_SHARE = 0.5
