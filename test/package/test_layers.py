@@ -76,7 +76,8 @@ PROTOCOL = re.compile(r'core\.raft\b|inference\.parameters\b|.*\.protocol\b')
 # Values and pure functions that a protocol may import besides other protocols.
 PURE = re.compile(
     r'core\.(base|decisions|state\.replicated_type|runtime_types\.feature_values)\b'
-    r'|core\.settings\.size_limits\b|features\.\w+\.settings|features\.site\.graph\.roadmap\b'
+    r'|core\.settings\.size_limits\b|features\.\w+\.settings'
+    r'|features\.site\.graph\.(roadmap|waypoints)\b'
     r'|core\.transport\.(budget|chunks|errors|frame|pieces)\b|features\.stations\.messages'
 )
 # Modules that may import ROS or each other.

@@ -91,7 +91,7 @@ class IntervalSearch:
                 if arrival is not None:
                     push(visit._replace(time=arrival))
                 continue
-            if done(visit):
+            if until > windows[0][0] and done(visit):
                 return visit
             expanded[node, until] = time
             self.states_left -= 1
