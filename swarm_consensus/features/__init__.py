@@ -18,6 +18,7 @@ FEATURES = (
     'metrics',
     'findings',
     'site',
+    'routes',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

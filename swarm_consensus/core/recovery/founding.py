@@ -38,6 +38,7 @@ def found_generation(
     :raises StorageError: see `Storage.write`.
     """
     state.skip(INDEX_GAP, TERM_GAP, GENERATION_FORMAT)
+    state.new_generation()
     data = encode_state(state)
     if len(data) > SNAPSHOT_BYTES_MAX:
         raise ValueError(

@@ -242,6 +242,11 @@ class ReplicatedState:
             self.keyvalue.apply(self.index, Put(FORMAT_KEY, str(format_min).encode()))
             self._take_format()
 
+    def new_generation(self) -> None:
+        """Tell the additional types of a restore or a recovery."""
+        for state in self._further.values():
+            state.new_generation()
+
     def _take_format(self) -> None:
         """Read the active format from its key."""
         self.format = _format_of(self.keyvalue)

@@ -62,6 +62,9 @@ class ReplicatedType:
     def elapse(self, index: int, time_ms: int) -> None:
         """Advance committed time."""
 
+    def new_generation(self) -> None:
+        """Take note of a restore or a recovery, after which the state may be out of date."""
+
     def to_image(self) -> Any:
         """Return the state image, or None if no command has changed the state."""
         raise NotImplementedError

@@ -23,7 +23,7 @@ class SiteSettings(FeatureSettings):
     """The files of the site, the size of the robots, and the locations."""
 
     prefix: ClassVar[str] = 'site_'
-    content_absent: ClassVar[Mapping[str, str]] = {'site.map': 'none'}
+    content_absent: ClassVar[Mapping[str, str]] = {'site.map': 'none', 'site.right_of_way': 'false'}
 
     map: Annotated[str, Option(file=True)] = ''
     """Nav2 map file (YAML) with the floor plan. Empty: the swarm has no site."""
@@ -38,6 +38,8 @@ class SiteSettings(FeatureSettings):
     locations: tuple[str, ...] = ()
     """Named poses. In swarm.yaml, a mapping of names to `[x, y]` or `{at: [x, y], heading: 90 deg,
     charger: true}`. As a node parameter, each is `<name> <x> <y> [heading <rad>] [charger]`."""
+    right_of_way: bool = False
+    """Whether the robots agree on their routes in the log. See routes.md."""
     # A `Site`; that class needs SciPy, which robots without a site do not import.
     built: Annotated[Any, DERIVED] = None
 
@@ -70,7 +72,7 @@ class SiteSettings(FeatureSettings):
         :raises ValueError: the site is invalid; the message names the cause and the place.
         """
         if not self.map:
-            if self.keepout or self.graph or self.locations:
+            if self.keepout or self.graph or self.locations or self.right_of_way:
                 raise ValueError('site_map is missing; give the Nav2 map file of the site')
             return None
         from swarm_consensus.features.site.loading import checked_site
@@ -89,8 +91,10 @@ class SiteSettings(FeatureSettings):
         return cls.from_values(values).loaded(values.get(RECORDED))
 
     def compared_content(self) -> Mapping[str, str | float | tuple[str, ...]]:
-        """Return the parts of the site."""
-        return {} if self.site is None else self.site.parts()
+        """Return the parts of the site, and whether right of way is on."""
+        if self.site is None:
+            return {}
+        return self.site.parts() | {'site.right_of_way': str(self.right_of_way).lower()}
 
 
 SITE_PARAMETERS = SiteSettings.parameters()

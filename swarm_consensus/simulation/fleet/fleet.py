@@ -10,7 +10,10 @@ from random import Random
 from swarm_consensus.core.health.finding import Finding, merged
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.features.routes.messages import HeldPath, RouteSearch
+from swarm_consensus.features.routes.searches import search
 from swarm_consensus.features.site.graph.roadmap import Roadmap
+from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.messages import TaskRenewal, TaskStop
 from swarm_consensus.features.tasks.worker.findings import worker_findings
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
@@ -20,6 +23,9 @@ from swarm_consensus.simulation.fleet.robot import STEP_NS, FleetRobot
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.nav2.course import Place, Pose
 from swarm_consensus.simulation.node.parameters import SimulationSettings
+
+# The virtual duration of a search for a route.
+SEARCH_NS = SECOND // 50
 
 
 class KinematicFleet:
@@ -93,11 +99,20 @@ class KinematicFleet:
 
     def _boot(self, name: str, body: KinematicBody) -> None:
         put, settings = partial(self._swarm.put, name), self._workers.get(name, NavWorkerSettings())
-        self.robots[name] = FleetRobot(name, body, put, self._swarm.world.now_ns, settings)
+        world = self._swarm.world
+        right_of_way = world.config(name).of(SiteSettings).right_of_way
+        self.robots[name] = FleetRobot(name, body, put, world.now_ns, settings, right_of_way)
 
     def _on_output(self, now_ns: int, robot: str, output: Output) -> None:
         if isinstance(output, TaskRenewal | TaskStop) and robot in self.robots:
             self.robots[robot].order(now_ns, output)
+        elif isinstance(output, HeldPath) and robot in self.robots:
+            if routes := self.robots[robot].routes:
+                routes.held = output
+        elif isinstance(output, RouteSearch):
+            world = self._swarm.world
+            if site := world.config(robot).of(SiteSettings).site:
+                world.at(now_ns + SEARCH_NS, partial(world.put, robot, search(site, output)))
 
     def _step(self) -> None:
         now_ns, step_s = self._swarm.world.now_ns, STEP_NS / SECOND
@@ -108,7 +123,7 @@ class KinematicFleet:
                 body.move((0.0, 0.0), step_s)
                 continue
             robot.step(now_ns)
-            if robot.nav2.goal is not None:
+            if robot.has_goal:
                 self.driving_s += step_s
                 if not body.velocity[0] and self.floor.near(body, 2 * self.floor.radius_m + 0.6):
                     self.blocked_s += step_s

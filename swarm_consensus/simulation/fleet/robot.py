@@ -32,6 +32,7 @@ from swarm_consensus.features.tasks.protocol.execution.execution import (
 )
 from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
 from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Nav2Driver, Place
+from swarm_consensus.features.tasks.protocol.execution.route_driver import RouteDriver
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 from swarm_consensus.features.tasks.protocol.itinerary import (
     APPROACH,
@@ -42,7 +43,8 @@ from swarm_consensus.features.tasks.protocol.itinerary import (
 from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
-from swarm_consensus.simulation.fleet.navigation import RoadmapChassis
+from swarm_consensus.simulation.fleet.navigation import RoadmapChassis, follow_path
+from swarm_consensus.simulation.nav2.course import Velocity, turn_rate
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model, Nav2State
 
 STEP_NS = SECOND // 10
@@ -90,6 +92,7 @@ class FleetRobot:
     A worker, its Nav2 and its body. Inject faults through `nav2` and `body`.
 
     :param put: passes a request to the robot's runtime.
+    :ivar routes: the driver that replaces Nav2 if the site has right of way, or None.
     """
 
     def __init__(
@@ -99,6 +102,7 @@ class FleetRobot:
         put: Callable[[Input], None],
         now_ns: int,
         settings: NavWorkerSettings,
+        right_of_way: bool = False,
     ) -> None:
         self.body = body
         self.nav2 = Nav2Model(RoadmapChassis(body, settings.speed))
@@ -106,7 +110,9 @@ class FleetRobot:
         self._settings, pause_ns = settings, round(settings.failure_pause * SECOND)
         levels = settings.battery_reserve, settings.battery_charged, settings.battery_range
         duty = Duty(DutySettings(*levels, pause_ns, 'fraction'))
-        self.worker = WorkerCore(now_ns, duty, self._client.driver, body.floor.roadmap)
+        self.routes = RouteDriver(put, settings.speed) if right_of_way else None
+        driver = self.routes or self._client.driver
+        self.worker = WorkerCore(now_ns, duty, driver, body.floor.roadmap)
         self._name, self._put = name, put
         self._orders: list[tuple[int, TaskRenewal | TaskStop]] = []
         self._running: TaskRenewal | None = None
@@ -122,13 +128,16 @@ class FleetRobot:
     def step(self, now_ns: int) -> None:
         """Advance by STEP_NS."""
         # As behind a gate, the robot stands when Nav2 is silent or the worker holds it.
-        body, velocity = self.body, self.nav2.step(now_ns / SECOND)
+        body = self.body
+        velocity = self._follow(self.routes) if self.routes else self.nav2.step(now_ns / SECOND)
         # Nav2's recovery does not back up into an obstacle.
         behind = velocity and velocity[0] < 0.0 and not body.is_clear(body.at[2] + math.pi, 0.1)
         held = behind or self.worker.gate_hold
         body.move((0.0, 0.0) if velocity is None or held else velocity, STEP_NS / SECOND)
         self._client.poll(now_ns)
-        self.worker.locate(now_ns, RobotLocation(now_ns, *body.estimate, body.at))
+        self.worker.locate(now_ns, at := RobotLocation(now_ns, *body.estimate, body.at))
+        if self.routes:
+            self.routes.step(now_ns, at)
         orders, self._orders = self._orders, []
         for sent_ns, order in orders:
             if isinstance(order, TaskStop):
@@ -141,6 +150,18 @@ class FleetRobot:
         if now_ns >= self._report_ns:
             self._report_ns = now_ns + REPORT_NS
             self._report(now_ns)
+
+    @property
+    def has_goal(self) -> bool:
+        """Whether the robot is on its way to the place of a task."""
+        return self.routes.has_goal if self.routes else self.nav2.goal is not None
+
+    def _follow(self, routes: RouteDriver) -> Velocity | None:
+        pose = self.body.estimate
+        if routes.heading is not None:
+            return 0.0, turn_rate(math.remainder(routes.heading - pose[2], math.tau))
+        moves = routes.path and self.body.lidar_works
+        return follow_path(routes.path, pose, self._settings.speed) if moves else None
 
     def _on_go(self, now_ns: int, go: TaskRenewal) -> None:
         task, running = go.record.task, self._running

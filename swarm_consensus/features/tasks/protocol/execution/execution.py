@@ -129,6 +129,7 @@ class ExecutionInput:
     :param taken_over: whether the navigator is executing another client's goal.
     :param drift_m: how far the task's object may be from the location by now.
     :param walled: whether a wall is between the robot and the location, although it is near.
+    :param waited_ns: when the robot last waited for its right of way.
     """
 
     way_m: float | None
@@ -140,6 +141,7 @@ class ExecutionInput:
     taken_over: bool = False
     drift_m: float = 0.0
     walled: bool = False
+    waited_ns: int = 0
 
 
 class TaskExecution:
@@ -273,7 +275,8 @@ class TaskExecution:
         limit_ns = self._plan.stuck_ns
         if sight.recovered_ns > self._call_ns and now_ns - sight.recovered_ns <= limit_ns:
             limit_ns *= RECOVERY_FACTOR
-        return limit_ns / SECOND if now_ns - max(sight.moved_ns, self._call_ns) > limit_ns else 0.0
+        since_ns = max(sight.moved_ns, sight.waited_ns, self._call_ns)
+        return limit_ns / SECOND if now_ns - since_ns > limit_ns else 0.0
 
     def _judge(self, end: CallEnd, reason: str, now_ns: int) -> None:
         """Derive the task outcome from the result of a call."""

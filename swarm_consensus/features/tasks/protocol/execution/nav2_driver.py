@@ -83,12 +83,13 @@ class Nav2Driver:
     The navigator may still have a goal from a killed worker, so all goals are cancelled first.
 
     :ivar recovered_ns: start time of the last recovery.
+    :ivar waited_ns: when the robot last waited for its right of way; never with this driver.
     :ivar taken_over: whether the navigator has a goal of another client; set by the caller.
     :ivar available: whether the navigator answers and is not known to be inactive.
     """
 
     def __init__(self, port: NavigatorPort) -> None:
-        self.recovered_ns = 0
+        self.recovered_ns = self.waited_ns = 0
         self.taken_over = self.available = False
         self._port = port
         self._present = self._cleared = False
@@ -183,6 +184,9 @@ class Nav2Driver:
             text = 'the navigator does not end a goal that was cancelled; restart it'
             return TaskRefusal('nav2_unresponsive', text)
         return None
+
+    def occupy(self, busy: bool, work_s: float) -> None:
+        """Do nothing, since the robot never moves without a goal."""
 
     def drive(self, now_ns: int, place: Place, yaw: float, told: Told) -> None:
         self._goal += 1

@@ -40,11 +40,15 @@ class RobotDriver(Protocol):
     """A way to drive the robot; `Nav2Driver` describes the attributes."""
 
     recovered_ns: int
+    waited_ns: int
     taken_over: bool
     available: bool
 
     def refusal(self, now_ns: int, busy: bool) -> TaskRefusal | None:
         """Return why it cannot drive; `busy` says whether a drive is expected to be active."""
+
+    def occupy(self, busy: bool, work_s: float) -> None:
+        """Say whether a task or a stop keeps the robot from parking, and how long the work is."""
 
     def drive(self, now_ns: int, place: Place, yaw: float, told: Told) -> None:
         """Drive to a place. This replaces the previous drive, whose `told` is not called."""
@@ -63,7 +67,7 @@ class _Run:
     def __init__(self, now_ns: int, place: Place, plan: ExecutionPlan, work: StartWork) -> None:
         self.execution = TaskExecution(plan, now_ns)
         self.near_m = plan.near_m
-        self.heading, self.step = plan.heading, plan.step
+        self.heading, self.step, self.stay_ns = plan.heading, plan.step, plan.stay_ns
         self.work = work
         self.cancels: dict[int, Callable[[], object]] = {}
         self.place = self.goal = place
@@ -181,7 +185,9 @@ class WorkerCore:
             self.duty.resume()
         self._available = self._driver.available
         run = self._run
-        self._count_stall(now_ns, run is not None and run.execution.under_way == DRIVE)
+        self._driver.occupy(bool(run or self._held), run.stay_ns / SECOND if run else 0.0)
+        driving = run is not None and run.execution.under_way == DRIVE
+        self._count_stall(now_ns, driving and self._driver.waited_ns <= self._stepped_ns)
         if run is not None:
             for effect in run.execution.step(now_ns, self._sight(now_ns, run)):
                 if isinstance(effect, StartCall):
@@ -230,6 +236,7 @@ class WorkerCore:
             taken_over=self._driver.taken_over,
             drift_m=run.drift_m(now_ns),
             walled=self._walled(run),
+            waited_ns=self._driver.waited_ns,
         )
 
     def _start(self, now_ns: int, run: _Run, call: int) -> None:

@@ -1,0 +1,101 @@
+"""Values that a robot's driver, its node and its runtime exchange about routes; lengths in m."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.features.routes.protocol.operations import (
+    ClearRobot,
+    CloseFloor,
+    ReopenFloor,
+    RouteOutcome,
+)
+from swarm_consensus.features.routes.protocol.plans import NoRoute, PlannedRoute, RouteQuery
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.routes.protocol.agent import RoutePhase
+    from swarm_consensus.features.routes.protocol.view import RouteView
+
+
+@value
+class RoutePose(FeatureInput):
+    """
+    The robot's position; due at least once a second. A robot that sends none takes no part.
+
+    :param blocked: whether the robot makes no progress on its held path.
+    """
+
+    point: tuple[float, float]
+    blocked: bool = False
+
+
+@value
+class RouteGoal(FeatureInput):
+    """Go to a point and stay there until the next goal, or park if it is None. `speed` is m/s."""
+
+    number: int
+    point: tuple[float, float] | None
+    work_s: float
+    speed: float
+
+
+@value
+class HeldPath(FeatureOutput):
+    """
+    Where the robot may drive; replaces the previous path at once.
+
+    :param goal: number of the newest RouteGoal of this boot, or 0.
+    :param points: begins with the last point that was passed; () means stand still.
+    :param phase: None while right of way is not in force.
+    """
+
+    goal: int = 0
+    points: tuple[tuple[float, float], ...] = ()
+    phase: RoutePhase | None = None
+    waits_for: tuple[str, ...] = ()
+    reason: str = ''
+
+
+@dataclass(frozen=True)
+class RouteSearch(FeatureOutput):
+    """Request to run the planner outside the loop; must be answered with RouteSearched."""
+
+    ticket: int
+    query: RouteQuery
+    # Recordings hold the repr of each output.
+    view: RouteView = field(repr=False)
+
+
+@value
+class RouteSearched(FeatureInput):
+    """Result of the RouteSearch with the same `ticket`."""
+
+    ticket: int
+    plan: PlannedRoute | NoRoute
+
+
+@value
+class RouteRequest(FeatureInput):
+    """An operator's change; it is applied once per `request_id`."""
+
+    key: int
+    operation: CloseFloor | ReopenFloor | ClearRobot
+    request_id: str
+    timeout_ns: int
+
+
+@value
+class RouteResponse(FeatureOutput):
+    """Response to the RouteRequest with the same `key`."""
+
+    key: int
+    status: Status
+    reason: str
+    outcome: RouteOutcome | None = None
+
+
+RouteInput = RoutePose | RouteGoal | RouteSearched | RouteRequest

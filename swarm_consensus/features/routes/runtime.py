@@ -1,0 +1,212 @@
+"""Right of way in a robot's loop: its agent and, on the leader, the batches of progress."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+
+from swarm_consensus.core.base.reasons import EXPIRED
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
+from swarm_consensus.core.runtime.proposals import OperationKind
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.transport.errors import EncodeError
+from swarm_consensus.core.transport.guard import Receipt
+from swarm_consensus.features.routes import messages
+from swarm_consensus.features.routes.areas import name_in_use
+from swarm_consensus.features.routes.listing import RouteListRequest
+from swarm_consensus.features.routes.manifest import FORMAT
+from swarm_consensus.features.routes.monitor import RouteMonitor
+from swarm_consensus.features.routes.protocol import operations as ops
+from swarm_consensus.features.routes.protocol.agent import PlanWanted, Propose, RouteAgent
+from swarm_consensus.features.routes.protocol.agent_leader import BATCH_S, ProgressBatcher
+from swarm_consensus.features.routes.protocol.plans import NoRouteReason
+from swarm_consensus.features.routes.protocol.table import RouteTable
+from swarm_consensus.features.routes.protocol.view import RouteView
+from swarm_consensus.features.site.settings import SiteSettings
+
+# A robot whose pose is older counts as not localized, and stops reporting.
+POSE_NS = 3 * SECOND
+OFF = 'right of way is off; set `site: {right_of_way: true}` in swarm.yaml'
+OLD = f'routes need format {FORMAT}, and a robot is absent, has `format_max` or is not updated'
+CHANGE = OperationKind(
+    command=lambda request_id, op, acked, base: ops.RouteCommand(request_id, acked, base, op),
+    response=messages.RouteResponse,
+    outcome=ops.RouteOutcome,
+    done=ops.RouteStatus.DONE,
+    reasons={
+        ops.RouteStatus.SESSION_EXPIRED: EXPIRED,
+        ops.RouteStatus.INVALID: 'the area is invalid',
+        ops.RouteStatus.UNKNOWN: 'there is no such closed area, or the robot holds no floor',
+        ops.RouteStatus.FULL: 'too many areas are closed; reopen one',
+        ops.RouteStatus.NOT_LOST: 'the robot still reports, so it keeps its floor',
+    },
+)
+
+
+class RouteFeature(Feature):
+    """Connects the agent to the log, the leader, the planner and the robot's driver."""
+
+    def __init__(self, core: Core) -> None:
+        self._core, self._settings = core, core.config.of(SiteSettings)
+        self._monitor = RouteMonitor(core)
+        self._agent: RouteAgent | None = None
+        self._held: messages.HeldPath | None = None
+        self._goal = messages.RouteGoal(0, None, 0.0, 0.5)
+        self._pose: messages.RoutePose | None = None
+        self._pose_ns = 0
+        # The view of the agent's last step; None if it has had an input since.
+        self._seen: RouteView | None = None
+        self._search: PlanWanted | None = None
+        # The term in which this robot leads, or 0.
+        self._term, self._batcher = 0, ProgressBatcher()
+
+    @property
+    def view(self) -> RouteView:
+        """This robot's replica of the table."""
+        return self._core.state.of(RouteTable).view
+
+    def refusal(self) -> str:
+        """Return why right of way is not in force, or ''."""
+        return OFF if not self._settings.right_of_way else OLD * (self._core.state.format < FORMAT)
+
+    def handle(
+        self, request: messages.RouteInput | RouteListRequest, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Take an input for the agent, or propose an operator's change."""
+        agent, self._seen = self._agent, None
+        if isinstance(request, messages.RouteRequest):
+            refusal = self.refusal() or name_in_use(self.view.closures, request.operation)
+            self._core.proposals.request(CHANGE, request, now_ns, outputs, refusal)
+        elif isinstance(request, RouteListRequest):
+            outputs.append(self._monitor.listing(request.key, self.view, self.refusal(), now_ns))
+        elif isinstance(request, messages.RoutePose):
+            self._pose, self._pose_ns = request, now_ns
+            if agent and request.blocked:
+                agent.report_blocked()
+        elif isinstance(request, messages.RouteSearched):
+            if agent:
+                agent.on_plan(request.ticket, request.plan)
+        elif request != self._goal:
+            self._goal = request
+            self._pass_goal()
+
+    def receive(
+        self,
+        receipt: Receipt[object],
+        message: ops.RouteProgress,
+        now_ns: int,
+        outputs: list[Output],
+    ) -> None:
+        """Collect a robot's progress, if this one is the leader."""
+        if self._term and message.robot == receipt.sender:
+            self._batcher.receive(now_ns / SECOND, message)
+
+    def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
+        """Step the agent and the batcher."""
+        raft, view, now = self._core.raft, self.view, now_ns / SECOND
+        term = raft.term if raft.leader == self._core.config.robot else 0
+        if term != self._term:
+            self._term, self._batcher = term, ProgressBatcher()
+        if self._agent is None and self._pose and not self.refusal():
+            self._start_agent()
+        if self._agent is None:
+            self._publish(messages.HeldPath(self._goal.number, reason=self.refusal()), outputs)
+        elif view is not self._seen or now >= self._agent.due:
+            self._step_agent(self._agent, view, now_ns, outputs)
+        if term and ticked:
+            for operation in self._batcher.step(now, view):
+                self._propose(0, operation)
+
+    def findings(self, now_ns: int) -> Iterator[Finding]:
+        """Yield the findings about the routes, and about this robot's goal."""
+        if self._settings.right_of_way:
+            closed_off = self._held is not None and self._held.reason == NoRouteReason.CLOSED.value
+            yield from self._monitor.findings(self.view, self.refusal(), closed_off, now_ns)
+
+    def needs_time(self) -> bool:
+        """Return whether a route's estimates or a closure's end depend on committed time."""
+        view = self.view
+        moves = any(each.reached < each.held and not each.lost for each in view.routes.values())
+        return moves or any(each.until_ms for each in view.closures.values())
+
+    def idle_ticks(self, now_ns: int) -> int:
+        """Return the ticks until the agent's timer or the next batch is due."""
+        tick_ns, ticks = self._core.config.tick_ns, NEVER
+        if self._agent:
+            due_ns = round(self._agent.due * SECOND) if self._seen else now_ns
+            ticks = ticks_until(due_ns, now_ns, tick_ns)
+        if self._term and self.view.routes:
+            ticks = min(ticks, ticks_until(round(BATCH_S * SECOND), 0, tick_ns))
+        return ticks
+
+    def _start_agent(self) -> None:
+        # The planner needs SciPy, which a leader without a site does not import.
+        from swarm_consensus.features.routes.searches import planner_of
+
+        site, core = self._settings.site, self._core
+        assert site is not None, 'the settings refuse right of way without a map'
+        self._agent = RouteAgent(
+            core.config.robot,
+            planner_of(site),
+            self._goal.speed,
+            core.random_for('routes'),
+            clearance=planner_of(site).graph.clearance,
+            graph=site.graph.digest[:12],
+            tolerance=max(0.1, site.margin / 2),
+        )
+        self._pass_goal()
+
+    def _pass_goal(self) -> None:
+        if self._agent:
+            self._agent.speed = self._goal.speed
+            self._agent.go_to(self._goal.point, self._goal.work_s)
+
+    def _step_agent(
+        self, agent: RouteAgent, view: RouteView, now_ns: int, outputs: list[Output]
+    ) -> None:
+        core, self._seen = self._core, view
+        agent.set_pose(
+            self._pose.point if self._pose and now_ns < self._pose_ns + POSE_NS else None
+        )
+        for effect in agent.step(now_ns / SECOND, view):
+            if isinstance(effect, Propose):
+                self._propose(effect.ticket, effect.operation)
+            elif isinstance(effect, PlanWanted):
+                self._search = effect
+            elif self._term:
+                self._batcher.receive(now_ns / SECOND, effect.report)
+            elif core.raft.leader:
+                core.sender.offer(effect.report, (core.raft.leader,))
+        status = agent.status
+        held = self._goal.number, agent.path, status.phase, status.waits_for, status.reason
+        if absent := tuple(sorted(x.robot for x in view.routes.values() if x.unconfirmed)):
+            reason = (
+                f'since the swarm was restored or recovered, {", ".join(absent)} may be anywhere; '
+                'start each one, or remove it and run `swarm routes clear`'
+            )
+            held = self._goal.number, (), status.phase, absent, reason
+        elif self._search:
+            outputs.append(messages.RouteSearch(self._search.ticket, self._search.request, view))
+            self._search = None
+        self._publish(messages.HeldPath(*held), outputs)
+
+    def _publish(self, held: messages.HeldPath, outputs: list[Output]) -> None:
+        if held != self._held:
+            self._held = held
+            outputs.append(held)
+
+    def _propose(self, ticket: int, operation: ops.RouteOperation) -> None:
+        try:
+            self._core.proposals.propose(CHANGE, operation, partial(self._ended, ticket))
+        except EncodeError:
+            self._ended(ticket, ops.RouteOutcome(ops.RouteStatus.INVALID))
+
+    def _ended(self, ticket: int, outcome: object) -> None:
+        if self._agent and ticket:
+            self._agent.on_result(
+                ticket, outcome if isinstance(outcome, ops.RouteOutcome) else None
+            )
+            self._seen = None
