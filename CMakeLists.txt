@@ -65,6 +65,7 @@ file(GLOB services CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} srv/*.
 set(interface_files
   msg/Belief.msg
   msg/ClassTraffic.msg
+  msg/ClosedArea.msg
   msg/Decision.msg
   msg/FlowControl.msg
   msg/Frame.msg
@@ -89,6 +90,7 @@ set(interface_files
   msg/RadioLinks.msg
   msg/RadioStatus.msg
   msg/RobotMotion.msg
+  msg/RouteState.msg
   msg/SharedValue.msg
   msg/SharedItem.msg
   msg/SharedEvent.msg

@@ -252,6 +252,12 @@ topics:
   #acknowledge_finding: acknowledge_finding
   # Service. List the locations of the site, or look one up.
   #list_locations: list_locations
+  # Service. List routes and closed areas.
+  #list_routes: list_routes
+  # Service. Close or reopen an area.
+  #close_area: close_area
+  # Service. Clear a lost robot.
+  #clear_robot: clear_robot
   # Action. Wait for the decision on a subject.
   #decide: decide
   # Action. Drive this robot to a place; Nav2 offers it.
@@ -801,6 +807,8 @@ site:
   # Named poses. In swarm.yaml, a mapping of names to `[x, y]` or `{at: [x, y], heading: 90 deg,
   # charger: true}`. As a node parameter, each is `<name> <x> <y> [heading <rad>] [charger]`.
   #locations: []
+  # Whether the robots agree on their routes in the log. See routes.md.
+  #right_of_way: false
 
 # The program that executes each robot's tasks; parameters of nav_worker.
 worker:

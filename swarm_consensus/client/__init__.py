@@ -63,6 +63,8 @@ from swarm_consensus.features.objects.client import (
     ObjectList,
 )
 from swarm_consensus.features.recall.client import MemoryList, RecalledMemory, RememberOutcome
+from swarm_consensus.features.routes.client import FloorOutcome, RouteList
+from swarm_consensus.features.routes.listing import ClosedArea, RouteState
 from swarm_consensus.features.shared_state.client.values import (
     SharedEvent,
     SharedOutcome,
@@ -99,10 +101,12 @@ __all__ = [
     'AssignedTask',
     'AsyncioSwarmClient',
     'ClientClosedError',
+    'ClosedArea',
     'Contribution',
     'Decision',
     'FleetMotion',
     'FindingOutcome',
+    'FloorOutcome',
     'Item',
     'KeyChange',
     'KeyEvent',
@@ -146,6 +150,8 @@ __all__ = [
     'RobotNotFoundError',
     'RobotStatus',
     'Role',
+    'RouteList',
+    'RouteState',
     'SharedEvent',
     'SharedItem',
     'SharedKind',

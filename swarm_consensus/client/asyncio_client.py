@@ -11,6 +11,7 @@ from swarm_consensus.features.missions.client.methods import AsyncioMissionMetho
 from swarm_consensus.features.models.client import AsyncioModelMethods
 from swarm_consensus.features.objects.client import AsyncioObjects
 from swarm_consensus.features.recall.client import AsyncioMemories
+from swarm_consensus.features.routes.client import AsyncioRouteMethods
 from swarm_consensus.features.shared_state.client.methods import AsyncioSharedState
 from swarm_consensus.features.site.client import AsyncioSiteMethods
 from swarm_consensus.features.stop.client import AsyncioFleet
@@ -47,3 +48,4 @@ class AsyncioSwarmClient(
     log: AsyncioEventLog
     memory: AsyncioMemories
     site: AsyncioSiteMethods
+    routes: AsyncioRouteMethods

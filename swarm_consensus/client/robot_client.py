@@ -11,6 +11,7 @@ from swarm_consensus.features.missions.client.methods import MissionMethods
 from swarm_consensus.features.models.client import ModelMethods
 from swarm_consensus.features.objects.client import Objects
 from swarm_consensus.features.recall.client import Memories
+from swarm_consensus.features.routes.client import RouteMethods
 from swarm_consensus.features.shared_state.client.methods import SharedState
 from swarm_consensus.features.site.client import SiteMethods
 from swarm_consensus.features.stop.client import Fleet
@@ -40,3 +41,4 @@ class RobotClient(BaseClient, KeyValueMethods, MissionMethods, ModelMethods, Fin
     log: EventLog
     memory: Memories
     site: SiteMethods
+    routes: RouteMethods

@@ -33,6 +33,8 @@ READS = {
 COMPOSED = {'swarm.lock', 'swarm.election', 'swarm.log.consume', 'shared.consume', 'shared.append'}
 # These need a worker or an operator's key; their repetitions are tested with their features.
 ELSEWHERE = {'swarm.tasks.serve', 'swarm.tasks.resolve', 'swarm.keys.commit'}
+# These need a site.
+ELSEWHERE |= {'swarm.routes.close', 'swarm.routes.reopen', 'swarm.routes.clear'}
 
 
 def changes(swarm, leases=(0, 0), steps=''):

@@ -76,6 +76,7 @@ COMMANDS: dict[str, dict[str, str]] = {
     'replay': {'file': 'missing.mcap'},
     'report': {'swarm_file': 'missing.yaml', 'output': NEW},
     'restore': {'archive': 'missing.tar', 'file': 'swarm.yaml'},
+    'routes': {'action': 'close', 'name': NEW, 'at': 'door'},
     'service install': {'file': 'swarm.yaml', 'output': NEW},
     'sim': {'file': 'missing.yaml'},
     'simulate': {},

@@ -15,7 +15,7 @@ from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.routes import messages
-from swarm_consensus.features.routes.areas import name_in_use
+from swarm_consensus.features.routes.areas import unsafe_change
 from swarm_consensus.features.routes.listing import RouteListRequest
 from swarm_consensus.features.routes.manifest import FORMAT
 from swarm_consensus.features.routes.monitor import RouteMonitor
@@ -78,7 +78,8 @@ class RouteFeature(Feature):
         """Take an input for the agent, or propose an operator's change."""
         agent, self._seen = self._agent, None
         if isinstance(request, messages.RouteRequest):
-            refusal = self.refusal() or name_in_use(self.view.closures, request.operation)
+            retry = request.request_id and self._core.state.knows(request.request_id)
+            refusal = '' if retry else self.refusal() or unsafe_change(self.view, request.operation)
             self._core.proposals.request(CHANGE, request, now_ns, outputs, refusal)
         elif isinstance(request, RouteListRequest):
             outputs.append(self._monitor.listing(request.key, self.view, self.refusal(), now_ns))

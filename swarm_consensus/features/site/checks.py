@@ -121,7 +121,7 @@ def _summary(swarm: Swarm) -> Iterator[str]:
     if (site := site_settings(swarm).load()) is not None:
         from swarm_consensus.features.site.problems import site_summary
 
-        yield from site_summary(site)
+        yield from site_summary(site, len(swarm.robots))
 
 
 _TABLE = ParameterTable(

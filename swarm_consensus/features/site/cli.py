@@ -44,13 +44,13 @@ def run(arguments: argparse.Namespace) -> int:
     except ValueError as error:
         print(f'{arguments.file}: {error}', file=sys.stderr)
         return 2
-    print('\n'.join(site_summary(site)))
+    print('\n'.join(site_summary(site, len(swarm.robots))))
     for problem in problems:
         print(f'{arguments.file}: {problem}', file=sys.stderr)
     try:
-        parking = write_drawing(site, Path(arguments.output).expanduser())
+        write_drawing(site, Path(arguments.output).expanduser())
     except OSError as error:
         print(f'cannot write {arguments.output}: {error.strerror or error}', file=sys.stderr)
         return 1
-    print(f'parking spots: {parking}, robots: {len(swarm.robots)}\nWrote {arguments.output}')
+    print(f'Wrote {arguments.output}')
     return 2 if problems else 0

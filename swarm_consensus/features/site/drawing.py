@@ -28,9 +28,9 @@ _SIDE, _BORDER = 1600, 50
 _SOFTWARE = 'swarm site'
 
 
-def write_drawing(site: Site, path: Path) -> int:
+def write_drawing(site: Site, path: Path) -> None:
     """
-    Draw a site, and return the number of its parking spots.
+    Draw a site.
 
     :raises OSError: the file cannot be written, or it exists and is not such a drawing.
     """
@@ -45,7 +45,7 @@ def write_drawing(site: Site, path: Path) -> int:
         canvas.draw.line((points[a], points[b]), COLORS['graph'])
         if (b, a) not in edges:
             canvas.arrow(points[a], points[b], 'graph')
-    parking = site.roadmap.parking_spots([each.point for each in site.locations])
+    parking = site.roadmap.parking_spots([each.point for each in site.locations], corridors=True)
     for index in parking:
         canvas.dot(points[index], min(4.0, canvas.scale * site.graph.spacing / 4), 'parking spot')
     for passage in narrow_passages(site.roadmap, start):
@@ -60,7 +60,6 @@ def write_drawing(site: Site, path: Path) -> int:
     info = PngImagePlugin.PngInfo()
     info.add_text('Software', _SOFTWARE)
     canvas.image.save(path, 'PNG', pnginfo=info)
-    return len(parking)
 
 
 def _is_drawing(path: Path) -> bool:

@@ -88,8 +88,8 @@ def example_points(site: Site) -> tuple[tuple[float, float], ...]:
     return tuple(dict.fromkeys(found))
 
 
-def site_summary(site: Site) -> Iterator[str]:
-    """Yield the size of the site, and the floor that robots cannot reach."""
+def site_summary(site: Site, robots: int) -> Iterator[str]:
+    """Yield the size of the site, how many robots it holds, and the floor that robots cannot reach."""
     floor, start = site.floor, start_of(site)
     height, width = (side * floor.resolution for side in floor.walls.shape)
     chargers = sum(each.charger for each in site.locations)
@@ -101,6 +101,10 @@ def site_summary(site: Site) -> Iterator[str]:
     free, lost = (~floor.blocked).sum(), unreachable_floor(site.roadmap, start).sum()
     area = floor.resolution**2
     yield f'robots reach {(free - lost) * area:.1f} of {free * area:.1f} m2 of free floor'
+    spots = site.roadmap.parking_spots([each.point for each in site.locations], corridors=True)
+    yield f'the site can hold {len(spots)} robots, each on a parking spot; the fleet has {robots}'
+    if robots > len(spots):
+        yield 'warning: the fleet is too large for the site, so idle robots will block the others'
     passages = narrow_passages(site.roadmap, start)
     for each in passages[:_PASSAGES_SHOWN]:
         yield f'warning: floor is cut off, because the {_passage(site, each.at, each.width)}'

@@ -1,0 +1,99 @@
+"""The services of right of way in consensus_node, and the planner's thread."""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from swarm_consensus.core.base.calls import duration_ns
+from swarm_consensus.core.base.reasons import INACTIVE
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.loop.driver import Driver
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.same_fields import to_message
+from swarm_consensus.features.routes import messages
+from swarm_consensus.features.routes.areas import closure_of
+from swarm_consensus.features.routes.listing import RouteListRequest, RouteListResponse
+from swarm_consensus.features.routes.protocol import operations
+from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.msg import ClosedArea, RouteState
+from swarm_consensus.srv import ClearRobot, CloseArea, ListRoutes
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.routes.searches import RouteSearches
+
+
+class RouteServices(NodePart):
+    """Node part for right of way."""
+
+    outputs = (messages.RouteSearch,)
+
+    def __init__(self, context: PartContext) -> None:
+        super().__init__(context)
+        self._settings = context.config.of(SiteSettings)
+        self._failed = context.failed
+        self._searches: RouteSearches | None = None
+        self._serve(ListRoutes, 'list_routes', self._on_list)
+        self._serve(CloseArea, 'close_area', self._on_close)
+        self._serve(ClearRobot, 'clear_robot', self._on_clear)
+
+    def begin(self, driver: Driver) -> None:
+        """Start the planner's thread, if right of way is on."""
+        super().begin(driver)
+        if self._settings.right_of_way and (site := self._settings.site) is not None:
+            from swarm_consensus.features.routes.searches import RouteSearches
+
+            self._searches = RouteSearches(site, driver.put, self._failed)
+
+    def end(self) -> None:
+        """Stop the planner's thread."""
+        super().end()
+        if self._searches is not None:
+            self._searches.close()
+            self._searches = None
+
+    def deliver(self, output: messages.RouteSearch) -> None:
+        """Start a search."""
+        if self._searches is not None:
+            self._searches.start(output)
+
+    async def _on_list(
+        self, request: ListRoutes.Request, response: ListRoutes.Response
+    ) -> ListRoutes.Response:
+        found = await self._ask(RouteListRequest) or RouteListResponse(0, Status.REFUSED, INACTIVE)
+        routes = [to_message(RouteState(), each) for each in found.routes]
+        areas = [to_message(ClosedArea(), each) for each in found.areas]
+        return to_message(response, found, routes=routes, areas=areas)
+
+    async def _on_close(
+        self, request: CloseArea.Request, response: CloseArea.Response
+    ) -> CloseArea.Response:
+        if request.reopen:
+            await self._change(operations.ReopenFloor(request.area), request, response)
+            return response
+        place = request.location or tuple(map(float, request.corners))
+        try:
+            area = closure_of(self._settings.site, request.area, place, request.radius, request.why)
+        except ValueError as error:
+            response.status, response.reason = int(Status.REFUSED), str(error)
+        else:
+            await self._change(operations.CloseFloor(area), request, response)
+        return response
+
+    async def _on_clear(
+        self, request: ClearRobot.Request, response: ClearRobot.Response
+    ) -> ClearRobot.Response:
+        await self._change(operations.ClearRobot(request.robot), request, response)
+        if response.status != Status.REFUSED:
+            result = Status(response.status).name
+            self._node.get_logger().warning(f'clear_robot {request.robot[:64]!r}: {result}')
+        return response
+
+    async def _change(
+        self, operation: operations.RouteOperation, request: Any, response: Any
+    ) -> None:
+        fields = operation, request.request_id, duration_ns(request.timeout)
+        answer = await self._requests.change(
+            lambda key: messages.RouteRequest(key, *fields), partial(messages.RouteResponse, 0)
+        )
+        response.status, response.reason = int(answer.status), answer.reason

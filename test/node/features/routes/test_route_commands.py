@@ -1,0 +1,74 @@
+"""`swarm routes` through a real station, against a real robot."""
+
+import asyncio
+import json
+import os
+import sys
+
+from swarm_testing.commands import swarm
+from swarm_testing.doctor_fleet import Fleet
+from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
+from swarm_testing.patience import WAIT_S
+
+from swarm_consensus.client import SwarmClient
+from swarm_consensus.core.processes.domains import reserve_domain_id
+
+ROBOT = ('--robot', 'robot_1', '--timeout', str(WAIT_S))
+# A real robot has no source of poses. This one sends them until it has claimed floor.
+POSES = """
+from swarm_consensus.features.routes import messages, runtime
+step = runtime.RouteFeature.step
+def with_pose(self, ticked, now_ns, outputs):
+    if not self.view.version:
+        self.handle(messages.RoutePose((2.5, 2.0)), now_ns, outputs)
+    elif self._agent:
+        self._agent = self._pose = None
+    step(self, ticked, now_ns, outputs)
+runtime.RouteFeature.step = with_pose
+"""
+
+
+async def close_twice_when_lost():
+    async with SwarmClient.connect('robot_1', timeout=WAIT_S) as client:
+        async with asyncio.timeout(WAIT_S):
+            while [x.state for x in (await client.routes.list()).routes] != ['lost']:
+                await asyncio.sleep(0.3)
+        once = {'request_id': 'once', 'timeout': WAIT_S}
+        assert (await client.routes.close('gone', 'west', **once)).done
+        assert (await client.routes.reopen('gone', timeout=WAIT_S)).done
+        # The retry must not close it again.
+        assert (await client.routes.close('gone', 'west', **once)).done
+
+
+def test_operator_closes_reopens_and_clears(processes, tmp_path, repository, monkeypatch):
+    fleet, floor = Fleet(processes, tmp_path), repository / 'worlds' / 'two_rooms' / 'map.yaml'
+    site = f'site: {{map: {floor}, right_of_way: true, locations: {{west: [2.5, 2]}}}}\n'
+    network = f'link: private, domain_id: {os.environ["ROS_DOMAIN_ID"]}'
+    fleet.write(1, site + write_keys_section(tmp_path, 'ward', ['robot_1']), network)
+    fleet.start(1, patch=POSES)
+    with reserve_domain_id() as domain:
+        command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'station', str(fleet.file)]
+        station = processes.start(
+            [*command, '--name', OPERATOR, '--domain', str(domain)], 'station'
+        )
+        station.wait_for_output('mirrors robot_1')
+        monkeypatch.setenv('ROS_DOMAIN_ID', str(domain))
+        asyncio.run(close_twice_when_lost())
+        assert swarm('routes', 'close', 'spill', '--at', '6,1,5,-2', '--why', 'oil', *ROBOT)[0] == 0
+        assert 'did you mean "west"' in swarm('routes', 'close', 'x', '--at', 'wes', *ROBOT)[2]
+        robot, area = swarm('routes', *ROBOT)[1].splitlines()
+        assert 'lost' in robot and 'near west (2.5, 2.0)' in robot
+        assert area.startswith('spill') and area.endswith('(5.0, -2.0) to (6.0, 1.0); oil')
+        assert [swarm('routes', 'reopen', 'spill', *ROBOT)[0] for _ in range(2)] == [0, 1]
+
+        assert '--yes' in swarm('routes', 'clear', 'robot_1', *ROBOT)[2]
+        monkeypatch.setattr(sys.stdin, 'isatty', lambda: True)
+        for answer, code in (('no\n', 2), ('yes\n', 0)):
+            monkeypatch.setattr(sys.stdin, 'readline', lambda answer=answer: answer)
+            assert swarm('routes', 'clear', 'robot_1', *ROBOT)[0] == code
+        assert swarm('routes', *ROBOT)[1] == 'no robot holds floor\n'
+        lines = swarm('log', 'read', 'audit', '--json', *ROBOT)[1].splitlines()
+        records = [json.loads(line)['value'] for line in lines]
+        [record] = [each for each in records if each.get('rights') == ['clear_robot']]
+        assert (record['station'], record['arguments']) == (OPERATOR, {'robot': 'robot_1'})
+        assert station.interrupt() == 0

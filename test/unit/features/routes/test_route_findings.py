@@ -1,0 +1,189 @@
+"""Each finding about routes is read alone from a swarm on virtual time, with the listing."""
+
+import math
+
+import numpy as np
+from PIL import Image
+import pytest
+from swarm_testing.virtual_swarm import Swarm
+
+from swarm_consensus.cli.main import main
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.features.routes import messages
+from swarm_consensus.features.routes.areas import closure_of
+from swarm_consensus.features.routes.cli import route_row
+from swarm_consensus.features.routes.listing import RouteListRequest, RouteListResponse
+from swarm_consensus.features.routes.protocol.operations import ClearRobot, CloseFloor, ReopenFloor
+from swarm_consensus.features.routes.protocol.parking import site_capacity
+from swarm_consensus.features.routes.searches import search
+from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.views.findings import swarm_findings
+
+EAST = (7.0, 2.0)
+
+
+@pytest.fixture
+def settings(tmp_path, monkeypatch):
+    """Two rooms of 4 x 4 m with a door at (4, 2)."""
+    monkeypatch.setenv('XDG_CACHE_HOME', str(tmp_path))
+    free = np.zeros((80, 160), bool)
+    free[2:-2, 2:-2] = True
+    free[:, 79:81] = False
+    free[31:49, 79:81] = True
+    Image.fromarray(free.astype(np.uint8) * 254).save(tmp_path / 'map.png')
+    (tmp_path / 'map.yaml').write_text(
+        'image: map.png\nresolution: 0.05\norigin: [0, 0, 0]\nnegate: 0\n'
+        'occupied_thresh: 0.65\nfree_thresh: 0.2\n'
+    )
+    path, door = str(tmp_path / 'map.yaml'), ('door 4 2',)
+    return SiteSettings(map=path, robot_radius=0.25, locations=door, right_of_way=True).loaded()
+
+
+class Fleet(Swarm):
+    """The robots in `poses` report them, and drive 0.1 m along their held path in each step."""
+
+    def __init__(self, settings, poses, **changes):
+        super().__init__(3, site=settings, **changes)
+        self.site, self.poses, self.seen, self._read = settings.site, poses, set(), 0
+        self._paths = {}
+        self.run(7)
+
+    def work(self, seconds):
+        for _ in range(seconds * 5):
+            told, self._read = self.told[self._read :], len(self.told)
+            for _, robot, output in told:
+                if isinstance(output, messages.RouteSearch):
+                    self.world.put(robot, search(self.site, output))
+                elif isinstance(output, messages.HeldPath):
+                    self._paths[robot] = list(output.points[1:])
+            for robot, at in self.poses.items():
+                if path := self._paths.get(robot):
+                    share = 0.1 / max(0.1, math.dist(at, path[0]))
+                    at = tuple(a + (b - a) * share for a, b in zip(at, path[0], strict=True))
+                    self.poses[robot] = path.pop(0) if share == 1 else at
+                self.world.put(robot, messages.RoutePose(self.poses[robot]))
+            self.run(0.2)
+            self.seen |= {each.code for each in self.findings()}
+
+    def findings(self):
+        statuses = {robot: self.status(robot).status for robot in self.robots}
+        return swarm_findings(statuses, {x: y.findings for x, y in statuses.items()}, {}, ())
+
+    def only(self, code):
+        [found] = self.findings()
+        assert (found.code, self.seen) == (code, {code})
+        return found
+
+    def go(self, robot, point):
+        self.world.put(robot, messages.RouteGoal(1, point, 0.0, 0.5))
+
+    def operate(self, operation, request_id=''):
+        self.world.put('r3', messages.RouteRequest(1, operation, request_id, 2 * SECOND))
+        self.work(1)
+        return self.outputs('r3', messages.RouteResponse)[-1]
+
+    def listing(self):
+        self.world.put('r3', RouteListRequest(1))
+        self.run(0.01)
+        return self.outputs('r3', RouteListResponse)[-1]
+
+
+def test_lost_robot_names_its_passage_and_queue_until_it_is_cleared(settings):
+    fleet = Fleet(settings, {'r1': (3.0, 2.0), 'r2': (0.6, 0.6)})
+    fleet.go('r1', (4.0, 2.0))
+    fleet.work(12)
+    assert fleet.listing().routes[0].state == 'at_goal'
+    assert 'still reports' in fleet.operate(ClearRobot('r1')).reason
+    assert not fleet.seen
+    del fleet.poses['r1']
+    fleet.go('r2', EAST)
+    fleet.work(30)
+    found = fleet.only('robot-lost')
+    assert found.text.startswith('r1 ') and 'near door (4.0, 2.0); waiting: r2' in found.text
+    lost, waiting = fleet.listing().routes
+    assert (lost.state, waiting.state, waiting.waits_for) == ('lost', 'waiting', ('r1',))
+    assert 10 < lost.seconds < 30 and waiting.seconds > 0
+    assert 'near door' in route_row(waiting) and 'waits for r1' in route_row(waiting)
+
+    assert fleet.operate(ClearRobot('r1'), 'once').status is Status.DECIDED
+    fleet.poses['r1'] = (0.6, 3.4)
+    fleet.work(30)
+    assert math.dist(fleet.poses['r2'], EAST) < 0.1 and not fleet.findings()
+    assert fleet.operate(ClearRobot('r1'), 'once').status is Status.DECIDED
+    assert [each.robot for each in fleet.listing().routes] == ['r1', 'r2']
+
+
+def test_overlapping_claims_are_a_finding_and_cannot_be_cleared(settings):
+    fleet = Fleet(settings, {'r1': (2.0, 2.0), 'r2': (2.2, 2.0)})
+    fleet.work(12)
+    assert 'r1 and r2 hold the same floor near door' in fleet.only('floor-conflict').text
+    assert 'still reports' in fleet.operate(ClearRobot('r1')).reason
+    fleet.poses['r2'] = (0.6, 0.6)
+    fleet.work(8)
+    assert not fleet.findings()
+
+
+def test_goal_behind_a_closed_area_is_a_finding_until_it_is_reopened(settings):
+    fleet = Fleet(settings, {'r1': (0.6, 0.6)})
+    spill = CloseFloor(closure_of(settings.site, 'spill', 'door', 0.5, 'oil'))
+    moved = CloseFloor(closure_of(settings.site, 'spill', (1, 1, 2, 2), 1.0, ''))
+    assert [fleet.operate(x).status.name for x in (spill, spill, moved)][1:] == [
+        'DECIDED',
+        'REFUSED',
+    ]
+    assert fleet.listing().areas[0].corners == (3.5, 1.5, 4.5, 2.5)
+    fleet.go('r1', EAST)
+    fleet.work(20)
+    assert fleet.only('goal-closed-off').robots == ('r1',)
+    assert fleet.listing().routes[0].state == 'idle'
+    assert fleet.operate(ReopenFloor('spill')).status is Status.DECIDED
+    fleet.work(30)
+    assert math.dist(fleet.poses['r1'], EAST) < 0.1 and not fleet.findings()
+
+
+def test_right_of_way_that_is_not_in_force_is_a_finding(settings):
+    fleet = Fleet(settings, {}, format_max=20)
+    fleet.work(32)
+    assert 'format 21' in fleet.only('right-of-way-inactive').text
+    assert fleet.listing().status is Status.REFUSED
+
+
+def test_listing_without_a_quorum_says_that_it_may_be_stale(settings):
+    fleet = Fleet(settings, {'r1': (0.6, 0.6)})
+    fleet.work(4)
+    fleet.world.crash('r1')
+    fleet.world.crash('r2')
+    fleet.run(10)
+    assert (fleet.listing().status, len(fleet.listing().routes)) == (Status.NO_QUORUM, 1)
+
+
+@pytest.mark.parametrize(
+    ('name', 'place', 'radius', 'problem'),
+    [
+        ('', 'door', 1.0, 'name'),
+        ('a', 'dor', 1.0, 'did you mean "door"'),
+        ('a', 'door', math.nan, 'radius'),
+        ('a', 'door', math.inf, 'coordinate'),
+        ('a', (0, 0, 0, 0), 1.0, 'empty'),
+        ('a', (100, 100, 200, 200), 1.0, 'outside the map'),
+    ],
+)
+def test_invalid_area_is_refused(settings, name, place, radius, problem):
+    with pytest.raises(ValueError, match=problem):
+        closure_of(settings.site, name, place, radius, '')
+
+
+@pytest.mark.parametrize('verb', ['check', 'site'])
+def test_capacity_is_that_of_the_planner(settings, tmp_path, monkeypatch, capsys, verb):
+    monkeypatch.chdir(tmp_path)
+    capacity = site_capacity(settings.site.roadmap, [(4.0, 2.0)])
+    for robots in (capacity, capacity + 1):
+        (tmp_path / 'swarm.yaml').write_text(
+            f'swarm: zoo\nrobots: {robots}\n'
+            'site: {map: map.yaml, robot_radius: 0.25, locations: {door: [4, 2]}}\n'
+        )
+        assert main([verb, 'swarm.yaml']) == 0
+        out = capsys.readouterr().out
+        assert f'can hold {capacity} robots' in out
+        assert ('too large for the site' in out) == (robots > capacity)
