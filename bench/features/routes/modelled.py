@@ -28,7 +28,7 @@ class ModelledFleet:
     """
     The fleet of a workload.
 
-    :param faults: whether the log loses messages and leaders.
+    :param faults: whether robots stall, messages are lost and leaders fail.
     :ivar plan_s: the CPU time of each search.
     :ivar apply_s: the CPU time of applying each entry.
     """
@@ -56,10 +56,10 @@ class ModelledFleet:
             planner=planner,
             table_class=TimedTable,
         )
-        for robot in range(load.robots):
-            for start_s, end_s in load.stalls(robot):
-                world.at(start_s, world.stall, robot, end_s - start_s)
         if faults:
+            for robot in range(load.robots):
+                for start_s, end_s in load.stalls(robot):
+                    world.at(start_s, world.stall, robot, end_s - start_s)
             for at_s in np.arange(FAILOVER_GAP_S / 2, load.seconds, FAILOVER_GAP_S).tolist():
                 world.at(at_s, world.failover, FAILOVER_S)
 

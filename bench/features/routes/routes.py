@@ -7,6 +7,7 @@ from pathlib import Path
 import sys
 from typing import Any
 
+from bench.features.routes.agreement import agreement_rows
 from bench.features.routes.modelled import ModelledFleet
 from bench.features.routes.pibt import GhostFleet, UncoordinatedFleet, pibt_tasks
 from bench.features.routes.workload import Workload
@@ -91,4 +92,5 @@ def rows() -> list[dict[str, Any]]:
             if fits:
                 with tamed_garbage_collector():
                     found += case_rows(name, Workload(roadmap, robots, seconds))
-    return found
+    with tamed_garbage_collector():
+        return found + agreement_rows('two_rooms', WORLDS / 'two_rooms/map.yaml', seconds)
