@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from swarm_consensus.features.routes.protocol.operations import (
     COORDINATE_MAX,
+    ClearRobot,
     CloseFloor,
     FloorClosure,
 )

@@ -89,7 +89,7 @@ def example_points(site: Site) -> tuple[tuple[float, float], ...]:
 
 
 def site_summary(site: Site, robots: int) -> Iterator[str]:
-    """Yield the size of the site, how many robots it holds, and the floor that robots cannot reach."""
+    """Yield the size and capacity of the site, and the floor that robots cannot reach."""
     floor, start = site.floor, start_of(site)
     height, width = (side * floor.resolution for side in floor.walls.shape)
     chargers = sum(each.charger for each in site.locations)
