@@ -2,32 +2,27 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable
 from itertools import accumulate, pairwise
 import math
 
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.features.routes.protocol.geometry import close_pairs
-from swarm_consensus.features.routes.protocol.operations import (
-    COORDINATE_MAX,
-    POINTS_MAX,
-    STEP_MAX,
-    Spot,
-)
+from swarm_consensus.features.routes.protocol.geometry import closed_by
+from swarm_consensus.features.routes.protocol.operations import POINTS_MAX, STEP_MAX, Spot
 from swarm_consensus.features.routes.protocol.ordering import propose_route
-from swarm_consensus.features.routes.protocol.parking import wanted_steps
-from swarm_consensus.features.routes.protocol.planner_graph import Part, PlannerGraph, Segment, link
+from swarm_consensus.features.routes.protocol.parking import Segment, owners_near, wanted_steps
+from swarm_consensus.features.routes.protocol.planner_graph import Part, PlannerGraph, link
 from swarm_consensus.features.routes.protocol.planner_search import IntervalSearch, Visit
-from swarm_consensus.features.routes.protocol.planner_times import FOREVER, Timetable, duration
+from swarm_consensus.features.routes.protocol.planner_times import Timetable, duration
 from swarm_consensus.features.routes.protocol.plans import (
     NoRoute,
     NoRouteReason,
     PlannedRoute,
     RouteQuery,
 )
-from swarm_consensus.features.routes.protocol.view import RouteView
+from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.features.site.graph.waypoints import PASSAGE
 
@@ -54,7 +49,7 @@ class RoutePlanner:
 
     def plan(self, view: RouteView, query: RouteQuery) -> PlannedRoute | NoRoute:
         """Return a route that delays no other route by the estimates, or why there is none."""
-        if query.goal and not all(abs(each) * 1000 < COORDINATE_MAX for each in query.goal):
+        if query.goal and not (np.isfinite(query.goal).all() and self.roadmap.reaches(query.goal)):
             return NoRoute(NoRouteReason.UNREACHABLE)
         return _Plan(self, view, query).run()
 
@@ -71,87 +66,65 @@ class _Plan:
         self._kept = old.points[self._first : max(last, self._first) + 1]
         self._speed, self._work = max(1, round(query.speed * 1000)), round(query.work_s * 1000)
         self._points, self._links = list(graph.points), list(graph.links)
-        self._parts: dict[int, Part] = {}
+        self._extra: list[Segment] = []
         self._entries: dict[int, list[int]] = {}
-        self._closed: set[Part] = set()
         self._start, self._goal = self._node(self._kept[-1]), None
         if query.goal is not None:
             self._goal = self._node((round(query.goal[0] * 1000), round(query.goal[1] * 1000)))
         self._others = [route for name, route in view.routes.items() if name != query.robot]
-        self._stays = {
-            each.robot: wanted_steps(
-                each.points[each.reached if each.lost or each.conflicts else -1 :]
-            )
-            for each in self._others
-        }
-        self._floor = {name: self._under(steps) for name, steps in self._stays.items()}
+        self._floor = {route.robot: self._under(_stay(route)) for route in self._others}
         self._weights = graph.lengths.copy()
-        if view.closures:
-            closed = view.closed_steps(graph.segments, graph.clearance)
-            self._closed.update(np.flatnonzero(closed).tolist())
-            inside = self._parts.get(self._start, self._start) in self._closed
-            self._weights[closed] *= 10 if inside else math.inf
+        self._closed = self._close() if view.closures else {}
 
     def run(self) -> PlannedRoute | NoRoute:
-        query, goal, graph = self._query, self._goal, self._graph
-        source = self._start if goal is None else goal
-        at, to = ((x / 1000, y / 1000) for x, y in (self._kept[-1], self._points[source]))
-        if not self._entries[self._start] or not self._entries[source]:
+        start, goal, weights = self._start, self._goal, self._weights.copy()
+        if not all(self._entries.values()):
             return NoRoute(NoRouteReason.UNREACHABLE)
-        if goal is not None and self._parts.get(goal, goal) in self._closed:
-            return NoRoute(NoRouteReason.CLOSED)
-        weights = self._weights.copy()
         for route in self._others:
             if route.lost or route.conflicts or route.reached == len(route.points) - 1:
                 weights[self._floor[route.robot]] = math.inf
-        to_goal = self._remaining(self._entries[source], weights) if goal is not None else []
-        if goal is not None and to_goal[self._start] == math.inf:
-            if self._planner.roadmap.distance(at, to) == math.inf:
-                return NoRoute(NoRouteReason.UNREACHABLE)
-            return self._blocked(self._start, self._entries[goal], goal)
-        times = Timetable(graph, self._view, query.robot)
+        source = start if goal is None else goal
+        to_goal = [] if goal is None else self._remaining(self._entries[goal], weights)
+        if goal is not None and (to_goal[start] == math.inf or self._part(goal) in self._closed):
+            return self._blocked(self._entries[goal])
+        times = Timetable(self._graph, self._view, self._query.robot)
         search = IntervalSearch(
-            times, self._links, self._parts, self._closed, self._speed, self._planner.pause
+            times, self._links, self._part, self._closed, self._speed, self._planner.pause
         )
         steps = list(pairwise(self._kept))
         kept = [0, *accumulate(duration(math.dist(*step), self._speed) for step in steps)]
-        gaps = times.gaps(self._parts.get(self._start, self._start))
-        heading = link(self._start, steps[-1][0] + steps[-1][1], *steps[-1]) if steps else None
-        start = Visit(self._start, kept[-1], gaps[0][1] if gaps else 0, link=heading)
-        first_ends = None
-        for ends in self._ends():
-            first_ends = ends if first_ends is None else first_ends
-            to_end, parked = self._remaining(ends, weights), set(ends)
+        heading = link(start, self._part(start), *steps[-1]) if steps else None
+        gaps = times.gaps(self._part(start))
+        first = Visit(start, kept[-1], gaps[0][1] if gaps else 0, link=heading)
+        choices = self._ends()
+        for ends in choices:
+            to_end = self._remaining(ends, weights)
             if to_end[source] == math.inf:
                 continue
-            gaps = times.gaps(self._parts.get(source, source))
-            windows = [(a, b - self._work) for a, b in gaps if b - a >= self._work]
-            while windows or goal is None:
-                arrival = leave = start
-                if goal is not None:
-                    found = search.run(start, to_goal, windows, self._can_work)
-                    if found is None:
-                        break
-                    arrival, leave = found, Visit(goal, found.time + self._work, found.until)
-                if end := search.run(leave, to_end, [(0, FOREVER)], _parks(parked)):
-                    return self._proposal(times, kept, _trail(arrival), _trail(end))
-                if goal is None:
-                    break
-                # The robot could not leave the goal in this gap.
-                windows = [window for window in windows if window[0] > arrival.until]
-            if goal is not None and search.states_left > 0 and (windows or not gaps):
+            if goal is None:
+                if end := search.park(first, ends, to_end):
+                    return self._proposal(times, kept, first, end)
+                continue
+            after = 0
+            # If the robot cannot leave the goal in one gap, it tries the later ones.
+            while arrival := search.reach(first, goal, to_goal, self._work, after):
+                leave, after = Visit(goal, arrival.time + self._work, arrival.until), arrival.until
+                if end := search.park(leave, ends, to_end):
+                    return self._proposal(times, kept, arrival, end)
+            if not after:
                 break
         if search.states_left <= 0:
             return NoRoute(NoRouteReason.GAVE_UP)
-        targets = first_ends or [] if goal is None else self._entries[goal]
-        return self._blocked(self._start, targets, goal)
+        if goal is not None:
+            return self._blocked(self._entries[goal])
+        return self._blocked(choices[0]) if choices else NoRoute(NoRouteReason.STAY)
 
-    def _can_work(self, visit: Visit) -> bool:
-        return visit.node == self._goal and visit.time + self._work <= visit.until
+    def _part(self, node: int) -> Part:
+        return node if node < len(self._graph.points) else self._points[node] * 2
 
     def _node(self, at: Spot) -> int:
         """Return the node at a point, and link it to the graph if it is new."""
-        if at == self._points[-1] and self._parts:
+        if at == self._points[-1] and len(self._points) - 1 in self._entries:
             return len(self._points) - 1
         if (node := self._graph.numbers.get(at + at)) is not None:
             self._entries[node] = [node]
@@ -161,71 +134,78 @@ class _Plan:
         self._entries[node] = [i for i in near if math.dist(at, self._points[i]) <= STEP_MAX]
         self._points.append(at)
         self._links.append([])
-        self._parts[node] = at + at
-        segments = [at + at]
+        self._extra.append(at + at)
         for entry in self._entries[node]:
             other = self._points[entry]
-            segments.append(at + other)
+            self._extra.append(at + other)
             self._links[node].append(link(entry, at + other, at, other))
             self._links[entry] = [*self._links[entry], link(node, at + other, other, at)]
-        closed = self._view.closed_steps(np.array(segments), self._graph.clearance)
-        self._closed.update(segments[each] for each in np.flatnonzero(closed))
         return node
+
+    def _close(self) -> dict[Part, bool]:
+        """Return the closed parts, and for each whether the robot may leave an area through it."""
+        graph, here = self._graph, np.array([self._kept[-1] * 2])
+        segments = np.vstack([graph.segments, *self._extra])
+        parts: list[Part] = [*range(len(graph.segments)), *self._extra]
+        closed: dict[Part, bool] = {}
+        for closure in self._view.closures.values():
+            inside = bool(closed_by([closure], here, graph.clearance)[0])
+            found = closed_by([closure], segments, graph.clearance)
+            self._weights[found[: len(graph.segments)]] *= 10 if inside else math.inf
+            for each in np.flatnonzero(found):
+                closed[parts[each]] = inside and closed.get(parts[each], True)
+        return closed
 
     def _under(self, segments: Iterable[Segment]) -> list[int]:
         graph = self._graph
         return [part for each in segments for part in graph.touching(each, graph.clearance)]
 
     def _remaining(self, targets: list[int], weights: NDArray[np.float64]) -> list[float]:
-        remaining = self._graph.distances(targets, weights)[0]
-        return remaining + [min(remaining[i] for i in self._entries[each]) for each in self._parts]
+        rest = self._graph.distances(targets, weights)[0]
+        extra = range(len(rest), len(self._points))
+        return rest + [min(rest[i] for i in self._entries[node]) for node in extra]
 
-    def _ends(self) -> Iterator[list[int]]:
-        """Yield the waypoints on which the route may end, from the best kind to the worst."""
-        free = self._weights < math.inf
+    def _ends(self) -> list[list[int]]:
+        """Return the waypoints on which the route may end, from the best kind to the worst."""
+        spots, kinds = self._planner.spots, self._planner.roadmap.graph.kinds
+        free = np.ones(len(self._weights), bool)
         free[[part for part in self._closed if isinstance(part, int)]] = False
         free[[part for parts in self._floor.values() for part in parts]] = False
-        good = free.copy()
-        good[self._under(step for each in self._others for step in wanted_steps(each.wanted))] = (
-            False
-        )
+        wanted = [step for route in self._others for step in wanted_steps(route.wanted)]
         if self._goal is not None:
             # The next robot may have the same goal.
-            good[self._under([self._points[self._goal] * 2])] = False
-        spots, kinds = self._planner.spots, self._planner.roadmap.graph.kinds
+            wanted.append(self._points[self._goal] * 2)
+        good = free.copy()
+        good[self._under(wanted)] = False
         good, free = good[: len(kinds)], free[: len(kinds)]
         choices = [spots[good[spots]], np.flatnonzero(good & (kinds != PASSAGE))]
         choices.append(np.flatnonzero(good if self._goal is None else free))
-        return (each.tolist() for each in choices if len(each))
+        return [each.tolist() for each in choices if len(each)]
 
-    def _blocked(self, start: int, targets: list[int], goal: int | None) -> NoRoute:
-        """Name the robots on the path that disturbs fewest of them."""
-        weights = self._weights.copy()
+    def _blocked(self, targets: list[int]) -> NoRoute:
+        """Return why no target is reached, with the path that disturbs the fewest robots."""
+        graph, weights = self._graph, self._weights.copy()
+        goal = [] if self._goal is None else [self._goal]
+        if goal and self._remaining(targets, graph.lengths)[self._start] == math.inf:
+            return NoRoute(NoRouteReason.UNREACHABLE)
         for route in self._others:
             weights[self._floor[route.robot]] += _LOST if route.lost else _IDLE
-        if not targets:
-            return NoRoute(NoRouteReason.STAY)
-        remaining, successors = self._graph.distances(targets, weights)
-        node = min(self._entries[start], key=remaining.__getitem__)
-        if remaining[node] == math.inf:
+        remaining, successors = graph.distances(targets, weights)
+        nodes = [self._start, min(self._entries[self._start], key=remaining.__getitem__)]
+        if remaining[nodes[1]] == math.inf or (goal and self._part(goal[0]) in self._closed):
             return NoRoute(NoRouteReason.CLOSED)
-        path = [self._points[start]]
-        while node >= 0:
-            path.append(self._points[node])
-            node = successors[node]
-        path = list(dict.fromkeys(path if goal is None else [*path, self._points[goal]]))
-        steps = np.array(wanted_steps(path))
-        names = [
-            name
-            for name, stays in self._stays.items()
-            if len(close_pairs(np.array(stays), steps, self._graph.clearance)[0])
-        ]
-        return NoRoute(NoRouteReason.BLOCKED, tuple(sorted(names)), tuple(path[-POINTS_MAX:]))
+        while successors[nodes[-1]] >= 0:
+            nodes.append(int(successors[nodes[-1]]))
+        path = tuple(self._points[node] for node in dict.fromkeys(nodes + goal))[-POINTS_MAX:]
+        stays = [(route.robot, step) for route in self._others for step in _stay(route)]
+        blockers = owners_near(stays, wanted_steps(path), graph.clearance)
+        return NoRoute(NoRouteReason.BLOCKED, blockers, path)
 
     def _proposal(
-        self, times: Timetable, kept: list[int], to_goal: list[Visit], onward: list[Visit]
+        self, times: Timetable, kept: list[int], arrival: Visit, end: Visit
     ) -> PlannedRoute | NoRoute:
         query, old, working = self._query, self._old, self._goal is not None
+        to_goal, onward = arrival.trail(), end.trail()
         points = (*self._kept, *(self._points[visit.node] for visit in to_goal + onward))
         if not (working or onward or old.paused) and points == old.points[self._first :]:
             return NoRoute(NoRouteReason.STAY)
@@ -253,14 +233,6 @@ class _Plan:
         return PlannedRoute(operation, points, arrivals[index] / 1000, former_ms / 1000)
 
 
-def _parks(ends: set[int]) -> Callable[[Visit], bool]:
-    return lambda visit: visit.until == FOREVER and visit.node in ends
-
-
-def _trail(visit: Visit) -> list[Visit]:
-    """Return the visits after the first one of a search."""
-    trail = []
-    while visit.parent:
-        trail.append(visit)
-        visit = visit.parent
-    return trail[::-1]
+def _stay(route: RobotRoute) -> list[Segment]:
+    """Return the floor that a robot may never leave."""
+    return wanted_steps(route.points[route.reached if route.lost or route.conflicts else -1 :])

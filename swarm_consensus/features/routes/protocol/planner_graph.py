@@ -13,9 +13,9 @@ from scipy.spatial import KDTree
 
 from swarm_consensus.features.routes.protocol.geometry import close_pairs
 from swarm_consensus.features.routes.protocol.operations import Spot
+from swarm_consensus.features.routes.protocol.parking import Segment
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 
-Segment = tuple[int, int, int, int]
 # The number of a waypoint or an edge, or a segment that is not in the graph.
 Part = int | Segment
 # The next node, the floor on the way there, its length in mm, and its direction.

@@ -3,13 +3,18 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections.abc import Callable, Container, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 import heapq
 import math
 from typing import NamedTuple
 
 from swarm_consensus.features.routes.protocol.planner_graph import Link, Part
-from swarm_consensus.features.routes.protocol.planner_times import Interval, Timetable, duration
+from swarm_consensus.features.routes.protocol.planner_times import (
+    FOREVER,
+    Interval,
+    Timetable,
+    duration,
+)
 
 # The cost in ms of a right angle, and the further cost of turning back.
 _TURN, _REVERSAL = 500, 1500
@@ -29,24 +34,52 @@ class Visit(NamedTuple):
     link: Link | None = None
     parent: Visit | None = None
 
+    def trail(self) -> list[Visit]:
+        """Return the visits of a search after its first, up to this one."""
+        trail, visit = [], self
+        while visit.parent:
+            trail.append(visit)
+            visit = visit.parent
+        return trail[::-1]
+
 
 class IntervalSearch:
-    """The searches of one plan. `parts` has the floor of the nodes that are not waypoints."""
+    """The searches of one plan. `part` returns the floor of a node."""
 
     def __init__(
         self,
         timetable: Timetable,
         links: Sequence[Sequence[Link]],
-        parts: Mapping[int, Part],
-        closed: Container[Part],
+        part: Callable[[int], Part],
+        closed: Mapping[Part, bool],
         speed: int,
         pause: Callable[[], None],
     ) -> None:
-        self._gaps, self._links, self._parts = timetable.gaps, links, parts
+        self._gaps, self._links, self._part = timetable.gaps, links, part
         self._closed, self._speed, self._pause = closed, speed, pause
         self.states_left = _STATES_MAX
 
-    def run(
+    def reach(
+        self, start: Visit, goal: int, remaining: Sequence[float], work: int, after: int
+    ) -> Visit | None:
+        """Return an arrival at the goal with time for the work, in a gap beyond `after`."""
+        gaps = self._gaps(self._part(goal))
+        windows = [(a, b - work) for a, b in gaps if b - a >= work and b > after]
+        return self._run(
+            start,
+            remaining,
+            windows,
+            lambda at: at.node == goal and at.until > after and at.time + work <= at.until,
+        )
+
+    def park(self, start: Visit, ends: Sequence[int], remaining: Sequence[float]) -> Visit | None:
+        """Return an arrival at an end that no other route passes afterwards."""
+        nodes = set(ends)
+        return self._run(
+            start, remaining, [(0, FOREVER)], lambda at: at.until == FOREVER and at.node in nodes
+        )
+
+    def _run(
         self,
         start: Visit,
         remaining: Sequence[float],
@@ -59,7 +92,7 @@ class IntervalSearch:
         queue: list[tuple[float, int, float, Visit]] = [(0.0, 0, 0.0, start)]
         postponed: list[Visit] = []
         expanded: dict[tuple[int, int], int] = {}
-        exact, rounds = False, self.states_left
+        exact, rounds, closed = False, self.states_left, self._closed
 
         def push(visit: Visit) -> None:
             nonlocal count
@@ -91,7 +124,7 @@ class IntervalSearch:
                 if arrival is not None:
                     push(visit._replace(time=arrival))
                 continue
-            if until > windows[0][0] and done(visit):
+            if done(visit):
                 return visit
             expanded[node, until] = time
             self.states_left -= 1
@@ -101,15 +134,17 @@ class IntervalSearch:
                 queue = sorted((f + greed * rest, n, rest, each) for f, n, rest, each in queue)
                 greed *= 2
             # A robot that is on closed floor may leave it.
-            inside = (last[1] if last else self._parts.get(node, node)) in self._closed
+            inside = closed and (last[1] if last else self._part(node)) in closed
             for link in self._links[node]:
                 after, part, length, dx, dy = link
-                if remaining[after] == math.inf or (part in self._closed and not inside):
+                if remaining[after] == math.inf or (
+                    part in closed and not (inside and closed[part])
+                ):
                     continue
                 needs = duration(length, self._speed)
                 cosine = dx * last[3] + dy * last[4] if last else 1.0
                 total = cost + _DRIVING * needs + _TURN * (1 - cosine) + _REVERSAL * (cosine < -0.5)
-                for opens, closes in self._gaps(self._parts.get(after, after)):
+                for opens, closes in self._gaps(self._part(after)):
                     arrival = max(time, opens) + needs
                     if arrival > until:
                         break

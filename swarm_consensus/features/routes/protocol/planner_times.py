@@ -8,13 +8,16 @@ import math
 import numpy as np
 
 from swarm_consensus.features.routes.protocol.geometry import close_pairs
-from swarm_consensus.features.routes.protocol.planner_graph import Part, PlannerGraph, Segment
+from swarm_consensus.features.routes.protocol.parking import Segment
+from swarm_consensus.features.routes.protocol.planner_graph import Part, PlannerGraph
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 
 Interval = tuple[int, int]
 FOREVER = 2**60
 # The time in ms from passing a point until the next robot learns of it.
 _LAG = 300
+# A robot that is this many ms late on one step has stalled, and is expected to stay so long.
+_OVERDUE, _STALL = 1000, 6000
 
 
 def duration(length: float, speed: int) -> int:
@@ -37,14 +40,11 @@ class Timetable:
         self._estimate(view)
         self._visits: dict[int, list[Interval]] = defaultdict(list)
         self._beside: dict[int, list[Interval]] = defaultdict(list)
-        self._off_graph: dict[int, list[tuple[Segment, Interval]]] = defaultdict(list)
+        self._off_graph: list[tuple[Segment, Interval]] = []
         for name, route in view.routes.items():
             if name != robot:
                 self._enter(route)
-        self._arrays = {
-            clearance: np.array([segment for segment, _ in steps])
-            for clearance, steps in self._off_graph.items()
-        }
+        self._segments = np.array([each for each, _ in self._off_graph], np.int64).reshape(-1, 4)
         self._gaps: dict[Part, list[Interval]] = {}
 
     def gaps(self, part: Part) -> list[Interval]:
@@ -54,10 +54,9 @@ class Timetable:
         if isinstance(part, int):
             near, busy = self._graph.near(part), self._beside[part]
         else:
-            near, busy = self._graph.touching(part, self._graph.clearance), []
-            for clearance, steps in self._off_graph.items():
-                found = close_pairs(np.array([part]), self._arrays[clearance], clearance)[1]
-                busy += [steps[each][1] for each in found]
+            near = self._graph.touching(part, self._graph.clearance)
+            found = close_pairs(np.array([part]), self._segments, self._graph.clearance)[1]
+            busy = [self._off_graph[each][1] for each in found]
         for each in self._visits.keys() & near:
             busy += self._visits[each]
         gaps, free = [], 0
@@ -70,21 +69,26 @@ class Timetable:
         return self._gaps[part]
 
     def _estimate(self, view: RouteView) -> None:
-        arrivals = self.arrivals
-        stack = [(name, len(route.points) - 1) for name, route in view.routes.items()]
-        while stack:
-            name, last = stack.pop()
-            route, times = view.routes[name], arrivals[name]
-            for step in range(len(times), last + 1):
-                ready = times[-1] + (_work_left(view, route) if step == route.goal + 1 else 0)
-                if waits := self._waits.get((name, step)):
-                    if unknown := [each for each in waits if len(arrivals[each[0]]) <= each[1]]:
-                        stack += [(name, last), *unknown]
-                        break
-                    ready = max(ready, *[arrivals[other][at] + _LAG for other, at in waits])
-                self._departures[name].append(ready)
-                length = math.dist(route.points[step - 1], route.points[step])
-                times.append(ready + duration(length, route.speed or 500))
+        """Advance each robot until it waits for a time that is not yet known."""
+        arrivals, ready = self.arrivals, list(view.routes.values())
+        waiting: dict[tuple[str, int], list[RobotRoute]] = defaultdict(list)
+        after: dict[tuple[str, int], int] = {}
+        while ready:
+            route = ready.pop()
+            name, points, speed = route.robot, route.points, route.speed or 500
+            times, departures = arrivals[name], self._departures[name]
+            for step in range(len(times), len(points)):
+                leaves = times[-1] + (_work_left(view, route) if step == route.goal + 1 else 0)
+                waits = self._waits.get(key := (name, step))
+                while waits and waits[-1][1] < len(arrivals[waits[-1][0]]):
+                    other, passed = waits.pop()
+                    after[key] = max(after.get(key, 0), arrivals[other][passed] + _LAG)
+                if waits:
+                    waiting[waits[-1]].append(route)
+                    break
+                departures.append(leaves := max(leaves, after.get(key, 0)))
+                times.append(leaves + duration(math.dist(points[step - 1], points[step]), speed))
+                ready += waiting.pop(key, ())
 
     def _enter(self, route: RobotRoute) -> None:
         points, arrivals = route.points, self.arrivals[route.robot]
@@ -105,7 +109,7 @@ class Timetable:
             if (number := numbers.get(segment)) is not None:
                 self._visits[number].append(interval)
             else:
-                self._off_graph[clearance].append((segment, interval))
+                self._off_graph.append((segment, interval))
                 for each in self._graph.touching(segment, clearance):
                     self._beside[each].append(interval)
 
@@ -115,4 +119,12 @@ def _work_left(view: RouteView, route: RobotRoute) -> int:
         return route.work_ms
     if not route.paused:
         return 0
-    return max(route.work_ms - (view.time_ms - route.reported_ms), min(route.work_ms, 1000))
+    # A robot that stays longer than it announced is expected to stay as long again.
+    return max(abs(route.work_ms - (view.time_ms - route.reported_ms)), min(route.work_ms, 1000))
+
+
+def _stall(view: RouteView, route: RobotRoute) -> int:
+    """Return the further delay of a robot that is overdue on a step that it holds."""
+    length = math.dist(*route.points[route.reached : route.reached + 2])
+    overdue = view.time_ms - route.reported_ms - duration(length, route.speed or 500)
+    return max(_STALL, overdue) if overdue > _OVERDUE else 0

@@ -14,7 +14,8 @@ class RouteQuery:
     Ask for a route through `goal`, in m, to a parking spot. Without a goal, the robot only parks.
 
     The route begins with `keep` steps from the point `start` of the present route. By default,
-    these are all steps that the robot holds.
+    these are all steps that the robot holds. With `gain_s`, the route must reach the goal that
+    much earlier than the present one; the result is otherwise STAY.
     """
 
     robot: str
@@ -26,6 +27,7 @@ class RouteQuery:
     tag: int = 0
     pause: bool = True
     last: bool = False
+    gain_s: float = 0.0
 
 
 @value

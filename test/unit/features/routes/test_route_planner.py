@@ -164,6 +164,14 @@ def test_closed_area_is_avoided_and_can_be_left():
     assert floor.plan('a', (1, 1)).reason == NoRouteReason.CLOSED
 
 
+def test_robot_leaves_a_closed_area_without_using_a_closed_edge():
+    floor = Floor(a=(10, 3))
+    floor.do(ops.CloseFloor(ops.FloorClosure('spill', mm((9, 2)), mm((11, 4)), True)))
+    first = floor.plan('a', DEAD_END).points[:2]
+    floor.do(ops.CloseFloor(ops.FloorClosure('box', *first, False)))
+    assert floor.go('a', DEAD_END).points[:2] != first
+
+
 @pytest.mark.parametrize('goal', [(7, 0), (40, 3), (1e15, 0), (math.nan, 0), (math.inf, 0)])
 def test_goal_in_a_wall_or_outside_is_unreachable(goal):
     assert Floor(a=(1, 1)).plan('a', goal).reason == NoRouteReason.UNREACHABLE
@@ -203,7 +211,7 @@ def test_table_accepts_every_plan_in_dense_traffic(seed):
     floor = Floor(**{f'r{i}': (i % 4 * 3 + 2, i // 4 * 4 + 1) for i in range(8)})
     names = list(floor.view.routes)
     for name in names:
-        floor.go(name, (3, 3))
+        floor.go(name, (3, 3), speed=0.4 + names.index(name) / 10)
     goals = [DOOR, DEAD_END, (3.3, 3.2), (10.4, 3), (15.5, 3)]
     for _ in range(40):
         robot = rng.choice(names)
