@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 class RouteServices(NodePart):
     """Node part for right of way."""
 
-    outputs = (messages.RouteSearch,)
+    outputs = (messages.RouteSearch, messages.HeldPath)
 
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
@@ -52,9 +52,9 @@ class RouteServices(NodePart):
             self._searches.close()
             self._searches = None
 
-    def deliver(self, output: messages.RouteSearch) -> None:
-        """Start a search."""
-        if self._searches is not None:
+    def deliver(self, output: messages.RouteSearch | messages.HeldPath) -> None:
+        """Start a search. Only simulated robots drive a held path, so the node drops it."""
+        if self._searches is not None and isinstance(output, messages.RouteSearch):
             self._searches.start(output)
 
     async def _on_list(

@@ -46,6 +46,7 @@ def test_operator_closes_reopens_and_clears(processes, tmp_path, repository, mon
     network = f'link: private, domain_id: {os.environ["ROS_DOMAIN_ID"]}'
     fleet.write(1, site + write_keys_section(tmp_path, 'ward', ['robot_1']), network)
     fleet.start(1, patch=POSES)
+    fleet.wait()
     with reserve_domain_id() as domain:
         command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'station', str(fleet.file)]
         station = processes.start(
