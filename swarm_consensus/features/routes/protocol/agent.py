@@ -34,8 +34,8 @@ HEARTBEAT_S = 1.0
 REST_S = 1.0
 # A released robot waits this long for its next goal before it parks.
 LINGER_S = 1.0
-# A waiting robot looks for a faster route after this time, and takes one that gains as much.
-PATIENCE_S = 2.0
+# A robot that holds fewer steps than AHEAD looks for a faster route at this interval.
+IMPROVE_S, GAIN_S, AHEAD = 2.0, 2.0, 2
 RETRY_S, RETRY_MAX_S = 0.5, 8.0
 BLOCKED_MS = 30_000
 HORIZON_MM = 3000
@@ -138,7 +138,7 @@ class RouteAgent:
         self._query: RouteQuery | None = None
         self._optional = self._park_next = False
         self._version = self._refusals = 0
-        self._retry, self._backoff, self._moving, self._check = 0.0, RETRY_S, 0.0, 0.0
+        self._retry, self._backoff, self._improve, self._check = 0.0, RETRY_S, 0.0, 0.0
         self._askers: tuple[str, ...] = ()
         self._reported: tuple[int, int, bool] | None = None
 
@@ -181,14 +181,10 @@ class RouteAgent:
         if tracker.offered > start + keep:
             return
         if isinstance(plan, PlannedRoute):
-            if self._optional and plan.arrival_s > plan.former_s - PATIENCE_S:
-                self._back_off()
-            else:
-                order = self._order if query.goal else 0
-                self._replace(plan.operation, start, order, plan.operation.goal if order else 0)
+            order = self._order if query.goal else 0
+            self._replace(plan.operation, start, order, plan.operation.goal if order else 0)
             return
-        if self._optional:
-            self._back_off()
+        if query.gain_s:
             return
         if query.goal and not self._has_route():
             # Parking meanwhile lets the robots that are in the way get out.
@@ -215,7 +211,7 @@ class RouteAgent:
             # A stale proposal can be the duplicate of one that was committed.
             del self._proposed[ticket]
         self._refusals += 1
-        if self._optional or result.status == ops.RouteStatus.INVALID:
+        if result.status == ops.RouteStatus.INVALID:
             self._back_off()
         else:
             self._retry = self._now + self._random.uniform(0, RETRY_S) * (self._refusals > 1)
@@ -289,7 +285,7 @@ class RouteAgent:
                 self._tracker = PathTracker(row.points, self._tolerance, *span)
             if self._serves == self._order or start < 0:
                 self._failure, self._wanted = None, ()
-                self._retry, self._backoff, self._moving = 0.0, RETRY_S, self._now
+                self._retry, self._backoff, self._improve = 0.0, RETRY_S, self._now + IMPROVE_S
             elif self._failure:
                 self._back_off()
 
@@ -300,10 +296,11 @@ class RouteAgent:
             self._rest = None
 
     def _claim(self, view: RouteView, row: RobotRoute | None, at: ops.Spot) -> None:
-        if row:
-            # A tracking error alone must not cause a conflict with the next lane.
-            gap, near = nearest(at, row.points[row.reached : row.held + 1])
-            at = near if gap <= self._tolerance / 2 else at
+        # Lanes and parking spots have no slack, so a localization error would cause a conflict.
+        entries = self._planner.roadmap.entries((at[0] / 1000, at[1] / 1000))
+        near = [self._planner.graph.points[each] for each in entries[:1]]
+        near += [nearest(at, row.points[row.reached : row.held + 1])] if row else []
+        at = next((each for each in near if math.dist(each, at) <= self._tolerance), at)
         self._ticket += 1
         claim = ops.ClaimFloor(
             self.robot, view.version, self._ticket, at, self._clearance, HORIZON_MM, self._graph
@@ -317,8 +314,6 @@ class RouteAgent:
         tracker.points = row.points
         if not (self._proposed or (self._query and not self._optional)):
             tracker.extend(row.held)
-        if tracker.offered > tracker.reached:
-            self._moving = now
         if periodic:
             askers = tuple(in_the_way(view, self.robot))
             if not set(askers) <= set(self._askers):
@@ -358,9 +353,9 @@ class RouteAgent:
                     self._back_off()
                 return
         elif self._has_route() and not must:
-            if tracker.reached == self._stop or self._now < self._moving + PATIENCE_S:
+            if self._now < self._improve or row.held >= min(self._stop, tracker.reached + AHEAD):
                 return
-            self._optional = True
+            self._optional, self._improve = True, self._now + IMPROVE_S
         self._ticket += 1
         self._awaited = self._ticket
         self._query = RouteQuery(
@@ -371,6 +366,7 @@ class RouteAgent:
             start=tracker.reached,
             keep=tracker.offered - tracker.reached,
             tag=self._ticket,
+            gain_s=GAIN_S * self._optional,
             last=self._refusals >= 2 and not self._optional,
         )
         self._effects.append(PlanWanted(self._ticket, self._query))

@@ -18,9 +18,9 @@ def project(at: Spot, a: Spot, b: Spot) -> tuple[float, Spot]:
     return math.dist(at, near), near
 
 
-def nearest(at: Spot, points: Sequence[Spot]) -> tuple[float, Spot]:
-    """Return the distance from a point to a path, and the nearest point of the path."""
-    return min(project(at, a, b) for a, b in pairwise([points[0], *points]))
+def nearest(at: Spot, points: Sequence[Spot]) -> Spot:
+    """Return the point of a path that is nearest to a point."""
+    return min(project(at, a, b) for a, b in pairwise([points[0], *points]))[1]
 
 
 class PathTracker:

@@ -28,6 +28,8 @@ from swarm_consensus.features.site.graph.waypoints import PASSAGE
 
 # The detours in mm that are preferred to asking a robot to make way, and to waiting for a lost one.
 _IDLE, _LOST = 1e5, 1e8
+# A robot that has a route searches often, so each search is short.
+_STATES_FOR_GAIN = 600
 
 
 class RoutePlanner:

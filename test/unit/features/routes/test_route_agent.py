@@ -1,0 +1,235 @@
+"""The agent with the real table and planner, on a modelled log."""
+
+from functools import cache
+import math
+
+import numpy as np
+import pytest
+from swarm_testing.route_world import LogModel, RouteWorld
+
+from swarm_consensus.features.routes.protocol import operations as ops
+from swarm_consensus.features.routes.protocol.agent import Propose, RoutePhase
+from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker
+from swarm_consensus.features.site.graph.cache import load_roadmap
+from swarm_consensus.features.site.graph.grid import FloorGrid
+
+# Two rooms, joined by two doors; the right room has a dead end. A cell is 0.7 m wide.
+PLAN = """
+#################
+#.....#.....#####
+#...............#
+#.....#.....#####
+#.....#.....#####
+#.....#.....#####
+#...........#####
+#.....#.....#####
+#################
+"""
+
+
+def cell(column, row):
+    return round(0.7 * column + 0.35, 3), round(0.7 * row + 0.35, 3)
+
+
+WEST, EAST, DOOR, DEAD_END = cell(3, 2), cell(9, 2), cell(6, 2), cell(15, 2)
+
+
+@cache
+def roadmap():
+    walls = np.array([[each == '#' for each in line] for line in PLAN.split()])
+    return load_roadmap(FloorGrid(np.kron(walls, np.ones((14, 14), bool)), 0.05), 0.25)
+
+
+def fleet(*starts, **options):
+    spots = [tuple(roadmap().graph.points[each]) for each in roadmap().parking_spots()]
+    starts = [spots[each] if isinstance(each, int) else each for each in starts]
+    return RouteWorld(roadmap(), starts, **options)
+
+
+def phase(world, index=0):
+    return world.robots[index].agent.status.phase
+
+
+def row(world, index=0):
+    return world.table.view.routes[f'robot_{index}']
+
+
+def run_until(world, condition, seconds=120):
+    end = world.now + seconds
+    while not condition():
+        assert world.now < end, [each.agent.status for each in world.robots]
+        world.run(world.now + 0.05)
+
+
+def test_progress_does_not_skip_a_path_that_doubles_back():
+    tracker = PathTracker([(0, 0), (700, 0), (1400, 0), (700, 0), (0, 0)], 100, 0, 0)
+    seen = []
+    for x in (0, 640, 660, 1000, 1390, 1000, 700, 0):
+        tracker.extend(4)
+        assert tracker.follow((x, 20))
+        seen.append(tracker.reached)
+    assert seen == [0, 0, 1, 1, 2, 2, 3, 4]
+
+
+def test_path_ends_before_it_closes_a_loop():
+    tracker = PathTracker([(0, 0), (700, 0), (700, 700), (0, 700), (0, 0)], 100, 0, 0)
+    tracker.extend(4)
+    assert tracker.offered == 3
+    assert not tracker.follow((350, 350))
+
+
+@pytest.mark.parametrize('event', ['restart', 'carry', 'clear'])
+def test_robot_claims_its_floor_before_it_moves_again(event):
+    world = fleet(WEST)
+    world.send(0, DEAD_END)
+    robot = world.run(3.5).robots[0]
+    assert robot.agent.path
+    if event == 'clear':
+        world.submit(ops.ClearRobot(robot.name, force=True))
+        world.run(world.now + 0.2)
+    world.failover(10)
+    if event == 'restart':
+        world.restart(0)
+    elif event == 'carry':
+        world.carry(0, cell(3, 5))
+    at = robot.position(world.now)
+    world.run(world.now + 9)
+    assert phase(world) == RoutePhase.CLAIMING
+    assert math.dist(robot.position(world.now), at) <= 0.1
+    assert world.run(60).done == 1
+
+
+@pytest.mark.parametrize('pose', [None, (math.nan, 0.0), (1e12, 0.0)])
+def test_robot_without_a_valid_pose_gets_no_path(pose):
+    world = fleet(WEST)
+    world.send(0, DEAD_END)
+    agent = world.run(3).robots[0].agent
+    agent.set_pose(pose)
+    assert agent.step(world.now, world.table.view) == []
+    assert (agent.path, phase(world)) == ((), RoutePhase.NO_POSE)
+
+
+def test_path_does_not_grow_while_a_proposal_may_yet_be_committed():
+    world = fleet(WEST)
+    world.send(0, DEAD_END)
+    robot = world.run(2).robots[0]
+    end, withheld = robot.agent.path[-1], []
+
+    def time_out(robot, effect: Propose):
+        withheld.append(effect.operation)
+        world.at(world.now + 0.5, robot.agent.on_result, effect.ticket, None)
+
+    world._propose = time_out
+    world.send(0, cell(3, 6))
+    world.run(12)
+    assert row(world).held > row(world).reached
+    assert robot.position(world.now) == end
+    del world._propose
+    assert world.submit(withheld[0]).status == ops.RouteStatus.DONE
+    assert world.run(40).done == 1
+    assert world.entries['ClaimFloor'] == 1
+
+
+def test_robot_stays_at_its_goal_until_released_and_then_parks():
+    world = fleet(0)
+    world.send(0, DOOR, work=1000)
+    robot = world.run(60).robots[0]
+    assert (phase(world), robot.at) == (RoutePhase.ARRIVED, DOOR)
+    world.send(0, None)
+    world.run(90)
+    assert phase(world) == RoutePhase.PARKED
+    assert world.planner.is_parking_spot(row(world).points[-1])
+    assert world.entries['ProposeRoute'] == 1
+
+
+def test_robots_of_different_speeds_queue_for_a_goal_in_a_dead_end():
+    world = fleet(*range(5), speeds=[0.3, 0.5, 0.7, 1.0, 1.5], noise=0.02)
+    for index in range(5):
+        world.send(index, DEAD_END, work=3)
+    assert [each.done for each in world.run(240).robots] == [1] * 5
+    assert world.entries['ClaimFloor'] == 5
+
+
+def test_parked_robot_makes_way_for_a_goal_on_its_spot():
+    world = fleet(0, 3).run(5)
+    world.send(1, world.robots[0].at)
+    assert world.run(60).done == 1
+
+
+def test_robots_that_boot_head_on_in_a_dead_end_swap():
+    world = fleet(DEAD_END, cell(13, 2))
+    world.send(0, WEST)
+    world.send(1, DEAD_END)
+    assert world.run(90).done == 2
+
+
+def test_waiting_robot_takes_the_other_door_if_a_robot_stays_too_long():
+    world = fleet(cell(5, 2), cell(1, 2))
+    world.send(0, DOOR, work=1)
+    world.robots[0].work = 1000
+    world.run(1.8).send(1, EAST)
+    assert world.run(60).robots[1].done == 1
+
+
+def test_blocked_edge_is_closed_for_a_while():
+    world = fleet(WEST)
+    world.send(0, EAST)
+    run_until(
+        world, lambda: world.robots[0].leg and world.robots[0].leg[0][0] > cell(5, 2)[0] - 0.1
+    )
+    world.block(*world.robots[0].agent.path[1:3], 1000)
+    run_until(world, lambda: world.table.view.closures)
+    run_until(world, lambda: world.done, 25)
+    run_until(world, lambda: not world.table.view.closures)
+
+
+def test_lost_robot_keeps_its_floor_and_is_named_until_it_is_cleared():
+    world = fleet(0, 3)
+    world.send(0, DEAD_END, work=1000)
+    run_until(world, lambda: phase(world) == RoutePhase.ARRIVED)
+    world.kill(0)
+    world.send(1, DEAD_END)
+    world.run(world.now + 90)
+    status = world.robots[1].agent.status
+    assert row(world).lost
+    assert (status.phase, status.waits_for) == (RoutePhase.WAITING, ('robot_0',))
+    assert world.planner.is_parking_spot(row(world, 1).points[row(world, 1).reached])
+    world.submit(ops.ClearRobot('robot_0'))
+    run_until(world, lambda: world.done)
+
+
+def test_robot_that_was_cut_off_continues():
+    world = fleet(WEST)
+    world.send(0, DEAD_END)
+    world.run(2).partition(0, 20)
+    world.run(20)
+    assert row(world).lost and row(world).cut
+    assert world.run(50).done == 1
+
+
+def test_conflict_on_floor_ahead_ends_when_the_robot_gives_it_up():
+    world = fleet(WEST, cell(9, 6))
+    world.send(0, DEAD_END)
+    world.run(2).stall(0, 10)
+    world.carry(1, world.robots[0].agent.path[-1])
+    run_until(world, lambda: row(world).conflicts)
+    assert world.run(60).done == 1
+
+
+def test_goal_outside_the_map_fails_and_the_next_goal_works():
+    world = fleet(WEST)
+    world.send(0, (50.0, 50.0))
+    assert phase(world.run(20)) == RoutePhase.UNREACHABLE
+    world.send(0, EAST)
+    assert world.run(50).done == 1
+
+
+def test_busy_fleet_needs_few_entries_and_no_robot_starves():
+    points = [tuple(each) for each in roadmap().graph.points.tolist()]
+    world = fleet(
+        *range(6), log=LogModel(loss=0.05), next_task=lambda _, random: (random.choice(points), 2)
+    )
+    world.run(150)
+    assert min(each.last_done for each in world.robots) > 75
+    assert world.entries['ReportProgress'] <= 4 * 150
+    assert world.entries['ProposeRoute'] + world.entries['WantFloor'] <= 3 * world.done
