@@ -35,7 +35,7 @@ BOOT_S = 10.0
 
 class RuntimeFleet:
     """
-    Runs a workload without its stalls. A capability ties each task to its robot.
+    Runs a workload without stalls, and with exact poses. A capability ties each task to its robot.
 
     :ivar done: the time and the place of each finished task.
     """
@@ -48,6 +48,7 @@ class RuntimeFleet:
             load.roadmap,
             {name: (*load.points[at], 0.0) for name, at in zip(names, load.starts, strict=True)},
             workers={x: NavWorkerSettings(speed=SPEED_M_S, capabilities=(x,)) for x in names},
+            noise_m=0.0,
         )
         self._goals = {name: load.goals(index) for index, name in enumerate(names)}
         self._open: dict[str, str] = {}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from itertools import cycle
 import os
 from pathlib import Path
 import sys
@@ -79,11 +80,20 @@ def floors() -> dict[str, FloorGrid]:
     return found | {'warehouse': warehouse, 'diagonal aisles': diagonal_aisles()}
 
 
+def durations() -> dict[int, float]:
+    """Return the simulated seconds by fleet size; DURATION has one number, or one for each size."""
+    text = os.environ.get('DURATION') or '1200'
+    seconds = [int(each) if each.isdecimal() else 0 for each in text.split(',')]
+    if len(seconds) not in (1, len(SHARES)) or min(seconds) < 60:
+        raise ValueError(
+            f'DURATION is {text!r}, must be 1 or {len(SHARES)} integers of at least 60'
+        )
+    return dict(zip(SHARES, cycle(seconds)))
+
+
 def rows() -> list[dict[str, Any]]:
     """Measure each fleet size on each map that has parking spots for it."""
-    seconds, found = float(os.environ.get('DURATION') or 1200), []
-    if not 60 <= seconds < float('inf'):
-        raise ValueError(f'DURATION is {seconds:g}, must be at least 60 seconds')
+    seconds, found = durations(), []
     for name, floor in floors().items():
         roadmap = load_roadmap(floor, RADIUS_M)
         for robots in SHARES:
@@ -91,6 +101,7 @@ def rows() -> list[dict[str, Any]]:
             print(f'  {name}, {robots} robots{"" if fits else ": too many"}', file=sys.stderr)
             if fits:
                 with tamed_garbage_collector():
-                    found += case_rows(name, Workload(roadmap, robots, seconds))
+                    found += case_rows(name, Workload(roadmap, robots, seconds[robots]))
     with tamed_garbage_collector():
-        return found + agreement_rows('two_rooms', WORLDS / 'two_rooms/map.yaml', seconds)
+        # Real runtimes cost as much as a much larger modelled fleet.
+        return found + agreement_rows('two_rooms', WORLDS / 'two_rooms/map.yaml', seconds[30])
