@@ -60,7 +60,7 @@ class RouteDraft:
         names = 'turn', 'turn_left', 'closures', 'routes'
         if all(getattr(self, name) == getattr(self._view, name) for name in names):
             return self._view
-        self._hold_ahead()
+        self._hold_ahead(time_ms)
         rest = (self.steps, self.order), self.cleared, self.turn, self.turn_left
         return RouteView(self.version, time_ms, self.routes, self.closures, *rest)
 
@@ -84,8 +84,9 @@ class RouteDraft:
             choices.append(np.ones_like(newer))
         steps, order = self._without(route.slot)
         steps = np.concatenate((steps, pairs.steps), 1)
-        for choice in choices:
-            merged = np.concatenate((order, pairs.order(behind | (choice & ~ahead))), 1)
+        choices = [behind | (choice & ~ahead) for choice in choices]
+        for choice in {choice.tobytes(): choice for choice in choices}.values():
+            merged = np.concatenate((order, pairs.order(choice)), 1)
             if steps.shape[1] > STEPS_MAX or merged.shape[1] > ORDER_MAX:
                 return RouteOutcome(RouteStatus.FULL)
             if not is_circular(steps, merged):
@@ -129,7 +130,7 @@ class RouteDraft:
         self.steps = self.steps.compress(self.steps[KEY] > done[self.steps[KEY] // STRIDE], 1)
         self.order = self.order.compress(self.order[1] > done[self.order[1] // STRIDE], 1)
 
-    def _hold_ahead(self) -> None:
+    def _hold_ahead(self, time_ms: int) -> None:
         """Let each route hold further steps that wait for no other, up to its horizon."""
         first = np.full(ROBOTS_MAX, STRIDE)
         np.minimum.at(first, self.order[0] // STRIDE, self.order[0] % STRIDE)
@@ -145,7 +146,8 @@ class RouteDraft:
                 if length >= route.horizon:
                     break
             if held > route.held:
-                self.routes[name] = replace(route, held=held)
+                since = time_ms if route.held == route.reached else route.reported_ms
+                self.routes[name] = replace(route, held=held, reported_ms=since)
 
     def _set_conflicts(self, route: RobotRoute, conflicts: tuple[str, ...]) -> None:
         for name in set(conflicts) ^ set(route.conflicts):

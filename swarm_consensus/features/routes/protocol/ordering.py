@@ -74,7 +74,7 @@ class StepPairs:
         ]
         columns = np.array(rows, np.int64).reshape(-1, 6).T
         facts[:, columns[0]] = columns[1:]
-        self.ids, reached, held, count, stopped = facts.take(self.slots, 1)
+        self.ids, reached, held, count, stopped = (row[self.slots] for row in facts)
         self._their_last = step == count
         self.they_hold = (step <= held) | ((step == reached + 1) & self._ends[2])
         self.they_stay = self._their_last | (stopped > 0)

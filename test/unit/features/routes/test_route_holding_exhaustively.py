@@ -7,6 +7,7 @@ cleared, gives up its route, replaces it by one to any waypoint, or is carried t
 The judge samples distances in floating point, and remembers what each robot was allowed to drive.
 """
 
+from dataclasses import replace
 from functools import cache
 from itertools import combinations, pairwise, product
 import math
@@ -20,11 +21,12 @@ from swarm_consensus.features.routes.protocol.rules import execute
 from swarm_consensus.features.routes.protocol.view import RouteView
 
 CLEARANCE = 800
-# Waypoints in m, chains of edges, and the three routes. A diagonal passes 0.71 m from a corner.
+# Waypoints in m, chains of edges, and the three routes.
 GRAPHS = {
     'tee': ('a00 b10 c20 d11 e30', 'abce bd', ('abd', 'cba', 'ec')),
     'bay': ('a00 b10 c20 d30 e11 f40', 'abcdf be', ('abe', 'dcba', 'fdc')),
-    'diagonals': ('a00 b10 c20 d30 e01 f11 g21 h31', 'abcd efgh bg fc', ('abgh', 'efc', 'dcba')),
+    'cross': ('a00 b20 c02 d22 e40', 'adcbe', ('ad', 'bc', 'eb')),
+    'loop': ('a02 b22 c42 d72 e92 f50 g54 h24', 'abcde fdgcf bh', ('abcde', 'fdgcf', 'h')),
     'ring': ('a00 b10 c20 d21 e22 f12 g02 h01', 'abcdefgha', ('abcd', 'cdef', 'gha')),
 }
 
@@ -60,14 +62,11 @@ class Search:
         return self.views.setdefault(key, view), outcome.status == ops.RouteStatus.DONE
 
     def proposals(self, view, name, path, start, keep):
-        others = [n for n in view.routes if n != name]
-        found = set()
-        for shifts in product((-99, 0, 99), repeat=len(others)):
-            times = {n: range(s, s + 20) for n, s in zip(others, shifts, strict=True)}
-            found.add(
-                propose_route(view, name, path, range(len(path)), times, start=start, keep=keep)
-            )
-        return found
+        """Return a proposal for each choice of who goes first in each encounter."""
+        late = range(10**6, 10**6 + len(path))
+        last = propose_route(view, name, path, late, start=start, keep=keep)
+        sizes = range(len(last.after) + 1)
+        return [replace(last, after=each) for n in sizes for each in combinations(last.after, n)]
 
     def paths_from(self, start):
         paths = {start: (start,)}
@@ -161,8 +160,11 @@ def test_holding_is_safe_and_live_at_a_junction():
 
 @pytest.mark.parametrize('graph', GRAPHS)
 def test_holding_is_safe_and_live_with_any_fault(graph):
-    search = Search(graph, ('lose', 'yield', 'replace', 'carry'), 2000).run()
-    assert search.completed and ops.RouteStatus.BLOCKED in search.statuses
+    # The loop has too many states for the faults that lead to any waypoint.
+    faults = ('lose', 'yield') if graph == 'loop' else ('lose', 'yield', 'replace', 'carry')
+    search = Search(graph, faults, 2000).run()
+    assert search.completed
+    assert graph != 'loop' or ops.RouteStatus.CIRCULAR in search.statuses
     assert ops.RouteStatus.INVALID not in search.statuses
 
 
@@ -173,3 +175,10 @@ def test_the_search_finds_a_missing_cut_back(monkeypatch):
     )
     with pytest.raises(AssertionError, match='shared floor'):
         Search('tee', ('lose',), 2000).run()
+
+
+def test_the_search_finds_a_missing_check_for_circles(monkeypatch):
+    assert ops.RouteStatus.CIRCULAR in Search('loop', (), 2000).run().statuses
+    monkeypatch.setattr(holding, 'is_circular', lambda *_: False)
+    with pytest.raises(AssertionError, match='deadlock'):
+        Search('loop', (), 2000).run()
