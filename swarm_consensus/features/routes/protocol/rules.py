@@ -43,7 +43,7 @@ def _by_robot(draft: RouteDraft, op: ops.RobotOperation, now: int) -> RouteOutco
             return RouteStatus.FULL
         slot, size = old.slot if old else min(free), (op.clearance, op.horizon, op.graph)
         route = RobotRoute(op.robot, slot, number, op.tag, (op.at,), (now,), *size, now)
-    elif old is None:
+    elif old is None or (old.unconfirmed and isinstance(op, ops.YieldFloor)):
         return RouteStatus.UNKNOWN
     elif isinstance(op, ops.WantFloor):
         if len(op.points) > ops.POINTS_MAX or not in_range(*op.points):
@@ -60,8 +60,8 @@ def _by_robot(draft: RouteDraft, op: ops.RobotOperation, now: int) -> RouteOutco
             slice(op.start, op.start + op.keep + 1),
             (old.clearance, old.horizon, old.graph),
         )
-        path = old.points[kept], old.times[kept]
-        route = RobotRoute(op.robot, old.slot, number, op.tag, *path, *size, now)
+        points, times = old.points[kept], old.times[kept]
+        route = RobotRoute(op.robot, old.slot, number, op.tag, points, times, *size, now)
         route = replace(
             route, reached=max(0, old.reached - op.start), held=op.keep, speed=old.speed
         )
@@ -88,6 +88,8 @@ def _propose(
         return RouteStatus.INVALID
     if old.conflicts:
         return RouteOutcome(RouteStatus.CONFLICT, 0, old.conflicts)
+    if absent := tuple(sorted(name for name, r in draft.routes.items() if r.unconfirmed)):
+        return RouteOutcome(RouteStatus.BLOCKED, 0, absent)
     if draft.turn not in ('', op.robot) and draft.turn_left:
         draft.turn_left -= 1
         return RouteOutcome(RouteStatus.BUSY, 0, (draft.turn,))
@@ -105,7 +107,7 @@ def _progress(draft: RouteDraft, op: ops.ReportProgress, now: int) -> RouteStatu
     in_conflict = []
     for report in op.reports:
         old = draft.routes.get(report.robot)
-        if old is None or old.id != report.route or report.reached > old.held:
+        if not old or old.id != report.route or report.reached > old.held or old.unconfirmed:
             continue
         reached, paused = max(old.reached, report.reached), old.paused and not report.onward
         route = replace(old, reached=reached, paused=paused, lost=False)

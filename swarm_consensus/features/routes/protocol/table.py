@@ -6,6 +6,7 @@ Every robot imports this module, so the rules and numpy are imported on first us
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Self
 
 from swarm_consensus.core.state.replicated_type import ReplicatedType
@@ -43,6 +44,13 @@ class RouteTable(ReplicatedType):
         for name, closure in self.view.closures.items():
             if 0 < closure.until_ms <= time_ms:
                 self.execute(ops.ReopenFloor(name), time_ms)
+
+    def new_generation(self) -> None:
+        """Mark all robots as lost, and accept no route until each has claimed or is cleared."""
+        for robot in sorted(self.view.routes):
+            self.execute(ops.LoseRobot(robot), self.view.time_ms)
+        routes = {name: replace(each, unconfirmed=True) for name, each in self.view.routes.items()}
+        self.view = replace(self.view, routes=routes)
 
     def expired(self, index: int) -> RouteOutcome:
         """Report that the session expired, so the operation may already have been applied."""

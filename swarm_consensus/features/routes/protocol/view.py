@@ -39,6 +39,7 @@ class RobotRoute:
     :param times: estimated arrival at each point, in committed time.
     :param cut: the route was cut back to what it held, and must be planned again.
     :param refusals: proposals in a row that were refused because of newer routes.
+    :param unconfirmed: the route is older than a restore or recovery; its robot may be anywhere.
     """
 
     robot: str
@@ -63,6 +64,7 @@ class RobotRoute:
     wanted: Spots = ()
     wanted_since: int = 0
     refusals: int = 0
+    unconfirmed: bool = False
 
 
 @dataclass(frozen=True, eq=False)

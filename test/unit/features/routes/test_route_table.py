@@ -279,3 +279,10 @@ def test_an_inconsistent_image_is_rejected():
 def test_a_robot_without_routes_does_not_import_numpy():
     code = f'import sys, {RouteTable.__module__}; sys.exit("numpy" in sys.modules)'
     subprocess.run([sys.executable, '-c', code], check=True)
+
+
+def test_only_a_claim_confirms_a_position_after_a_restore():
+    table = Table(a=(0, 0))
+    table.new_generation()
+    assert table.do(ops.YieldFloor('a', table.view.version, 0, 0, 0)) == Status.UNKNOWN
+    assert table.claim('a', (1, 0)) == table.go('a', (1, 0), (2, 0)) == Status.DONE
