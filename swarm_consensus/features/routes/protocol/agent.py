@@ -297,10 +297,14 @@ class RouteAgent:
 
     def _claim(self, view: RouteView, row: RobotRoute | None, at: ops.Spot) -> None:
         # Lanes and parking spots have no slack, so a localization error would cause a conflict.
-        entries = self._planner.roadmap.entries((at[0] / 1000, at[1] / 1000))
-        near = [self._planner.graph.points[each] for each in entries[:1]]
-        near += [nearest(at, row.points[row.reached : row.held + 1])] if row else []
-        at = next((each for each in near if math.dist(each, at) <= self._tolerance), at)
+        # On new floor a robot may use only its half of the margin; its neighbour has the other.
+        roadmap = self._planner.roadmap
+        slack = min(self._tolerance, self._clearance / 2 - roadmap.radius * 1000)
+        entries = roadmap.entries((at[0] / 1000, at[1] / 1000))
+        near = [(self._planner.graph.points[each], slack) for each in entries[:1]]
+        if row:
+            near.append((nearest(at, row.points[row.reached : row.held + 1]), self._tolerance))
+        at = next((each for each, limit in near if math.dist(each, at) <= limit), at)
         self._ticket += 1
         claim = ops.ClaimFloor(
             self.robot, view.version, self._ticket, at, self._clearance, HORIZON_MM, self._graph

@@ -233,3 +233,13 @@ def test_busy_fleet_needs_few_entries_and_no_robot_starves():
     assert min(each.last_done for each in world.robots) > 75
     assert world.entries['ReportProgress'] <= 4 * 150
     assert world.entries['ProposeRoute'] + world.entries['WantFloor'] <= 3 * world.done
+
+
+@pytest.mark.parametrize(('off', 'claimed'), [(0.04, 0.0), (0.08, 0.08)])
+def test_claim_is_within_half_the_margin_of_the_body(off, claimed):
+    x, y = roadmap().graph.points[roadmap().entries(WEST)[0]].tolist()
+    world = fleet((x + off, y))
+    claims = []
+    world.on_apply.append(lambda operation, _: claims.append(operation))
+    world.run(2)
+    assert claims[0].at == (round((x + claimed) * 1000), round(y * 1000))
