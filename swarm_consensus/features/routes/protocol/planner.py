@@ -15,7 +15,7 @@ from swarm_consensus.features.routes.protocol.ordering import propose_route
 from swarm_consensus.features.routes.protocol.parking import Segment, owners_near, wanted_steps
 from swarm_consensus.features.routes.protocol.planner_graph import Part, PlannerGraph, link
 from swarm_consensus.features.routes.protocol.planner_search import IntervalSearch, Visit
-from swarm_consensus.features.routes.protocol.planner_times import Timetable, duration
+from swarm_consensus.features.routes.protocol.planner_times import FOREVER, Timetable, duration
 from swarm_consensus.features.routes.protocol.plans import (
     NoRoute,
     NoRouteReason,
@@ -98,7 +98,10 @@ class _Plan:
         heading = link(start, self._part(start), *steps[-1]) if steps else None
         gaps = times.gaps(self._part(start))
         first = Visit(start, kept[-1], gaps[0][1] if gaps else 0, link=heading)
-        choices = self._ends()
+        choices, latest, gain = self._ends(), FOREVER, round(self._query.gain_s * 1000)
+        if gain:
+            latest = times.arrivals[self._query.robot][self._old.goal] - gain
+            search.states_left = _STATES_FOR_GAIN
         for ends in choices:
             to_end = self._remaining(ends, weights)
             if to_end[source] == math.inf:
@@ -109,12 +112,14 @@ class _Plan:
                 continue
             after = 0
             # If the robot cannot leave the goal in one gap, it tries the later ones.
-            while arrival := search.reach(first, goal, to_goal, self._work, after):
+            while arrival := search.reach(first, goal, to_goal, self._work, after, latest):
                 leave, after = Visit(goal, arrival.time + self._work, arrival.until), arrival.until
                 if end := search.park(leave, ends, to_end):
                     return self._proposal(times, kept, arrival, end)
             if not after:
                 break
+        if gain:
+            return NoRoute(NoRouteReason.STAY)
         if search.states_left <= 0:
             return NoRoute(NoRouteReason.GAVE_UP)
         if goal is not None:

@@ -60,11 +60,18 @@ class IntervalSearch:
         self.states_left = _STATES_MAX
 
     def reach(
-        self, start: Visit, goal: int, remaining: Sequence[float], work: int, after: int
+        self,
+        start: Visit,
+        goal: int,
+        remaining: Sequence[float],
+        work: int,
+        after: int,
+        latest: int,
     ) -> Visit | None:
         """Return an arrival at the goal with time for the work, in a gap beyond `after`."""
         gaps = self._gaps(self._part(goal))
-        windows = [(a, b - work) for a, b in gaps if b - a >= work and b > after]
+        windows = [(a, min(b - work, latest)) for a, b in gaps if b > after]
+        windows = [(a, b) for a, b in windows if a <= b]
         return self._run(
             start,
             remaining,
