@@ -21,7 +21,7 @@ _TURN, _REVERSAL = 500, 1500
 # Driving costs more than waiting, since it takes floor from later routes.
 _DRIVING = 0.1
 # The search gets greedier after each round of states, and all searches of a plan share the limit.
-_ROUND, _STATES_MAX = 300, 30_000
+_ROUND, _STATES_MAX = 120, 30_000
 
 
 class Visit(NamedTuple):

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Callable
 import math
 
 import numpy as np
@@ -28,8 +29,10 @@ def duration(length: float, speed: int) -> int:
 class Timetable:
     """The times in ms from now, if each robot moves as soon as the order allows."""
 
-    def __init__(self, graph: PlannerGraph, view: RouteView, robot: str) -> None:
-        self._graph = graph
+    def __init__(
+        self, graph: PlannerGraph, view: RouteView, robot: str, pause: Callable[[], None]
+    ) -> None:
+        self._graph, self._pause = graph, pause
         self._waits: dict[tuple[str, int], list[tuple[str, int]]] = defaultdict(list)
         for name, step, other, passed in view.all_waits():
             if view.routes[other].reached < passed < len(view.routes[other].points):
@@ -44,6 +47,7 @@ class Timetable:
         for name, route in view.routes.items():
             if name != robot:
                 self._enter(route)
+                pause()
         self._segments = np.array([each for each, _ in self._off_graph], np.int64).reshape(-1, 4)
         self._gaps: dict[Part, list[Interval]] = {}
 
@@ -89,6 +93,8 @@ class Timetable:
                 departures.append(leaves := max(leaves, after.get(key, 0)))
                 times.append(leaves + duration(math.dist(points[step - 1], points[step]), speed))
                 ready += waiting.pop(key, ())
+                if step % 64 == 0:
+                    self._pause()
 
     def _enter(self, route: RobotRoute) -> None:
         points, arrivals = route.points, self.arrivals[route.robot]
