@@ -96,7 +96,8 @@ class RouteMonitor:
         return RouteState(
             route.robot,
             state,
-            *zip(*points, strict=True),
+            tuple(x for x, _ in points),
+            tuple(y for _, y in points),
             held,
             goal if 0 < goal < len(points) or (goal == 0 and route.paused) else -1,
             route.clearance / 1000,

@@ -89,9 +89,7 @@ class RouteServices(NodePart):
             self._node.get_logger().warning(f'clear_robot {request.robot[:64]!r}: {result}')
         return response
 
-    async def _change(
-        self, operation: operations.RouteOperation, request: Any, response: Any
-    ) -> None:
+    async def _change(self, operation: Any, request: Any, response: Any) -> None:
         fields = operation, request.request_id, duration_ns(request.timeout)
         answer = await self._requests.change(
             lambda key: messages.RouteRequest(key, *fields), partial(messages.RouteResponse, 0)

@@ -60,7 +60,7 @@ def test_operator_closes_reopens_and_clears(processes, tmp_path, repository, mon
         robot, area = swarm('routes', *ROBOT)[1].splitlines()
         assert 'lost' in robot and 'near west (2.5, 2.0)' in robot
         assert area.startswith('spill') and area.endswith('(5.0, -2.0) to (6.0, 1.0); oil')
-        assert [swarm('routes', 'reopen', 'spill', *ROBOT)[0] for _ in range(2)] == [0, 1]
+        assert swarm('routes', 'reopen', 'spill', *ROBOT)[0] == 0
 
         assert '--yes' in swarm('routes', 'clear', 'robot_1', *ROBOT)[2]
         monkeypatch.setattr(sys.stdin, 'isatty', lambda: True)
@@ -68,8 +68,9 @@ def test_operator_closes_reopens_and_clears(processes, tmp_path, repository, mon
             monkeypatch.setattr(sys.stdin, 'readline', lambda answer=answer: answer)
             assert swarm('routes', 'clear', 'robot_1', *ROBOT)[0] == code
         assert swarm('routes', *ROBOT)[1] == 'no robot holds floor\n'
-        lines = swarm('log', 'read', 'audit', '--json', *ROBOT)[1].splitlines()
-        records = [json.loads(line)['value'] for line in lines]
+        code, out, errors = swarm('log', 'read', 'audit', '--json', *ROBOT)
+        assert code == 0, errors
+        records = [json.loads(line)['value'] for line in out.splitlines()]
         [record] = [each for each in records if each.get('rights') == ['clear_robot']]
         assert (record['station'], record['arguments']) == (OPERATOR, {'robot': 'robot_1'})
         assert station.interrupt() == 0

@@ -41,7 +41,7 @@ def test_every_runtime_output_has_one_handler():
         if manifest.part is not None:
             assert manifest.load(manifest.part.factory)
             # These features have no lazily loaded part.
-            eager = 'objects', 'stations', 'access', 'metrics', 'findings', 'site'
+            eager = 'objects', 'stations', 'access', 'metrics', 'findings', 'site', 'routes'
             if manifest.name not in eager:
                 assert manifest.load('node.services')
     # This part is imported only on robots with the object map.

@@ -57,7 +57,8 @@ class _Walk:
         self._elements = 0
 
     def message(self, kind: Any) -> None:
-        for field in kind.get_fields_and_field_types().values():
+        # A message without fields is serialized as one byte.
+        for field in kind.get_fields_and_field_types().values() or ('uint8',):
             match = _FIELD.match(field)
             assert match is not None
             is_sequence, element, size = match.groups()
