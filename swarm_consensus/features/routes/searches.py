@@ -58,5 +58,5 @@ class RouteSearches:
         try:
             if job is self._newest:
                 self._put(search(self._site, job))
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001
             self._failed(error)

@@ -22,6 +22,7 @@ from swarm_testing.virtual_stations import StationSwarm
 from swarm_testing.virtual_swarm import Swarm, names, policy
 
 from swarm_consensus.cli.main import main
+from swarm_consensus.composition.swarm_file import parse_swarm
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.node.recording import KNOWN_FORMAT, runtime_maker
@@ -73,7 +74,10 @@ from swarm_consensus.inference.parameters.blobs import HASH_BYTES, Blob
 from swarm_consensus.missions import Mission, Registry
 from swarm_consensus.runtime import events
 from swarm_consensus.simulation import world as world_module
+from swarm_consensus.simulation.fleet.fleet import KinematicFleet
+from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.network import Faults
+from swarm_consensus.simulation.robot_settings import settings_of
 
 
 class Studio:
@@ -204,6 +208,23 @@ def studio(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Studio:
     swarm.run(3.0)
     swarm.world.leave(other)
     return found
+
+
+def test_routes_are_replayed_without_searching(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    floor = Path(__file__).parents[4] / 'worlds/two_rooms/map.yaml'
+    text = f'{{swarm: a, robots: 1, site: {{map: {floor}, right_of_way: true}}}}'
+    (robot,) = settings_of(parse_swarm(text, 'a'))
+    swarm: Any = Studio(tmp_path, monkeypatch, InProcessSwarm, robots=[robot]).swarm  # type: ignore[arg-type]
+    site = robot.config.features['site'].site
+    fleet = KinematicFleet(swarm, site.roadmap, {'robot_1': (6.2, 4.0, 0.0)})
+    swarm.run(8.0)
+    swarm.world.leave('robot_1')
+    assert fleet.robots['robot_1'].body.driven_m > 0.3
+    monkeypatch.delattr('swarm_consensus.features.routes.protocol.planner.RoutePlanner.plan')
+    found = replay(file_of(tmp_path, 'robot_1', 1), maker(robot.config, None, robot.missions))
+    assert found.divergence is None and found.whole
 
 
 def test_station_calls_are_replayed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:

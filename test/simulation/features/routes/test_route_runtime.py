@@ -1,0 +1,300 @@
+"""Right of way on real runtimes and workers in virtual time, in two rooms with one door."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from dataclasses import replace
+from pathlib import Path
+from queue import SimpleQueue
+import threading
+
+import pytest
+
+from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.raft.entry import Membership
+from swarm_consensus.core.recovery.founding import found_generation
+from swarm_consensus.core.recovery.generation import restored_generation
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.routes import messages, searches
+from swarm_consensus.features.routes.protocol import operations as ops
+from swarm_consensus.features.routes.protocol.agent import RoutePhase
+from swarm_consensus.features.routes.protocol.agent_tracker import nearest
+from swarm_consensus.features.routes.protocol.table import RouteTable
+from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.features.tasks.messages import TaskRequest
+from swarm_consensus.features.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
+from swarm_consensus.features.tasks.protocol.operations import AddTask
+from swarm_consensus.features.tasks.protocol.record import TaskStatus
+from swarm_consensus.operations.recovery.plan import plan_recovery
+from swarm_consensus.operations.recovery.rewriting import recover
+from swarm_consensus.simulation.fleet.fleet import KinematicFleet
+from swarm_consensus.simulation.in_process import InProcessSwarm
+from swarm_consensus.simulation.robot_settings import settings_of
+
+MAP = Path(__file__).parents[4] / 'worlds/two_rooms/map.yaml'
+SITE = f'{{map: {MAP}, robot_radius: 0.2, margin: 0.3, right_of_way: true}}'
+A, B, C = ROBOTS = 'robot_1', 'robot_2', 'robot_3'
+STARTS = {A: (4.5, 4.0, 0.0), B: (9.5, 4.0, 3.1), C: (4.5, 6.0, 0.0)}
+ACROSS = {A: (10.5, 2.5), B: (3.5, 2.5), C: (10.5, 5.5)}
+AREA = ops.CloseFloor(ops.FloorClosure('door', (6800, 3000), (7200, 5000), True))
+
+
+class Floor:
+    """Three robots. Each moving robot must be on what the newest replica holds for it."""
+
+    def __init__(self, change=lambda config: config):
+        robots = settings_of(parse_swarm(f'{{swarm: a, robots: 3, site: {SITE}}}', 'a'))
+        self.swarm = InProcessSwarm([replace(x, config=change(x.config)) for x in robots])
+        self.world, self.site = self.swarm.world, robots[0].config.of(SiteSettings).site
+        self.fleet = KinematicFleet(self.swarm, self.site.roadmap, STARTS, noise_m=0.03)
+        self.outputs, self.ended = [], {}
+        self.swarm.listen(lambda now_ns, robot, output: self.outputs.append(output))
+        self.swarm.run_until_led()
+
+    def state(self):
+        states = [self.world.runtime(x).state for x in ROBOTS if self.world.up(x)]
+        return max(states, key=lambda state: state.index)
+
+    def rows(self):
+        return self.state().of(RouteTable).view.routes
+
+    def held(self, robot):
+        return self.fleet.robots[robot].routes.held
+
+    def x(self, robot):
+        return self.fleet.robots[robot].body.at[0]
+
+    def driven(self):
+        return sum(each.body.driven_m for each in self.fleet.robots.values())
+
+    def run(self, seconds, until=None):
+        for _ in range(seconds * 5):
+            if until and until():
+                return
+            self.swarm.run(0.2)
+            assert self.fleet.floor.robot_contacts == 0
+            for name, robot in self.fleet.robots.items():
+                if robot.body.velocity[0]:
+                    row, (x, y, _) = self.rows()[name], robot.body.estimate
+                    held = row.points[row.reached : row.held + 1]
+                    assert nearest((x * 1000, y * 1000), held)[0] < 200
+        assert not until, {name: self.held(name) for name in ROBOTS}
+
+    def send(self, *robots, goals=ACROSS):
+        for name in robots:
+            self.ended.pop(name, None)
+
+            def told(end, reason, name=name):
+                self.ended[name] = end
+
+            self.fleet.robots[name].routes.drive(self.world.now_ns, (*goals[name], 0), 0.0, told)
+
+    def arrive(self, *robots):
+        self.run(120, lambda: all(name in self.ended for name in robots))
+        assert {self.ended[name] for name in robots} == {CallEnd.SUCCEEDED}
+
+    def request(self, robot, operation):
+        self.outputs.clear()
+        self.swarm.put(robot, messages.RouteRequest(1, operation, '', 5 * SECOND))
+        self.run(6, lambda: self.of(messages.RouteResponse))
+        return self.of(messages.RouteResponse)[0]
+
+    def of(self, kind):
+        return [each for each in self.outputs if isinstance(each, kind)]
+
+    def settle(self):
+        self.run(60, lambda: all(self.held(x).phase is RoutePhase.PARKED for x in ROBOTS))
+
+
+def test_robots_cross_during_a_leader_change_and_an_idle_fleet_writes_nothing():
+    floor = Floor()
+    floor.send(*ROBOTS)
+    floor.run(20, lambda: floor.driven() > 2)
+    leader = floor.swarm.leader
+    floor.world.stall(leader)
+    floor.run(20, lambda: floor.swarm.leader != leader and floor.rows()[leader].lost)
+    floor.world.resume(leader)
+    floor.arrive(*ROBOTS)
+    floor.settle()
+    floor.run(3)
+    # Workers on duty advance committed time; without them, the log stands still.
+    for robot in floor.fleet.robots.values():
+        robot.body.battery.level = 0.1
+    floor.run(15)
+    index = floor.state().index
+    floor.outputs.clear()
+    floor.run(20)
+    assert floor.state().index == index and not floor.of(messages.HeldPath)
+    assert not any(row.lost for row in floor.rows().values())
+
+
+def test_a_robot_that_installs_a_snapshot_goes_on():
+    floor = Floor(lambda config: replace(config, snapshot_entries=10, trailing_entries=0))
+    behind, *others = sorted(ROBOTS, key=lambda name: name == floor.swarm.leader)
+    floor.settle()
+    table = floor.world.runtime(behind).state.of(RouteTable)
+    floor.swarm.radio.split([[behind], others])
+    floor.send(*ROBOTS)
+    floor.run(25)
+    floor.swarm.radio.heal()
+    floor.arrive(*ROBOTS)
+    assert floor.world.runtime(behind).state.of(RouteTable) is not table
+
+
+def test_a_restarted_runtime_claims_anew_and_gets_its_goal_again():
+    floor = Floor()
+    floor.send(*ROBOTS)
+    for _ in range(2):
+        floor.run(60, lambda: floor.fleet.robots[A].body.velocity[0] > 0.3)
+        floor.swarm.crash(A)
+        floor.world.start(A)
+        floor.run(10, lambda: floor.held(A).phase is RoutePhase.CLAIMING)
+        assert not floor.held(A).points
+        before = floor.rows()[A].id
+        floor.run(20, lambda: floor.held(A).points)
+        assert floor.rows()[A].id > before
+    floor.arrive(*ROBOTS)
+
+
+def test_a_dead_robot_keeps_the_door_and_waiting_for_it_fails_no_task():
+    floor = Floor()
+    floor.send(A)
+    floor.run(30, lambda: floor.x(A) > 6.8)
+    assert 'still reports' in floor.request(B, ops.ClearRobot(A)).reason
+    floor.fleet.power_off(A)
+    floor.fleet.power_off(B)
+    floor.world.start(B)
+    floor.run(15)
+    floor.swarm.put(C, TaskRequest(0, AddTask(Task('far', *ACROSS[C])), '', 5 * SECOND))
+    floor.run(60)
+    (task,) = floor.state().tasks.records()
+    assert floor.rows()[A].lost and floor.held(C).waits_for == (A,)
+    assert not floor.fleet.robots[C].worker.stalled_s(floor.world.now_ns)
+    floor.fleet.power_on(A)
+    floor.fleet.robots[A].body.battery.level = 0.1
+    floor.run(90, lambda: floor.state().tasks.records()[0].status is TaskStatus.DONE)
+    assert floor.state().tasks.records()[0].award == task.award
+
+
+def test_a_goal_off_the_map_fails_and_a_closed_door_is_waited_for():
+    floor = Floor()
+    floor.settle()
+    assert floor.request(B, AREA).status is Status.DECIDED
+    floor.send(A, C, goals={A: (1e7, 0.0), C: ACROSS[C]})
+    floor.run(20)
+    assert floor.ended == {A: CallEnd.ABORTED} and 'closed' in floor.held(C).reason
+    assert floor.request(C, ops.ReopenFloor('door')).status is Status.DECIDED
+    floor.arrive(C)
+
+
+def test_a_stop_keeps_an_idle_robot_from_parking():
+    floor = Floor()
+    floor.send(A)
+    floor.run(30, lambda: floor.x(A) > 6.5)
+    robot = floor.fleet.robots[A]
+    robot.worker.hold(floor.world.now_ns, 'stop')
+    robot.routes.cancel()
+    floor.run(1)
+    at = robot.body.at
+    floor.run(20)
+    assert robot.body.at == at and not floor.state().of(RouteTable).view.closures
+    robot.worker.hold(floor.world.now_ns, None)
+    floor.settle()
+    assert robot.body.at != at
+
+
+def restore(floor, backup):
+    for name in ROBOTS:
+        floor.world.replace_disk(name, clock_ms=100)
+        state = ReplicatedState()
+        restore_state(state, backup)
+        with closing(floor.world.disk(name).open()) as storage:
+            found_generation(storage, state, restored_generation(b'a'), Membership(ROBOTS))
+
+
+def recover_b(floor, backup):
+    with closing(floor.world.disk(B).open()) as storage:
+        stored = storage.load()
+        recover(storage, stored, plan_recovery(B, stored, (), allowed=ROBOTS, now_ms=2 * 10**12))
+
+
+@pytest.mark.parametrize(('renew', 'back'), [(restore, (B, C)), (recover_b, (B,))])
+def test_after_a_restore_or_recovery_no_robot_moves_until_all_are_accounted_for(renew, back):
+    floor = Floor()
+    floor.send(*ROBOTS)
+    floor.run(20, lambda: floor.driven() > 1)
+    backup = encode_state(floor.state())
+    floor.run(4)
+    for name in ROBOTS:
+        floor.fleet.power_off(name)
+    floor.swarm.run(2)
+    renew(floor, backup)
+    driven, absent = floor.driven(), tuple(x for x in ROBOTS if x not in back)
+    for _ in range(2):
+        for name in back:
+            floor.swarm.crash(name)
+            floor.fleet.power_off(name)
+            floor.fleet.power_on(name)
+        floor.send(B, goals={B: (12.0, 6.0)})
+        floor.run(15)
+        assert floor.driven() == driven and floor.held(B).waits_for == absent
+        assert all(floor.rows()[name].lost for name in absent)
+    # The table enforces it too.
+    view = floor.state().of(RouteTable).view
+    table = RouteTable.restored(floor.state().of(RouteTable).to_image(), 0)
+    step = ops.ProposeRoute(B, view.version, 1, 0, 0, ((100, 0, 200),))
+    assert table.execute(step, view.time_ms).robots == absent
+    for name in absent:
+        floor.fleet.floor.bodies.remove(floor.fleet.robots[name].body)
+        assert floor.request(B, ops.ClearRobot(name)).status is Status.DECIDED
+    floor.arrive(B)
+
+
+def test_routes_are_refused_until_all_robots_have_their_format():
+    def old(config):
+        off = config.having(replace(config.of(SiteSettings), right_of_way=False))
+        return replace(off, format_max=20) if config.robot == C else config
+
+    floor = Floor(old)
+    floor.swarm.put(A, TaskRequest(0, AddTask(Task('near', 4.0, 4.8)), '', 5 * SECOND))
+    floor.swarm.run(30)
+    assert 'format 21' in floor.fleet.robots[A].worker.refusal(floor.world.now_ns).text
+    assert 'format 21' in floor.request(A, AREA).reason and not floor.rows()
+    assert floor.state().tasks.records()[0].status is TaskStatus.DONE
+    assert any('site.right_of_way is false' in each.text for each in floor.fleet.findings())
+
+    # A leader that has right of way off still writes the progress of the others.
+    floor.world.configure(C, lambda config: replace(config, format_max=0))
+    floor.fleet.power_off(C)
+    floor.fleet.power_on(C)
+    floor.fleet.floor.bodies.remove(floor.fleet.robots[C].body)
+    while (leader := floor.swarm.run_until_led()) != C:
+        floor.world.stall(leader)
+        floor.swarm.run(4)
+        floor.world.resume(leader)
+        floor.swarm.run(1)
+    floor.send(A, B)
+    floor.arrive(A, B)
+    assert 'is off' in floor.request(C, AREA).reason
+
+
+def test_searches_run_in_a_thread():
+    floor = Floor()
+    floor.send(A)
+    floor.run(20, lambda: floor.driven() > 1)
+    job, results = floor.of(messages.RouteSearch)[-1], SimpleQueue()
+    inline = searches.search(floor.site, job)
+
+    def put(result):
+        results.put((result, threading.current_thread()))
+
+    with closing(searches.RouteSearches(floor.site, put, results.put)) as thread:
+        thread.start(job)
+        result, where = results.get(timeout=60)
+        assert result == inline and where is not threading.current_thread()
+        thread.start(replace(job, view=None))
+        assert isinstance(results.get(timeout=60), AttributeError)
