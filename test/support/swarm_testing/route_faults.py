@@ -12,7 +12,7 @@ import numpy as np
 
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent import RoutePhase
-from swarm_consensus.features.routes.searches import planner_of
+from swarm_consensus.features.routes.protocol.planner import RoutePlanner
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid
 from swarm_consensus.features.site.locations import Location
@@ -55,11 +55,16 @@ def site_of(name):
     return Site(load_roadmap(FloorGrid(~free, CELL_M), RADIUS_M), 0.1, locations)
 
 
+@cache
+def planner_of(site):
+    return RoutePlanner(site.roadmap, [each.point for each in site.locations])
+
+
 class ModelledRouteWorld(RouteWorld):
     """Adds to the modelled log what `RuntimeRouteWorld` offers besides."""
 
     def __init__(self, site, starts, **settings):
-        super().__init__(site.roadmap, starts, planner=planner_of(site), **settings)
+        super().__init__(site.roadmap, starts, **settings)
 
     @property
     def view(self):
@@ -90,7 +95,14 @@ class FaultRun:
         spots = [self.points[each] for each in planner_of(site).spots]
         self.goals = [each.point for each in site.locations] * 2 + random.sample(spots, 2)
         speeds = [random.choice((0.4, 0.7, 1.0, 1.5)) for _ in starts]
-        self.world = world_class(site, starts, seed=seed, speeds=speeds, next_task=self._next_task)
+        self.world = world_class(
+            site,
+            starts,
+            planner=planner_of(site),
+            seed=seed,
+            speeds=speeds,
+            next_task=self._next_task,
+        )
         self.world.on_arrive.append(self._arrived)
         self.robots, self.faulty = self.world.robots, True
         self.checker.carried.update(each.name for each in self.robots)

@@ -10,7 +10,6 @@ from swarm_consensus.core.runtime_types.events import StatusReport
 from swarm_consensus.features.routes import messages
 from swarm_consensus.features.routes.protocol.agent import RoutePhase
 from swarm_consensus.features.routes.protocol.table import RouteTable
-from swarm_consensus.features.routes.searches import search
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.simulation.network import Faults
 from swarm_testing.transport_world import COARSE, TICK_S
@@ -44,11 +43,11 @@ class _Body:
 class RuntimeRouteWorld:
     """All robots are voters. They take a snapshot every few entries and keep no older log."""
 
-    def __init__(self, site, starts, *, seed, speeds, next_task):
+    def __init__(self, site, starts, *, planner, seed, speeds, next_task):
         settings = SiteSettings(map='generated', right_of_way=True, built=site)
         log = {'snapshot_entries': 20, 'trailing_entries': 2}
         self._swarm = Swarm(len(starts), seed, crowd=True, site=settings, **log, **COARSE)
-        self._site, self._world, self._numbers = site, self._swarm.world, count(1)
+        self._planner, self._world, self._numbers = planner, self._swarm.world, count(1)
         bodies = zip(self._swarm.robots, starts, speeds, strict=True)
         self.robots = [_Body(index, *each) for index, each in enumerate(bodies)]
         self._named = {each.name: each for each in self.robots}
@@ -142,7 +141,8 @@ class RuntimeRouteWorld:
                 elif isinstance(output, StatusReport) and output.status.leader == name:
                     self._leader = name
                 elif isinstance(output, messages.RouteSearch):
-                    self._world.put(name, search(self._site, output))
+                    plan = self._planner.plan(output.view, output.query)
+                    self._world.put(name, messages.RouteSearched(output.ticket, plan))
 
     def _tick(self, robot):
         if self.now >= robot.stalled:
