@@ -4,6 +4,7 @@ import asyncio
 import json
 import os
 import sys
+import time
 
 from swarm_testing.commands import swarm
 from swarm_testing.doctor_fleet import Fleet
@@ -68,8 +69,11 @@ def test_operator_closes_reopens_and_clears(processes, tmp_path, repository, mon
             monkeypatch.setattr(sys.stdin, 'readline', lambda answer=answer: answer)
             assert swarm('routes', 'clear', 'robot_1', *ROBOT)[0] == code
         assert swarm('routes', *ROBOT)[1] == 'no robot holds floor\n'
-        code, out, errors = swarm('log', 'read', 'audit', '--json', *ROBOT)
-        assert code == 0, errors
+        # Audit records are written in the background.
+        out, deadline = '', time.monotonic() + WAIT_S
+        while 'clear_robot' not in out and time.monotonic() < deadline:
+            code, out, errors = swarm('log', 'read', 'audit', '--json', *ROBOT)
+            assert code == 0, errors
         records = [json.loads(line)['value'] for line in out.splitlines()]
         [record] = [each for each in records if each.get('rights') == ['clear_robot']]
         assert (record['station'], record['arguments']) == (OPERATOR, {'robot': 'robot_1'})
