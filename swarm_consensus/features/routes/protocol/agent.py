@@ -28,6 +28,7 @@ if TYPE_CHECKING:
     from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 
 Point = tuple[float, float]
+_Replacement = ops.ClaimFloor | ops.ProposeRoute | ops.YieldFloor
 
 HEARTBEAT_S = 1.0
 # A robot is at rest if its pose has stayed within the tolerance for this long.
@@ -36,9 +37,10 @@ REST_S = 1.0
 LINGER_S = 1.0
 # A robot that holds fewer steps than AHEAD looks for a faster route at this interval.
 IMPROVE_S, GAIN_S, AHEAD = 2.0, 2.0, 2
-RETRY_S, RETRY_MAX_S = 0.5, 8.0
+RETRY_S, RETRY_MAX_S, REFUSALS_MAX, SLOT_S = 0.5, 8.0, 10, 0.02
 BLOCKED_MS = 30_000
-HORIZON_MM = 3000
+# A robot holds what it drives in this time. More floor would delay others when it stalls.
+HORIZON_S, HORIZON_MIN_M = 2.0, 1.4
 
 
 class RoutePhase(IntEnum):
@@ -67,7 +69,7 @@ class AgentStatus:
 
 @dataclass(frozen=True)
 class Propose:
-    """Propose an operation, and answer once with `on_result`."""
+    """Propose an operation, and answer once with `on_result`. Ticket 0 needs no answer."""
 
     ticket: int
     operation: ops.RouteOperation
@@ -117,7 +119,7 @@ class RouteAgent:
         self.due = 0.0
         self._planner, self._random = planner, random
         self._clearance, self._graph, self._tolerance = clearance, graph, tolerance * 1000
-        self._now, self._ticket = 0.0, random.getrandbits(48)
+        self._now, self._changed, self._ticket = 0.0, 0.0, random.getrandbits(48)
         self._view: RouteView | None = None
         self._effects: list[AgentEffect] = []
         self._pose: ops.Spot | None = None
@@ -168,7 +170,7 @@ class RouteAgent:
             a, b = tracker.points[tracker.reached : tracker.reached + 2]
             name = 'blocked_{}_{}_{}_{}'.format(*min(a, b), *max(a, b))
             closure = ops.FloorClosure(name, a, b, False, self.robot, 'the robot made no progress')
-            self._send(ops.CloseFloor(closure, BLOCKED_MS))
+            self._effects.append(Propose(0, ops.CloseFloor(closure, BLOCKED_MS)))
             self._leave_route()
 
     def on_plan(self, ticket: int, plan: PlannedRoute | NoRoute) -> None:
@@ -211,13 +213,15 @@ class RouteAgent:
             # A stale proposal can be the duplicate of one that was committed.
             del self._proposed[ticket]
         self._refusals += 1
-        if result.status == ops.RouteStatus.INVALID:
+        if result.status == ops.RouteStatus.INVALID or self._refusals > REFUSALS_MAX:
             self._back_off()
-        else:
-            self._retry = self._now + self._random.uniform(0, RETRY_S) * (self._refusals > 1)
+        elif self._view and (self._refusals > 1 or result.status == ops.RouteStatus.BUSY):
+            # Many robots may have received their goals at once.
+            self._retry = self._now + self._random.uniform(0, SLOT_S * len(self._view.routes))
 
     def step(self, now: float, view: RouteView) -> list[AgentEffect]:
         """Act on the inputs so far and on this robot's replica of the table."""
+        self._changed = self._changed if view is self._view else now
         self._now, self._view = now, view
         row = view.routes.get(self.robot)
         if (row.id if row else None) != self._id:
@@ -306,8 +310,9 @@ class RouteAgent:
             near.append((nearest(at, row.points[row.reached : row.held + 1]), self._tolerance))
         at = next((each for each, limit in near if math.dist(each, at) <= limit), at)
         self._ticket += 1
+        horizon = round(1000 * max(HORIZON_MIN_M, HORIZON_S * self.speed))
         claim = ops.ClaimFloor(
-            self.robot, view.version, self._ticket, at, self._clearance, HORIZON_MM, self._graph
+            self.robot, view.version, self._ticket, at, self._clearance, horizon, self._graph
         )
         self._optional = False
         self._replace(claim, -1)
@@ -318,15 +323,15 @@ class RouteAgent:
         tracker.points = row.points
         if not (self._proposed or (self._query and not self._optional)):
             tracker.extend(row.held)
-        if periodic:
-            askers = tuple(in_the_way(view, self.robot))
+        if periodic or self._askers:
+            askers = in_the_way(view, self.robot)
             if not set(askers) <= set(self._askers):
                 self._retry, self._backoff = 0.0, RETRY_S
             self._askers = askers
-        if not row.conflicts and self._is_free(view):
+        if not (row.conflicts or row.lost) and self._is_free(view):
             self._consider(row, tracker)
         if periodic and row.wanted != self._wanted and self._awaited is None:
-            self._send(ops.WantFloor(self.robot, view.version, self._wanted))
+            self._effects.append(Propose(0, ops.WantFloor(self.robot, view.version, self._wanted)))
         if row.paused and self._serves != self._order:
             self._onward |= bool(self._failure) or (
                 not self._goal and now >= self._ordered + LINGER_S
@@ -341,13 +346,9 @@ class RouteAgent:
         return tuple((x / 1000, y / 1000) for x, y in ahead)
 
     def _consider(self, row: RobotRoute, tracker: PathTracker) -> None:
-        """Ask for a plan if the route does not serve, or if the robot has waited for a while."""
+        """Ask for a plan if the route does not serve, or if the robot must wait."""
         goal, self._optional = self._goal, False
-        if self._askers and self._view:
-            self._askers = tuple(in_the_way(self._view, self.robot))
         must = bool(self._proposed or self._askers) or row.cut
-        if row.lost:
-            return
         failed = self._failure and self._failure.reason == NoRouteReason.UNREACHABLE
         if not goal or self._park_next or failed:
             goal, self._park_next = None, False
@@ -357,7 +358,7 @@ class RouteAgent:
                     self._back_off()
                 return
         elif self._has_route() and not must:
-            if self._now < self._improve or row.held >= min(self._stop, tracker.reached + AHEAD):
+            if self._now < self._improve or row.held >= min(self._stop, row.reached + AHEAD):
                 return
             self._optional, self._improve = True, self._now + IMPROVE_S
         self._ticket += 1
@@ -371,6 +372,7 @@ class RouteAgent:
             keep=tracker.offered - tracker.reached,
             tag=self._ticket,
             gain_s=GAIN_S * self._optional,
+            age_s=self._now - self._changed,
             last=self._refusals >= 2 and not self._optional,
         )
         self._effects.append(PlanWanted(self._ticket, self._query))
@@ -386,14 +388,7 @@ class RouteAgent:
         self._retry = self._now + self._backoff * self._random.uniform(0.75, 1.25)
         self._backoff = min(2 * self._backoff, RETRY_MAX_S)
 
-    def _replace(
-        self, operation: ops.RobotOperation, start: int, order: int = 0, stop: int = 0
-    ) -> None:
-        assert not isinstance(operation, ops.WantFloor)
+    def _replace(self, operation: _Replacement, start: int, order: int = 0, stop: int = 0) -> None:
         self._awaited = operation.tag
         self._proposed[operation.tag] = start, order, stop
         self._effects.append(Propose(operation.tag, operation))
-
-    def _send(self, operation: ops.RouteOperation) -> None:
-        """Propose an operation whose outcome does not matter."""
-        self._effects.append(Propose(0, operation))

@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from swarm_consensus.features.routes.protocol.operations import (
     LoseRobot,
     ReportProgress,
     RouteOperation,
     RouteProgress,
 )
-
-if TYPE_CHECKING:
-    from swarm_consensus.features.routes.protocol.view import RouteView
+from swarm_consensus.features.routes.protocol.view import RouteView
 
 BATCH_S = 0.25
 SILENCE_S = 5.0

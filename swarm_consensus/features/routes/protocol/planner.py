@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from dataclasses import replace
 from itertools import accumulate, pairwise
 import math
 
@@ -89,7 +90,8 @@ class _Plan:
         to_goal = [] if goal is None else self._remaining(self._entries[goal], weights)
         if goal is not None and (to_goal[start] == math.inf or self._part(goal) in self._closed):
             return self._blocked(self._entries[goal])
-        times = Timetable(self._graph, self._view, self._query.robot, self._planner.pause)
+        view = replace(self._view, time_ms=self._view.time_ms + round(self._query.age_s * 1000))
+        times = Timetable(self._graph, view, self._query.robot, self._planner.pause)
         search = IntervalSearch(
             times, self._links, self._part, self._closed, self._speed, self._planner.pause
         )

@@ -28,6 +28,7 @@ class RouteQuery:
     pause: bool = True
     last: bool = False
     gain_s: float = 0.0
+    age_s: float = 0.0  # Since the view changed; its time stands still while all robots wait.
 
 
 @value

@@ -243,3 +243,14 @@ def test_claim_is_within_half_the_margin_of_the_body(off, claimed):
     world.on_apply.append(lambda operation, _: claims.append(operation))
     world.run(2)
     assert claims[0].at == (round((x + claimed) * 1000), round(y * 1000))
+
+
+def test_waiting_robot_keeps_its_route_if_no_other_is_faster():
+    world = fleet(cell(14, 2), EAST)
+    world.send(0, DEAD_END, work=30)
+    world.run(3).send(1, DEAD_END)
+    before = world.run(12).entries['ProposeRoute']
+    world.run(30)
+    assert world.robots[1].agent.status.waits_for == ('robot_0',)
+    assert world.plans['STAY'] > 5
+    assert world.entries['ProposeRoute'] == before
