@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from contextlib import closing
 from dataclasses import replace
+import math
 from pathlib import Path
 from queue import SimpleQueue
 import threading
@@ -81,7 +82,8 @@ class Floor:
                 if robot.body.velocity[0]:
                     row, (x, y, _) = self.rows()[name], robot.body.estimate
                     held = row.points[row.reached : row.held + 1]
-                    assert nearest((x * 1000, y * 1000), held)[0] < 200
+                    at = x * 1000, y * 1000
+                    assert math.dist(at, nearest(at, held)) < 200
         assert not until, {name: self.held(name) for name in ROBOTS}
 
     def send(self, *robots, goals=ACROSS):
