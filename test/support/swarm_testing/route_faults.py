@@ -104,6 +104,8 @@ class FaultRun:
             next_task=self._next_task,
         )
         self.world.on_arrive.append(self._arrived)
+        if isinstance(self.world, RouteWorld):
+            self.world.on_apply.append(self._check_order)
         self.robots, self.faulty = self.world.robots, True
         self.checker.carried.update(each.name for each in self.robots)
         self._claiming = set(self.checker.carried)
@@ -232,15 +234,7 @@ class FaultRun:
                 checker.carried.discard(name)
         checker.check_told(bodies, {name: path for name, (path, _) in told.items()})
         checker.check_table(bodies, held, {n: r.conflicts for n, r in view.routes.items()})
-        shape = [(r.id, len(r.points), r.conflicts) for r in view.routes.values()]
-        if shape != self._shape:
-            self._shape = shape
-            routes = {
-                n: (_metres(r.points), r.reached, r.conflicts) for n, r in view.routes.items()
-            }
-            checker.check_order(routes, view.all_waits())
-            self.seen['lost'] += any(each.lost for each in view.routes.values())
-            self.seen['cleared'] = int(view.cleared > 0)
+        self._check_order()
         for robot in self.robots:
             # A person resolves a conflict that lasts, by moving the robot that was put there.
             stuck = told[robot.name][1] == RoutePhase.CONFLICT and robot.name in checker.carried
@@ -248,6 +242,18 @@ class FaultRun:
             if self._conflicts[robot.name] >= 5:
                 self.seen['conflict'] += 1
                 self._carry(robot, [*held.values(), *((at,) for at in bodies.values())])
+
+    def _check_order(self, *_):
+        view = self.world.view
+        shape = [(r.id, len(r.points), r.conflicts) for r in view.routes.values()]
+        if shape != self._shape:
+            self._shape = shape
+            routes = {
+                n: (_metres(r.points), r.reached, r.conflicts) for n, r in view.routes.items()
+            }
+            self.checker.check_order(routes, view.all_waits())
+            self.seen['lost'] += any(each.lost for each in view.routes.values())
+            self.seen['cleared'] = int(view.cleared > 0)
 
 
 def _metres(points):

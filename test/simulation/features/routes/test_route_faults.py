@@ -1,0 +1,92 @@
+"""Right of way through faults, judged by a checker that is independent of the protocol."""
+
+from __future__ import annotations
+
+import re
+
+import numpy as np
+import pytest
+from swarm_testing.route_checker import RouteChecker
+from swarm_testing.route_faults import FAULTS, run_seeds
+from swarm_testing.route_runtimes import RuntimeRouteWorld
+
+from swarm_consensus.features.routes.protocol import holding
+from swarm_consensus.features.routes.protocol import operations as ops
+from swarm_consensus.features.routes.protocol.agent_leader import ProgressBatcher
+from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker
+from swarm_consensus.features.routes.protocol.table import RouteTable
+
+
+def test_promise_holds_with_a_modelled_log():
+    assert run_seeds(range(8)).keys() >= {*FAULTS, 'lost', 'cleared', 'arrival'}
+
+
+def test_promise_holds_on_real_runtimes():
+    assert run_seeds(range(1), RuntimeRouteWorld)['arrival']
+
+
+@pytest.mark.parametrize('first', range(0, 500, 125))
+def test_five_hundred_seeds(first):
+    assert run_seeds(range(first, first + 125)).keys() >= {'lost', 'cleared', 'conflict'}
+
+
+@pytest.mark.parametrize('first', (0, 25))
+def test_fifty_seeds_on_real_runtimes(first):
+    assert run_seeds(range(first, first + 25), RuntimeRouteWorld).keys() >= {'lost', 'cleared'}
+
+
+def is_found(monkeypatch, pattern):
+    """Return whether one of many seeds fails with a message; none waits for its goals."""
+    monkeypatch.setattr('swarm_testing.route_faults.PATIENCE_S', 0)
+    for seed in range(100):
+        try:
+            run_seeds([seed])
+        except AssertionError as error:
+            if re.search(pattern, str(error)):
+                return True
+    return False
+
+
+def test_checker_finds_a_timeout_that_frees_floor(monkeypatch):
+    def execute(table, operation, time_ms, original=RouteTable.execute):
+        if isinstance(operation, ops.LoseRobot):
+            operation = ops.ClearRobot(operation.robot, force=True)
+        return original(table, operation, time_ms)
+
+    monkeypatch.setattr(RouteTable, 'execute', execute)
+    # The missing row is obvious, so require a consequence for the bodies.
+    monkeypatch.setattr(RouteChecker, 'check_table', lambda *_: None)
+    assert is_found(monkeypatch, 'floor under|overlaps|touch')
+
+
+def test_checker_finds_routes_that_wait_in_a_circle(monkeypatch):
+    def order(pairs, behind, *rest, original=holding.StepPairs.order):
+        # Each robot lets the other go first on floor that neither holds or stays on.
+        free = ~(pairs.i_hold | pairs.they_hold | pairs.i_stay | pairs.they_stay)
+        return np.hstack((original(pairs, behind, *rest), original(pairs, ~behind, free)))
+
+    monkeypatch.setattr(holding.StepPairs, 'order', order)
+    monkeypatch.setattr(holding, 'is_circular', lambda steps, order: False)
+    assert is_found(monkeypatch, 'in a circle')
+
+
+def test_checker_finds_a_robot_that_drives_one_step_too_far(monkeypatch):
+    def extend(tracker, limit, original=PathTracker.extend):
+        original(tracker, min(limit + 1, len(tracker.points) - 1))
+
+    monkeypatch.setattr(PathTracker, 'extend', extend)
+    assert is_found(monkeypatch, 'outside what it holds|overlaps|floor under')
+
+
+def test_checker_finds_a_lost_robot_that_never_continues(monkeypatch):
+    def step(batcher, now, view, original=ProgressBatcher.step):
+        batcher._reports = {
+            name: report
+            for name, report in batcher._reports.items()
+            if name in view.routes and not view.routes[name].lost
+        }
+        return original(batcher, now, view)
+
+    monkeypatch.setattr(ProgressBatcher, 'step', step)
+    with pytest.raises(AssertionError, match='goals are not reached'):
+        run_seeds(range(40))
