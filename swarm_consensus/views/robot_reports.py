@@ -225,8 +225,10 @@ class RobotReports:
         namespace, _, short = node.rpartition('/')
         reports = self._of(namespace)
         reports.end_warnings(name)
-        # The findings of an older consensus_node follow from its swarm status.
-        faulty = level != OK and not part.startswith('swarm ')
+        # The findings of an older consensus_node follow from its swarm status. A worker that takes
+        # no tasks during a fleet stop has no problem.
+        stopped = part == 'worker' and level == WARN and bool(reports.stops)
+        faulty = level != OK and not part.startswith('swarm ') and not stopped
         found = status_findings(short, part, message, values.get('findings', '')) if faulty else ()
         reports.add_findings(short, part, found, now_s)
         if level != OK:

@@ -54,10 +54,18 @@ def _explains(cause: Finding, other: Finding) -> bool:
     if (cause.code, other.code) == ('release-too-old', 'settings-not-compared'):
         return set(other.robots) <= set(cause.text.replace(',', ' ').split())
     if (cause.code, other.code) == ('worker-paused', 'node-problem'):
-        _, refuses, reason = other.identity[1].partition(': takes no tasks: ')
-        return bool(refuses) and cause.identity[1].endswith(reason)
+        return _same_refusal(other, cause)
+    if (cause.code, other.code) == ('transform-missing', 'worker-paused'):
+        return _same_refusal(cause, other)
+    if (cause.code, other.code) == ('worker-suspect', 'node-problem'):
+        return 'takes no tasks: it leaves tasks to others' in other.text
     if cause.code in _QUOTING and other.code in _QUOTING:
         order = list(_QUOTING)
         one, two = (x.identity[1].split(': ', _QUOTING[x.code])[-1] for x in (cause, other))
         return order.index(cause.code) < order.index(other.code) and one == two
     return other.code in _SYMPTOMS.get(cause.code, ())
+
+
+def _same_refusal(warning: Finding, pause: Finding) -> bool:
+    _, refuses, reason = warning.identity[1].partition('takes no tasks: ')
+    return bool(refuses) and pause.identity[1].endswith(reason)

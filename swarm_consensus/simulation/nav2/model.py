@@ -113,7 +113,7 @@ class Nav2Model:
         return True
 
     def restart_goal(self) -> None:
-        """Start the active goal anew, after the clock was reset."""
+        """Restart the active goal, after the clock was reset."""
         if self.goal is not None:
             self._tree, self.course = self._navigate(), None
 

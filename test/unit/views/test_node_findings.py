@@ -34,6 +34,14 @@ def test_a_status_with_invalid_findings_is_shown_by_its_message() -> None:
     assert reports.findings('/r1', 0) == [Finding('node-problem', 'lidar: motor: too hot')]
 
 
+def test_a_worker_held_by_a_fleet_stop_is_no_finding_unless_it_keeps_moving() -> None:
+    reports = RobotReports()
+    for stops, level, count in ((['r1:1#1'], WARN, 0), (['r1:1#1'], ERROR, 1), ([], WARN, 1)):
+        reports.add_hold('/r1', stops, 'held')
+        reports.add_status('/r1/nav_worker: worker', level, 'any text', {'task': ''}, 0)
+        assert len(reports.findings('/r1', 0)) == count
+
+
 def test_a_node_is_silent_only_while_other_diagnostics_arrive() -> None:
     reports = RobotReports()
     reports.add_status(DETECTION, OK, 'fine', {}, 0)

@@ -43,10 +43,10 @@ class MissionFindings:
             row = max(failed, key=lambda each: each.ended)
             end = row.history[-1].event
             why = f'{end.kind}: {end.message}' if isinstance(end, MissionFailed) else ''
+            why = why.partition('\n')[0][:200]
             yield Finding(
                 'mission-failed',
-                f"mission '{row.mission}' failed: {why.partition(chr(10))[0][:200]}"
-                + and_more(len(failed), 'mission'),
+                f"mission '{row.mission}' failed: {why}" + and_more(len(failed), 'mission'),
                 'see `swarm missions show`; then run `swarm acknowledge mission-failed`',
                 shared=True,
                 event=row.ended,

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 import time
-from typing import Any, Protocol
+from typing import Any
 import uuid
 
 from action_msgs.msg import GoalStatus
@@ -36,20 +36,6 @@ _ENDS = {
 }
 
 
-class WorkCall(Protocol):
-    """A call in progress."""
-
-    @property
-    def over(self) -> bool:
-        """Whether the call has ended."""
-
-    def cancel(self) -> None:
-        """Request cancellation; safe to call repeatedly."""
-
-    def look(self) -> None:
-        """Check whether the call is still in progress; call this periodically."""
-
-
 class ServerPresence:
     """
     The availability of a server according to discovery.
@@ -70,21 +56,40 @@ class ServerPresence:
         return now_s - self._seen_s < AWAY_S
 
 
-class ActionCall:
+class WorkCall:
+    """A call in progress; `told` is called with the outcome and the server's reason."""
+
+    def __init__(self, presence: ServerPresence, told: Told) -> None:
+        self.over = False
+        self._presence = presence
+        self._told = told
+
+    def cancel(self) -> None:
+        """Request cancellation, if the call supports it; safe to call repeatedly."""
+
+    def look(self) -> None:
+        """Check whether the call is still in progress; call this periodically."""
+        if not self._presence.there:
+            self._end(CallEnd.LOST, '')
+
+    def _end(self, end: CallEnd, reason: str) -> None:
+        if not self.over:
+            self.over = True
+            self._told(end, reason)
+
+
+class ActionCall(WorkCall):
     """
     An action goal from sending to result; create it in the executor thread.
 
-    :param told: called with the outcome and the server's reason.
     :ivar goal_id: id of the goal.
     :ivar error: `error_code` and `error_msg` of the result; 0 and '' if it has none.
     """
 
     def __init__(self, client: GoalClient, presence: ServerPresence, goal: Any, told: Told) -> None:
+        super().__init__(presence, told)
         self.error = 0, ''
-        self.over = False
         self._client = client
-        self._presence = presence
-        self._told = told
         self._cancelled = self._accepted = False
         self._sent_s = self._asked_s = time.monotonic()
         self.goal_id = uuid.uuid4().bytes
@@ -96,12 +101,11 @@ class ActionCall:
         self._client.cancel(self.goal_id)
 
     def look(self) -> None:
+        super().look()
         if self.over:
             return
         now_s = time.monotonic()
-        if not self._presence.there:
-            self._end(CallEnd.LOST, '')
-        elif not self._accepted:
+        if not self._accepted:
             if now_s - self._sent_s > ANSWER_S:
                 self._end(CallEnd.LOST, 'it has neither accepted nor rejected the goal')
         elif now_s - self._asked_s > max(RENEW_S, RENEW_SHARE * (now_s - self._sent_s)):
@@ -128,13 +132,8 @@ class ActionCall:
         self.error = getattr(result, 'error_code', 0), getattr(result, 'error_msg', '')
         self._end(_ENDS.get(response.status, CallEnd.LOST), error_text(*self.error))
 
-    def _end(self, end: CallEnd, reason: str) -> None:
-        if not self.over:
-            self.over = True
-            self._told(end, reason)
 
-
-class WorkServiceCall:
+class WorkServiceCall(WorkCall):
     """
     A service request. It cannot be cancelled, and ends with its response.
 
@@ -142,25 +141,11 @@ class WorkServiceCall:
     """
 
     def __init__(self, client: Client, presence: ServerPresence, request: Any, told: Told) -> None:
-        self.over = False
-        self._presence = presence
-        self._told = told
+        super().__init__(presence, told)
         client.call_async(request).add_done_callback(self._answered)
-
-    def cancel(self) -> None:
-        pass
-
-    def look(self) -> None:
-        if not self._presence.there:
-            self._end(CallEnd.LOST, '')
 
     def _answered(self, future: Any) -> None:
         response = future.result()
         well = getattr(response, 'success', True)
         reason = str(getattr(response, 'message', ''))
         self._end(CallEnd.SUCCEEDED if well else CallEnd.ABORTED, '' if well else reason)
-
-    def _end(self, end: CallEnd, reason: str) -> None:
-        if not self.over:
-            self.over = True
-            self._told(end, reason)

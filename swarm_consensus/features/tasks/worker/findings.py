@@ -1,4 +1,4 @@
-"""Findings of a worker that no pause shows. This module needs no ROS."""
+"""The findings of a worker that is not paused. This module needs no ROS."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from swarm_consensus.features.tasks.protocol.execution.worker_core import Worker
 
 
 def worker_findings(core: WorkerCore, now_ns: int) -> list[Finding]:
-    """Return the present findings of a worker."""
+    """Return the current findings of a worker."""
     stalled_s = core.stalled_s(now_ns)
     text = f'the robot has not moved in {stalled_s} s of navigation'
     fix = 'check its lidar, its motors and its surroundings'

@@ -32,7 +32,7 @@ class GoalClient:
         self._feedback = node.create_subscription(
             kind.Impl.FeedbackMessage, f'{prefix}/feedback', lambda _: None, NEWEST
         )
-        # rclpy has no public way to keep a subscription from the executor.
+        # rclpy has no public way to hide a subscription from the executor.
         node._subscriptions.remove(self._feedback)
 
     def server_is_ready(self) -> bool:

@@ -215,11 +215,11 @@ class NavWorker(ManagedNode):
         """Poll all state that can change without notification."""
         assert self._navigator is not None
         self._navigator.look()
-        if self._run is not None:
-            for call in self._run.calls:
-                call.look()
         if self._run is None:
             self._step()
+        else:
+            for call in self._run.calls:
+                call.look()
         if self._core.gate_hold or self._holding:
             self._hold_gate()
         if self._active_s == math.inf:

@@ -112,7 +112,9 @@ class Navigator:
 
     def _poll_state(self) -> None:
         if not self._state.service_is_ready():
-            self._active, self._silent_polls = None, 0
+            # An action that has just vanished still counts as present, so it keeps its state.
+            if self._client.server_is_ready() or not self._presence.there:
+                self._active, self._silent_polls = None, 0
             return
         self._silent_polls += 1
         if len(self._polls) >= POLLS_OPEN:

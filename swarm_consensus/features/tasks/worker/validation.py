@@ -22,14 +22,8 @@ from swarm_consensus.features.tasks.worker.works import (
 )
 
 # Arguments of the right types, to try the fields before there is a task.
-_SAMPLE = dict.fromkeys(ARGUMENTS, 1.0) | {
-    'task': '',
-    'group': '',
-    'order': 1,
-    'data': '',
-    'step': '',
-    'location': '',
-}
+_TEXTS = ('task', 'group', 'data', 'step', 'location')
+_SAMPLE = {name: '' if name in _TEXTS else 1.0 for name in ARGUMENTS} | {'order': 1}
 
 
 def validate_worker(values: Mapping[str, Any]) -> tuple[Work, ...]:

@@ -28,8 +28,9 @@ from swarm_consensus.srv import CancelTask
 
 # Any service type with a string field for the task name works here.
 WORKS = ['grip=service:grip:swarm_consensus/srv/CancelTask {task: $task}']
-# Navigator faults of each robot, one per goal; later goals succeed.
-FAULTS = (['rejects', 'lies'], ['aborts', 'dead'], ['', 'aborts'])
+# Navigator faults of each robot, one per goal; later goals succeed. Each robot has one setback
+# (after `lies`, the goal is only resent), since more would suspend it for 30 s or longer.
+FAULTS = (['rejects', 'lies'], ['dead', 'lies'], ['aborts', ''])
 FAR_M = 30.0
 
 
@@ -180,7 +181,7 @@ def test_each_task_runs_once_despite_navigator_faults_and_process_kills(
             await done(client, hall, near)
             # Each robot has had its first fault, and those that failed a second one.
             assert sum(len(each.faults) for each in hall.navigators.values()) <= 3
-            # Its faults may have made a robot suspect.
+            # On a slow machine, further hand-backs may have made a robot suspect.
             await until(lambda: all_eligible(client))
             # The tasks are far enough away that each robot drives for a while; one robot gets two.
             far = [f'far_{number}' for number in range(4)]

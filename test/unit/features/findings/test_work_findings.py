@@ -148,6 +148,24 @@ def test_a_pause_explains_the_same_warning_of_the_worker_node(reason, count):
     assert len(list(without_symptoms([paused, node]))) == count
 
 
+@pytest.mark.parametrize(
+    ('cause', 'symptom', 'reason'),
+    [
+        ('transform-missing', 'worker-paused', 'its transform is 31.5 s old'),
+        ('worker-suspect', 'node-problem', 'it leaves tasks to others for a moment: no path'),
+    ],
+)
+def test_a_worker_with_one_problem_has_one_finding(cause, symptom, reason):
+    texts = {
+        'transform-missing': f'takes no tasks: {reason}',
+        'worker-paused': f'the worker is paused for over 30 s: {reason}',
+        'worker-suspect': 'the robot is suspect',
+        'node-problem': f'nav_worker: worker: takes no tasks: {reason}',
+    }
+    found = [Finding(code, texts[code], robots=('r1',)) for code in (cause, symptom)]
+    assert [each.code for each in without_symptoms(found)] == [cause]
+
+
 def test_a_robot_without_a_quorum_does_not_report_its_stale_state():
     fleet = Fleet()
     fleet.begin('r1', 'm', 'fail')

@@ -29,7 +29,7 @@ CONFIRM_NS = 2 * SECOND
 ROLL_OUT_NS = 2 * SECOND
 # Recoveries extend the stuck timeout up to this factor, since a behaviour tree may retry forever.
 RECOVERY_FACTOR = 10
-# Nav2 may report success at its previous goal, so a goal is sent again this often.
+# Nav2 may report success at its previous goal, so a goal is resent up to this many times.
 RESENDS_MAX = 2
 
 

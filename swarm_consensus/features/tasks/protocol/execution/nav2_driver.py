@@ -48,7 +48,7 @@ REFUSED = 'it aborted at once; is another navigator active, or a transform or it
 INTERRUPTED = 'it aborted without an error code, as Nav2 does when it is stopped or paused'
 NAME = 'navigate_to_pose'
 # Retry interval for cancelling the goals of an earlier worker.
-AGAIN_NS = 3 * SECOND
+CLEAR_RETRY_NS = 3 * SECOND
 # Time allowed for the navigator to end a goal after receiving the next one.
 REPLACE_NS = 3 * SECOND
 # A navigator without a lifecycle state counts as inactive for this long after it rejected a goal.
@@ -117,7 +117,7 @@ class Nav2Driver:
                 self._port.cancel(goal)
                 self.ended(now_ns, goal, CallEnd.LOST)
         elif not self._cleared and now_ns >= self._clear_ns:
-            self._clear_ns = now_ns + AGAIN_NS
+            self._clear_ns = now_ns + CLEAR_RETRY_NS
             self._port.cancel_all()
 
     def cleared(self) -> None:

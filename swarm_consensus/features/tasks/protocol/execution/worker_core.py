@@ -32,7 +32,7 @@ TAKEN_OVER = 'another client has sent the robot a navigation goal'
 RUNAWAY = 'the robot moved on after its navigation goal was cancelled or lost'
 # Age of a moving object's place on arrival, and the longest interval between two of its places.
 PLACE_LAG_NS, PLACE_PERIOD_NS = SECOND // 2, 5 * SECOND // 2
-# A robot is reported after it has had goals for this long without moving, and stays so for a while.
+# Time with goals but without movement until a robot is reported, and how long the report is kept.
 STALL_NS, STALL_KEPT_NS = 30 * SECOND, 120 * SECOND
 
 
@@ -267,7 +267,7 @@ class WorkerCore:
         elif not run.stopped:
             self.duty.went_wrong(now_ns, result.reason)
         elif not isinstance(self.located, str):
-            # The swarm has a better reason.
+            # The reason of the stop order is more specific.
             return replace(result, reason='')
         if isinstance(self.located, str):
             reason = f'{result.reason}; the robot was not seen to stop: {self.located}'
