@@ -8,8 +8,8 @@ uint8 ABANDONED=4           # a person gave the transport up
 
 string task
 TaskPlace[] places          # one place, or the pickup and the destination of a transport
-uint8 priority              # reserved; 0
 uint8 load
 string carrier              # robot that has, or last had, the load; may be empty
 uint64 since                # log index at which `load` last changed
 bool cancelled              # the transport was cancelled while a robot had its load
+bool unconfirmed            # after a restore or a recovery, `load` may be out of date

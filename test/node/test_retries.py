@@ -31,7 +31,7 @@ READS = {
 }
 # These only call other methods of the client.
 COMPOSED = {'swarm.lock', 'swarm.election', 'swarm.log.consume', 'shared.consume', 'shared.append'}
-# These need a worker or an operator's key; their repetitions are tested with their features.
+# These need a worker or an operator's key; their retries are tested with their features.
 ELSEWHERE = {'swarm.tasks.serve', 'swarm.tasks.resolve', 'swarm.keys.commit'}
 # These need a site.
 ELSEWHERE |= {'swarm.routes.close', 'swarm.routes.reopen', 'swarm.routes.clear'}

@@ -243,7 +243,8 @@ class ReplicatedState:
             self._take_format()
 
     def new_generation(self) -> None:
-        """Tell the additional types of a restore or a recovery."""
+        """Mark what a restore or a recovery may have made out of date."""
+        self.tasks.new_generation()
         for state in self._further.values():
             state.new_generation()
 

@@ -37,6 +37,8 @@ class Location:
                 f'invalid location name {self.name[:80]!r}: use a letter, followed by up to 63 '
                 'letters, digits, `_`, `-` or `.`'
             )
+        if re.fullmatch(r'object_\d+', self.name):
+            raise ValueError(f'invalid location name {self.name!r}: it is the id of a map object')
         if not all(map(math.isfinite, (self.x, self.y, self.heading or 0.0))):
             raise ValueError(f'location "{self.name}" has a number that is not finite')
 

@@ -6,6 +6,7 @@ from typing import Any
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.site.locations import NO_SITE
 from swarm_consensus.features.site.settings import RECORDED, SiteSettings
 from swarm_consensus.msg import SiteLocation
@@ -43,14 +44,9 @@ class SiteServices(NodePart):
             return response
         response.status = int(Status.DECIDED)
         response.locations = [
-            SiteLocation(
-                name=each.name,
-                x=each.x,
-                y=each.y,
-                has_heading=each.heading is not None,
-                heading=each.heading or 0.0,
-                charger=each.charger,
+            to_message(
+                SiteLocation(), at, has_heading=at.heading is not None, heading=at.heading or 0.0
             )
-            for each in found
+            for at in found
         ]
         return response

@@ -6,11 +6,12 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 import math
 
+from swarm_consensus.features.site.graph.route_graph import blocked_edges
 from swarm_consensus.features.site.graph.survey import narrow_passages, unreachable_floor
 from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.site.site import Site
 
-_PASSAGES_SHOWN = 5
+_SHOWN_MAX = 5
 
 
 def location_problems(site: Site) -> Iterator[str]:
@@ -43,7 +44,7 @@ def location_problems(site: Site) -> Iterator[str]:
 def _misplaced(site: Site, location: Location) -> str:
     floor, radius, point = site.floor, site.robot_radius, location.point
     (row, column), (rows, columns) = floor.cell(point), floor.walls.shape
-    if not (0 <= row < rows and 0 <= column < columns):
+    if not floor.contains(point):
         corners = floor.point(0, 0), floor.point(rows - 1, columns - 1)
         return f'is outside the map, whose corners are {_at(corners[0])} and {_at(corners[1])}'
     if floor.walls[row, column]:
@@ -90,7 +91,7 @@ def example_points(site: Site) -> tuple[tuple[float, float], ...]:
 
 def site_summary(site: Site, robots: int) -> Iterator[str]:
     """Yield the size and capacity of the site, and the floor that robots cannot reach."""
-    floor, start = site.floor, start_of(site)
+    floor, radius, start = site.floor, site.robot_radius, start_of(site)
     height, width = (side * floor.resolution for side in floor.walls.shape)
     chargers = sum(each.charger for each in site.locations)
     yield (
@@ -105,10 +106,13 @@ def site_summary(site: Site, robots: int) -> Iterator[str]:
     yield f'the site can hold {len(spots)} robots, each on a parking spot; the fleet has {robots}'
     if robots > len(spots):
         yield 'warning: the fleet is too large for the site, so idle robots will block the others'
+    if site.route_graph and (edges := blocked_edges(site.route_graph.encode(), floor, radius)):
+        shown = ', '.join(f'{_at(a)} to {_at(b)}' for a, b in edges[:_SHOWN_MAX])
+        yield f'warning: edges of the route graph left out for lack of room: {len(edges)}; {shown}'
     passages = narrow_passages(site.roadmap, start)
-    for each in passages[:_PASSAGES_SHOWN]:
+    for each in passages[:_SHOWN_MAX]:
         yield f'warning: floor is cut off, because the {_passage(site, each.at, each.width)}'
-    if (more := len(passages) - _PASSAGES_SHOWN) > 0:
+    if (more := len(passages) - _SHOWN_MAX) > 0:
         yield f'warning: {more} more passages are too narrow; `swarm site` draws them'
 
 

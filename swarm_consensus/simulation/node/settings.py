@@ -38,13 +38,14 @@ def starts_from(values: Mapping[str, Value]) -> list[Pose]:
     """
     Return the start poses from the parameters, or an empty list if unset.
 
-    :raises ValueError: the number of poses does not match the number of robots, or a world without
-        a site has no objects.
+    :raises ValueError: the poses do not match the robots, or a value is valid only with a site.
     """
     given = SimulationSettings.from_values(values)
-    if not given.objects and not SiteSettings.from_values(values).map:
+    robots, starts, has_site = given.robots, given.starts, SiteSettings.from_values(values).map
+    if not (has_site or given.objects):
         raise ValueError('objects must be at least 1 without a site')
-    robots, starts = given.robots, given.starts
+    if not has_site and any(abs(each) > 10 for each in starts):
+        raise ValueError('starts must be between -10 and 10 without a site')
     if len(starts) not in (0, 3 * len(robots)):
         raise ValueError(
             f'starts has {len(starts)} numbers; give x, y and yaw of each of {len(robots)} robots'

@@ -119,8 +119,8 @@ class TransportWorld:
                 worker.tick()
             self.swarm.run(TICK_S)
 
-    def ask(self, operation):
-        self.world.put('r3', TaskRequest(0, operation, '', 2 * SECOND))
+    def ask(self, operation, request_id=''):
+        self.world.put('r3', TaskRequest(0, operation, request_id, 2 * SECOND))
         self.run(0.5)
         return self.swarm.outputs('r3', TaskResponse)[-1]
 

@@ -35,6 +35,8 @@ JUDGE = "judges: [{subject: sign, question: Which, endpoint: 'http://127.0.0.1:1
         ('worker: {type: nav2, works: [pick]}', "nav_worker: works: 'pick': write <capability>="),
         ('worker: {type: nav2, battery_charged: 0.1, battery_reserve: 0.2}', 'is below battery'),
         ('simulation: {starts: [1, 2, 3]}', 'sim_node: starts has 3 numbers'),
+        ('simulation: {starts: [1, 200, 3]}', 'sim_node: starts must be between -10 and 10'),
+        ('simulation: {objects: 0}', 'sim_node: objects must be at least 1'),
     ],
 )
 def test_settings_that_a_node_refuses_are_reported_once_with_their_line(

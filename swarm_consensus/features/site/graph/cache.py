@@ -18,6 +18,7 @@ from swarm_consensus.features.site.graph.waypoints import MICROMETRES, WaypointG
 
 # The version of the algorithm and of the file.
 VERSION = 2
+FILES_MAX = 32
 
 
 def default_cache() -> Path:
@@ -86,6 +87,11 @@ def _write(path: Path, graph: WaypointGraph) -> None:
         path.parent.mkdir(parents=True, exist_ok=True)
         unfinished.write_bytes(digest_of(path.name.encode(), content).encode() + content)
         unfinished.replace(path)
+        # Another robot may delete the same files.
+        with contextlib.suppress(FileNotFoundError):
+            files = sorted(path.parent.glob('[0-9a-f]' * 32 + '*'), key=os.path.getmtime)
+            for old in files[:-FILES_MAX]:
+                old.unlink()
     except OSError as error:
         logging.getLogger(__name__).warning('cannot cache the graph of the site: %s', error)
         with contextlib.suppress(OSError):

@@ -67,10 +67,6 @@ class FloorGrid:
         x, y = self.local(point)
         return bool(0 <= y < self.walls.shape[0] and 0 <= x < self.walls.shape[1])
 
-    def is_free(self, point: Point) -> bool:
-        """Return whether a point is on a cell that is not blocked."""
-        return self.contains(point) and not self.blocked[self.cell(point)]
-
     def clearance(self, point: Point, limit: float = 2.0) -> float:
         """Return the distance in m to the nearest blocked cell, or `limit` if that is less."""
         return self.clearance_along(point, point, limit)

@@ -36,7 +36,8 @@ def task_place(given: PlaceOrName, locations: Sequence[Location]) -> TaskPlace:
 
 def load_text(itinerary: Itinerary) -> str:
     """Return where the load of a transport is; '' for another task."""
-    return _LOADS[itinerary.load].format(itinerary.carrier) if itinerary.transport else ''
+    text = _LOADS[itinerary.load].format(itinerary.carrier) if itinerary.transport else ''
+    return text + ' (unconfirmed)' * itinerary.unconfirmed
 
 
 def itinerary_text(itinerary: Itinerary) -> str:

@@ -105,7 +105,8 @@ class TaskBook:
     """
     Replicated state of all tasks and duties.
 
-    :ivar itineraries: see `ItineraryTable`, also for `loads`.
+    :ivar itineraries: the itineraries, by task.
+    :ivar loads: the task whose load each robot has, or may have.
     :ivar _live: tasks that have not ended.
     :ivar _ended: ended tasks, in the order in which they ended.
     :ivar _groups: live tasks of each group, with their order values.
@@ -196,7 +197,8 @@ class TaskBook:
 
     def carried(self, name: str) -> bool:
         """Return whether a robot has, or may have, the load of a task."""
-        return name in self.itineraries and self.itineraries[name].carried
+        trip = self.itineraries.get(name)
+        return trip is not None and (trip.carried or trip.unconfirmed)
 
     def planned(self, record: TaskRecord) -> Task:
         """Return what is left of a task: a transport has a destination until its pickup."""
@@ -267,7 +269,12 @@ class TaskBook:
     def note_places(self, operation: AddTaskWithPlaces) -> None:
         """Store the itinerary of the task that this entry has added."""
         name = operation.add.task.task
-        self._table.put(Itinerary(name, operation.places, operation.priority, since=self._index))
+        self._table.put(Itinerary(name, operation.places, since=self._index))
+
+    def new_generation(self) -> None:
+        """Let every live transport wait for a person, since its load may have moved."""
+        for name in filter(self.step_of, self._live):
+            self._table.put(replace(self.itineraries[name], unconfirmed=True))
 
     def resolve(
         self, index: int, now_ms: int, operation: ResolveTransport
@@ -277,11 +284,12 @@ class TaskBook:
         name, said = operation.task, operation.resolution
         if (record := self._live.get(name)) is None:
             return self._missing(name), []
-        if not self.carried(name):
+        has_carrier = name in self.loads.values()
+        if not self.carried(name) or (said is LoadResolution.ON_ROBOT and not has_carrier):
             return self._result(TaskResultStatus.INVALID, name), []
         if record.holders:
             return self._result(TaskResultStatus.CONFLICT, name), []
-        trip, then = self.itineraries[name], TaskStatus.OPEN
+        trip, then = replace(self.itineraries[name], unconfirmed=False), TaskStatus.OPEN
         if said is LoadResolution.DELIVERED:
             load, then, text = LoadState.DELIVERED, TaskStatus.DONE, 'the load was delivered'
         elif said is LoadResolution.GIVE_UP:
@@ -398,11 +406,11 @@ class TaskBook:
             return self._missing(name)
         trip = self.itineraries[name]
         held = record.award == report.award and robot in record.holders
-        # The carrier's word counts even after its duty has ended.
+        # The carrier's report counts even after its duty has ended.
         late = trip.carried and trip.carrier == robot and not record.holders
         if not (held or (late and report.award >= trip.since)):
             return self._result(TaskResultStatus.CONFLICT, name)
-        goes_on = held and record.status is not TaskStatus.STOPPING
+        goes_on = held and record.status is not TaskStatus.STOPPING and not trip.unconfirmed
         if kind is ReportKind.DONE and trip.step == APPROACH:
             if goes_on and robot not in self.loads:
                 record = self._set_load(record, replace(trip, carrier=robot), LoadState.PICKING_UP)

@@ -144,6 +144,10 @@ class WorkExplainer:
 
     def _load(self, record: TaskRecord, trip: Itinerary) -> _Cause:
         robot, place = trip.carrier, trip.place.title
+        if trip.unconfirmed:
+            last = f'on {robot}' if trip.carried else f'at {place}'
+            text = f'the load may have moved before a restore or a recovery; it was last {last}'
+            return TaskCause.LOAD_WAITING, text, (robot,) * trip.carried
         if record.holders:
             doing = 'picks up the load at' if trip.step == PICKUP else 'carries the load to'
             return TaskCause.AWARDED, f'{robot} {doing} {place}', (robot,)
@@ -175,11 +179,8 @@ class WorkExplainer:
         if self._book.blocked(task):
             return TaskCause.BLOCKED, f"earlier tasks of group '{task.group}' have not ended", ()
         if task.opens_ms > self._now_ms:
-            return (
-                TaskCause.NOT_OPEN,
-                f'it opens in {(task.opens_ms - self._now_ms) / 1e3:.0f} s',
-                (),
-            )
+            wait_s = (task.opens_ms - self._now_ms) / 1000
+            return TaskCause.NOT_OPEN, f'it opens in {wait_s:.0f} s', ()
         if not self._complete:
             return TaskCause.UNKNOWN, 'unknown until all robots run a release that reports it', ()
         if lacking:
@@ -235,10 +236,7 @@ class WorkExplainer:
             robots = [worker.robot for worker in capable]
             return TaskCause.BUSY, self._states(robots), robots
         robots = [worker.robot for worker in free]
-        if (
-            sum(self._distances.in_time(worker, task, self._now_ms) for worker in free)
-            < task.robots
-        ):
+        if sum(self._distances.in_time(each, task, self._now_ms) for each in free) < task.robots:
             return TaskCause.TOO_LATE, f'{_listed(robots)} cannot get there in time', robots
         return TaskCause.BIDDING, f'free to take it, but not yet awarded: {_listed(robots)}', robots
 

@@ -93,11 +93,11 @@ class Itinerary:
 
     task: _Id
     places: _Places
-    priority: int = 0
     load: LoadState = LoadState.WAITING
     carrier: _Id = ''
     since: int = 0
     cancelled: bool = False
+    unconfirmed: bool = False
 
     @property
     def transport(self) -> bool:
@@ -122,7 +122,7 @@ class Itinerary:
     @property
     def resumable(self) -> bool:
         """Whether the carrier may continue without a person."""
-        return self.load is LoadState.ON_ROBOT and not self.cancelled
+        return self.load is LoadState.ON_ROBOT and not (self.cancelled or self.unconfirmed)
 
 
 @value
@@ -136,7 +136,6 @@ class AddTaskWithPlaces:
     add: AddTask
     places: _Places
     data: bytes = b''
-    priority: Annotated[int, Bounds(maximum=255)] = 0
 
     def __post_init__(self) -> None:
         task, count = self.add.task, len(self.places)

@@ -252,5 +252,5 @@ REASONS_WITH_DATA = {
 REASONS_WITH_PLACES = {
     **REASONS_WITH_DATA,
     TaskResultStatus.CONFLICT: 'a robot is working on the transport; cancel it first',
-    TaskResultStatus.INVALID: 'the task is no transport, or no robot has touched its load',
+    TaskResultStatus.INVALID: 'the task is not a transport, or no robot has picked up its load',
 }

@@ -35,10 +35,8 @@ def with_warning(core: Core, kind: OperationKind) -> OperationKind:
 
     def response(key: int, status: Status, reason: str, result: TaskResult | None) -> Output:
         if status is Status.DECIDED and result is not None:
-            added = (
-                x for x in [*core.state.tasks.live.values()][::-1] if x.added_index == result.index
-            )
-            if record := next(added, None):
+            live = core.state.tasks.live.values()
+            if record := next((x for x in live if x.added_index == result.index), None):
                 why = explainer(core, core.sender.now_ns).explain(record)
                 reason = why.text if why.code == TaskCause.UNREACHABLE else reason
         return kind.response(key, status, reason, result)

@@ -198,8 +198,6 @@ class TaskFeature(Feature):
             kind, size = TASKS_WITH_DATA, len(operation.data)
             if size > size_max:
                 reason = f'the data has {size} bytes, value_bytes_max allows {size_max}'
-        if isinstance(operation, AddTaskWithPlaces) and operation.priority:
-            reason = f'priority is {operation.priority}; this release supports only 0'
         if isinstance(operation, ItineraryOperation):
             kind = TASKS_WITH_PLACES
             reason = NEEDS_UPDATE if self._state.format < ITINERARY_FORMAT else reason
@@ -482,9 +480,8 @@ class TaskFeature(Feature):
             self._send(send.message, send.to)
         free = not self._work.held and not self._duty.leaving and not self._searches.busy
         worker = self._worker if free else None
-        if now_ns < self._duty.until_ns - self._settings.stop_ns:
+        if sure := now_ns < self._duty.until_ns - self._settings.stop_ns:
             self._late.claim(now_ns)
-        sure = now_ns < self._duty.until_ns - self._settings.stop_ns
         self._loads.step(worker if sure else None, self._work.begun, now_ns, outputs)
         worker = None if self._loads.task else worker
         self._claims.step(worker, self._duty.until_ns, self._task_clock_s(now_ns), now_ns)

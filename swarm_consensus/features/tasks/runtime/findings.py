@@ -65,9 +65,9 @@ class TaskFindings:
             )
 
     def loads(self, explainer: WorkExplainer) -> Iterator[Finding]:
-        """Yield the finding about the transports that do not go on with their loads."""
+        """Yield the finding about the transports whose loads are waiting."""
         state, found = self._core.state, {}
-        for name in state.tasks.loads.values():
+        for name in filter(state.tasks.carried, state.tasks.live):
             record, trip = state.tasks.live[name], state.tasks.itineraries[name]
             waited_s = (state.keyvalue.leases.time_ms - record.changed_ms) / 1000
             excused = trip.resumable and (waited_s < LOAD_WAIT_S or self._core.interlock.stopped)
@@ -75,9 +75,9 @@ class TaskFindings:
                 failed = f'; it has failed {record.failures} times' * (record.failures > 1)
                 found[name] = explainer.explain(record).text + failed
         if found:
-            fix = (
-                f'bring the robot back, or find the load and run `swarm tasks resolve {min(found)}`'
-            )
+            fix = f'find the load and run `swarm tasks resolve {min(found)}`'
+            if not state.tasks.itineraries[min(found)].unconfirmed:
+                fix = f'bring the robot back, or {fix}'
             yield Finding('load-waiting', _text('needs a person', found), fix, shared=True)
 
     def waiting(self, explainer: WorkExplainer, now_ns: int) -> Iterator[Finding]:

@@ -81,11 +81,7 @@ class LateReports:
         live = self._state.tasks.live
         for name, report in self._reports.items():
             record = live.get(name)
-            if (
-                record is not None
-                and record.status is TaskStatus.OPEN
-                and self._done(report, record)
-            ):
+            if record and record.status is TaskStatus.OPEN and self._done(report, record):
                 self._claim_at_ns = now_ns + RETRY_NS
                 award = Award(name, record.revision, ((self._robot, self._incarnation),))
                 self._proposals.propose(TASKS, award, _nothing)

@@ -1,4 +1,4 @@
-"""Gets a transport going again whose load is, or may be, on this robot while nobody holds it."""
+"""Resumes an open transport whose load is, or may be, on this robot."""
 
 from __future__ import annotations
 
@@ -43,17 +43,17 @@ class LoadRecovery:
         self._due_ns = now_ns + RETRY_NS
         record, trip = book.live[name], book.itineraries[name]
         boot = self._robot, self._incarnation
-        word = self._late.settled(trip)
+        outcome = self._late.settled(trip)
         if trip.step == PICKUP and record.robots == (boot,) and begun < trip.since:
-            word = ReportKind.STOPPED_UNTOUCHED, 'the pickup never began'
+            outcome = ReportKind.STOPPED_UNTOUCHED, 'the pickup never began'
         waited_ms = self._state.keyvalue.leases.time_ms - record.changed_ms
-        rested = not record.failures or waited_ms >= 1000 << min(record.failures, BACKOFF_MAX)
-        if word is not None:
-            report = Report(name, trip.since, self._robot, *word)
-            self._proposals.propose(TASKS, report, lambda outcome: None)
+        backed_off = not record.failures or waited_ms >= 1000 << min(record.failures, BACKOFF_MAX)
+        if outcome is not None:
+            report = Report(name, trip.since, self._robot, *outcome)
+            self._proposals.propose(TASKS, report, lambda _: None)
         elif trip.step == PICKUP:
             # A worker that has outlived this robot's previous boot repeats its report.
             outputs.append(TaskStop(name, trip.since, 'the outcome of the pickup is unknown'))
-        elif trip.resumable and rested and worker is not None and worker.suits(record.task):
+        elif trip.resumable and backed_off and worker is not None and worker.suits(record.task):
             award = Award(name, record.revision, (boot,))
-            self._proposals.propose(TASKS, award, lambda outcome: None)
+            self._proposals.propose(TASKS, award, lambda _: None)

@@ -133,9 +133,8 @@ class TaskWork:
             mine.report = (ReportKind.STOPPED, 'the worker cannot do this transport')
             return
         mine.going, self.begun = True, max(self.begun, mine.record.award)
-        mine.end_ns = now_ns + int(
-            needs_s(worker, mine.planned or mine.record.task, self._distances) * SECOND
-        )
+        task = mine.planned or mine.record.task
+        mine.end_ns = now_ns + int(needs_s(worker, task, self._distances) * SECOND)
         outputs.append(TaskGo(mine.record))
         self._renew_at_ns = now_ns
 

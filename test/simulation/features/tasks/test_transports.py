@@ -3,21 +3,19 @@
 from __future__ import annotations
 
 import pytest
-from swarm_testing.transport_world import PICKUP, SHELF, TransportWorld, run_with_faults
+from swarm_testing.transport_world import TransportWorld, run_with_faults
 
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
-from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.itinerary import (
-    AddTaskWithPlaces,
     Itinerary,
     LoadResolution,
     LoadState,
     ResolveTransport,
     TaskPlace,
 )
-from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask, ReportKind
+from swarm_consensus.features.tasks.protocol.operations import CancelTask, ReportKind
 from swarm_consensus.features.tasks.runtime.feature import TaskFeature
 
 
@@ -137,6 +135,21 @@ def test_another_robot_fetches_the_load_where_a_person_has_put_it():
     assert site.workers['r2'].go.record.task.x_m == 4.0
 
 
+def test_retried_resolution_does_not_apply_to_the_next_carrier():
+    site = held_at('dropoff')
+    site.power_off('r1')
+    site.run(8)
+    site.loads.at['t'], site.workers['r2'].frozen = 'inbound', 'dropoff'
+    site.workers['r3'].paused = True
+    resolve = ResolveTransport('t', LoadResolution.AT_PICKUP)
+    first = site.ask(resolve, 'once')
+    site.run(5)
+    site.ask(CancelTask('t'))
+    site.run(1)
+    assert not site.state.tasks.live['t'].holders
+    assert site.ask(resolve, 'once') == first and site.state.tasks.loads == {'r2': 't'}
+
+
 def test_failures_never_end_a_loaded_transport():
     site = held_at('dropoff', attempts=1)
     site.workers['r1'].end(ReportKind.FAILED)
@@ -155,10 +168,6 @@ def test_worker_without_transports_gets_none():
     site.add('t')
     site.run(3)
     assert site.state.tasks.record('t').revision == 1
-    assert (
-        'no robot has touched' in site.ask(ResolveTransport('t', LoadResolution.DELIVERED)).reason
-    )
-    urgent = AddTaskWithPlaces(AddTask(Task('u', 0.0, 0.0)), (PICKUP, SHELF), priority=1)
-    assert 'supports only 0' in site.ask(urgent).reason
+    assert 'no robot has picked' in site.ask(ResolveTransport('t', LoadResolution.DELIVERED)).reason
     with pytest.raises(ValueError, match='takes one robot'):
         site.add('team', robots=2)

@@ -3,6 +3,7 @@
 from itertools import pairwise
 import json
 import math
+import os
 
 import numpy as np
 from PIL import Image
@@ -197,6 +198,16 @@ def test_the_cache_is_used_and_repaired_and_may_be_unwritable(tmp_path, monkeypa
         (rooms(), RADIUS, 0.2),
     ):
         assert load_roadmap(floor, radius, margin=margin, cache=tmp_path).digest != digest
+
+
+def test_the_cache_keeps_only_the_newest_graphs(tmp_path):
+    old = [tmp_path / f'{number:032x}' for number in range(cache.FILES_MAX + 1)]
+    for number, file in enumerate((tmp_path / 'notes.txt', *old)):
+        file.touch()
+        os.utime(file, (number, number))
+    load_roadmap(rooms(), RADIUS, cache=tmp_path)
+    assert [file for file in old if not file.exists()] == old[:2]
+    assert len(list(tmp_path.iterdir())) == cache.FILES_MAX + 1
 
 
 def route_graph(path, points, edges):

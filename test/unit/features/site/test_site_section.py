@@ -151,6 +151,12 @@ def test_narrow_door_is_a_warning_and_is_drawn(tmp_path, capsys):
     assert Path('map.png').read_bytes() == before
 
 
+def test_route_graph_edges_without_room_are_a_warning(tmp_path, capsys):
+    file = written(tmp_path, plus('graph: graph.geojson').partition('    east')[0], 0.4)
+    assert main(['site', file]) == 0
+    assert 'lack of room: 1; (1.00, 2.00) to (7.00, 2.00)' in capsys.readouterr().out
+
+
 def test_huge_map_is_refused(tmp_path, capsys):
     file = written(tmp_path)
     Image.new('1', (9000, 9000)).save('map.png')
@@ -257,3 +263,8 @@ def test_two_maps_in_a_row_are_rolled_out_while_tasks_get_done(tmp_path):
             assert all(f'settings of {odd} differ' in x and 'site.map is ' in x for x in found)
             records = swarm.world.runtime(robot).state.tasks.records()
             assert [each.status for each in records] == [TaskStatus.DONE] * key
+
+
+def test_location_cannot_have_the_id_of_an_object():
+    with pytest.raises(ValueError, match='id of a map object'):
+        Location('object_17', 0.0, 0.0)
