@@ -27,7 +27,7 @@ worker: nav2
 site:
   map: map.yaml
   robot_radius: 0.2
-  locations:
+{more}  locations:
 {locations}
 # The radio covers the site.
 simulation: {{radio_range: 100 m}}
@@ -35,7 +35,12 @@ simulation: {{radio_range: 100 m}}
 
 
 def write(
-    directory: Path, title: str, size: tuple[int, int], boxes: list[Box], locations: dict[str, str]
+    directory: Path,
+    title: str,
+    size: tuple[int, int],
+    boxes: list[Box],
+    locations: dict[str, str],
+    more: str = '',
 ) -> None:
     """Write the map and the swarm.yaml of a site with outer walls."""
     width, height = (round(side / CELL_M) for side in size)
@@ -49,7 +54,7 @@ def write(
     image.save(directory / 'map.png', optimize=True)
     (directory / 'map.yaml').write_text(MAP)
     lines = '\n'.join(f'    {name}: {pose}' for name, pose in locations.items())
-    text = SWARM.format(title=title, name=directory.name, locations=lines)
+    text = SWARM.format(title=title, name=directory.name, locations=lines, more=more)
     (directory / 'swarm.yaml').write_text(text)
 
 
@@ -62,7 +67,8 @@ def two_rooms(directory: Path) -> None:
     }
     locations['charger_1'] = '{at: [0.6, 7.0], heading: 180 deg, charger: true}'
     wall: list[Box] = [(6.95, 0.0, 7.05, 3.55), (6.95, 4.45, 7.05, 8.0)]
-    write(directory, 'Two rooms with one door of 0.9 m.', (14, 8), wall, locations)
+    more = '  margin: 0.3\n  right_of_way: true  # Only the fast simulation follows it.\n'
+    write(directory, 'Two rooms with one door of 0.9 m.', (14, 8), wall, locations, more)
 
 
 def warehouse(directory: Path) -> None:

@@ -1,20 +1,14 @@
-"""Validates the changes that an operator makes."""
+"""Validates the areas that an operator closes."""
 
 from __future__ import annotations
 
 import re
 from typing import TYPE_CHECKING
 
-from swarm_consensus.features.routes.protocol.operations import (
-    COORDINATE_MAX,
-    ClearRobot,
-    CloseFloor,
-    FloorClosure,
-)
+from swarm_consensus.features.routes.protocol.operations import COORDINATE_MAX, FloorClosure
 from swarm_consensus.features.site.locations import NO_SITE
 
 if TYPE_CHECKING:
-    from swarm_consensus.features.routes.protocol.view import RouteView
     from swarm_consensus.features.site.site import Site
 
 
@@ -43,15 +37,3 @@ def closure_of(
         raise ValueError('the rectangle is outside the map; give its corners in metres')
     a, b = ((round(x * 1000), round(y * 1000)) for x, y in ((left, low), (right, high)))
     return FloorClosure(name, a, b, True, reason=why)
-
-
-def unsafe_change(view: RouteView, operation: object) -> str:
-    """Return a refusal if a change would free floor that is in use or closed, or ''."""
-    if isinstance(operation, CloseFloor):
-        new = operation.closure
-        if (old := view.closures.get(new.name)) and (old.a, old.b) != (new.a, new.b):
-            return f'"{new.name}" is closed with other corners; reopen it, or choose another name'
-    elif isinstance(operation, ClearRobot):
-        if (route := view.routes.get(operation.robot)) and not route.lost:
-            return f'{route.robot} still reports, so it keeps its floor'
-    return ''

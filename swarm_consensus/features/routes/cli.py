@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from swarm_consensus.features.routes.client import AsyncioRouteMethods
 
 GROUP = 'operate'
+SIMULATED = 'Real robots do not follow routes: they hold no floor, and enter closed areas.'
 
 
 def _place(text: str) -> str | tuple[float, ...]:
@@ -89,16 +90,14 @@ async def _ask(arguments: argparse.Namespace, routes: AsyncioRouteMethods) -> in
         for row in (*map(route_row, found.routes), *map(area_row, found.areas)):
             print(escaped(row))
         if found.status is Status.DECIDED and not found.routes:
-            print('no robot holds floor')
+            print(f'No robot holds floor. {SIMULATED}')
         return _exit_code(found.status, found.reason)
     if arguments.action == 'close':
         radius = 1.0 if arguments.radius is None else arguments.radius
         at, why = arguments.at, arguments.why
         outcome = await routes.close(name, at, radius=radius, why=why, timeout=timeout)
         if outcome.done:
-            print(
-                'Closed to new routes. Robots that already hold floor there may still drive on it.'
-            )
+            print(f'Closed to new routes; floor that is already held stays in use. {SIMULATED}')
     else:
         change = routes.reopen if arguments.action == 'reopen' else routes.clear
         outcome = await change(name, timeout=timeout)

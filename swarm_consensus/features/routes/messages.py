@@ -42,6 +42,10 @@ class RouteGoal(FeatureInput):
     work_s: float
     speed: float
 
+    def __post_init__(self) -> None:
+        if not (self.work_s >= 0 and 0.001 <= self.speed <= 1000):
+            raise ValueError(f'invalid work ({self.work_s} s) or speed ({self.speed} m/s)')
+
 
 @value
 class HeldPath(FeatureOutput):

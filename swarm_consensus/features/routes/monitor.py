@@ -3,10 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from itertools import pairwise
 import math
-
-import numpy as np
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.health.finding import Finding, Severity
@@ -14,8 +11,7 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import and_more, first_seen
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.routes.listing import ClosedArea, RouteListResponse, RouteState
-from swarm_consensus.features.routes.protocol.geometry import close_pairs
-from swarm_consensus.features.routes.protocol.parking import wanted_steps
+from swarm_consensus.features.routes.protocol.parking import owners_near, wanted_steps
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 from swarm_consensus.features.site.settings import SiteSettings
 
@@ -133,19 +129,15 @@ def _observed(view: RouteView) -> list[_Observed]:
     return found
 
 
-def _in_the_way(view: RouteView, route: RobotRoute) -> list[str]:
-    """Return the robots whose routes end on the way that a robot without a route wants."""
-    if not route.wanted:
-        return []
+def _in_the_way(view: RouteView, route: RobotRoute) -> tuple[str, ...]:
+    """Return the robots whose routes end on the path that a robot without a route wants."""
     steps = [
-        (other.robot, (*a, *b))
-        for other in view.routes.values()
+        (other.robot, step)
+        for other in (view.routes.values() if route.wanted else ())
         if other is not route and other.held == len(other.points) - 1
-        for a, b in pairwise((*other.points[other.reached :], other.points[-1]))
+        for step in wanted_steps(other.points[other.reached :])
     ]
-    wanted = np.array(wanted_steps(route.wanted), np.int64)
-    held = np.array([each for _, each in steps], np.int64).reshape(-1, 4)
-    return [steps[index][0] for index in close_pairs(wanted, held, route.clearance)[1]]
+    return owners_near(steps, wanted_steps(route.wanted), route.clearance)
 
 
 def _queue(robot: str, observed: list[_Observed]) -> list[str]:

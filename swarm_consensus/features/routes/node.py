@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
+import json
 from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.base.calls import duration_ns
@@ -31,7 +32,7 @@ class RouteServices(NodePart):
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
         self._settings = context.config.of(SiteSettings)
-        self._failed = context.failed
+        self._failed, self._audit = context.failed, context.audit
         self._searches: RouteSearches | None = None
         self._serve(ListRoutes, 'list_routes', self._on_list)
         self._serve(CloseArea, 'close_area', self._on_close)
@@ -85,9 +86,18 @@ class RouteServices(NodePart):
     ) -> ClearRobot.Response:
         await self._change(operations.ClearRobot(request.robot), request, response)
         if response.status != Status.REFUSED:
-            result = Status(response.status).name
-            self._node.get_logger().warning(f'clear_robot {request.robot[:64]!r}: {result}')
+            # A station's gateway audits its calls, but not those on the robot's own graph.
+            outcome = {'status': Status(response.status).name.lower()}
+            head = {'request': 'clear_robot', 'arguments': {'robot': request.robot[:128]}}
+            record = json.dumps(head | {'outcome': outcome})
+            self._node.get_logger().warning(record)
+            for write in self._audit:
+                write(record.encode(), self._audited)
         return response
+
+    def _audited(self, problem: str) -> None:
+        if problem:
+            self._node.get_logger().error(f'the audit record of a clear may be lost: {problem}')
 
     async def _change(self, operation: Any, request: Any, response: Any) -> None:
         fields = operation, request.request_id, duration_ns(request.timeout)

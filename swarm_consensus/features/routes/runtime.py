@@ -15,7 +15,6 @@ from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.routes import messages
-from swarm_consensus.features.routes.areas import unsafe_change
 from swarm_consensus.features.routes.listing import RouteListRequest
 from swarm_consensus.features.routes.manifest import FORMAT
 from swarm_consensus.features.routes.monitor import RouteMonitor
@@ -25,10 +24,12 @@ from swarm_consensus.features.routes.protocol.agent_leader import BATCH_S, Progr
 from swarm_consensus.features.routes.protocol.plans import NoRouteReason
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.routes.protocol.view import RouteView
-from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.features.site.settings import MARGIN_MIN_M, SiteSettings
 
 # A robot whose pose is older counts as not localized, and stops reporting.
 POSE_NS = 3 * SECOND
+# The work is only an estimate, and the table refuses a route with weeks of it.
+WORK_MAX_S = 86_400.0
 OFF = 'right of way is off; set `site: {right_of_way: true}` in swarm.yaml'
 OLD = f'routes need format {FORMAT}, and a robot is absent, has `format_max` or is not updated'
 CHANGE = OperationKind(
@@ -40,6 +41,7 @@ CHANGE = OperationKind(
         ops.RouteStatus.SESSION_EXPIRED: EXPIRED,
         ops.RouteStatus.INVALID: 'the area is invalid',
         ops.RouteStatus.UNKNOWN: 'there is no such closed area, or the robot holds no floor',
+        ops.RouteStatus.CONFLICT: 'another closed area has this name; choose a new one',
         ops.RouteStatus.FULL: 'too many areas are closed; reopen one',
         ops.RouteStatus.NOT_LOST: 'the robot still reports, so it keeps its floor',
     },
@@ -70,7 +72,7 @@ class RouteFeature(Feature):
 
     def refusal(self) -> str:
         """Return why right of way is not in force, or ''."""
-        return OFF if not self._settings.right_of_way else OLD * (self._core.state.format < FORMAT)
+        return OLD * (self._core.state.format < FORMAT) if self._settings.right_of_way else OFF
 
     def handle(
         self, request: messages.RouteInput | RouteListRequest, now_ns: int, outputs: list[Output]
@@ -79,7 +81,7 @@ class RouteFeature(Feature):
         agent, self._seen = self._agent, None
         if isinstance(request, messages.RouteRequest):
             retry = request.request_id and self._core.state.knows(request.request_id)
-            refusal = '' if retry else self.refusal() or unsafe_change(self.view, request.operation)
+            refusal = '' if retry else self.refusal()
             self._core.proposals.request(CHANGE, request, now_ns, outputs, refusal)
         elif isinstance(request, RouteListRequest):
             outputs.append(self._monitor.listing(request.key, self.view, self.refusal(), now_ns))
@@ -156,14 +158,14 @@ class RouteFeature(Feature):
             core.random_for('routes'),
             clearance=planner_of(site).graph.clearance,
             graph=site.graph.digest[:12],
-            tolerance=max(0.1, site.margin / 2),
+            tolerance=max(MARGIN_MIN_M, site.margin) / 2,
         )
         self._pass_goal()
 
     def _pass_goal(self) -> None:
         if self._agent:
             self._agent.speed = self._goal.speed
-            self._agent.go_to(self._goal.point, self._goal.work_s)
+            self._agent.go_to(self._goal.point, min(self._goal.work_s, WORK_MAX_S))
 
     def _step_agent(
         self, agent: RouteAgent, view: RouteView, now_ns: int, outputs: list[Output]

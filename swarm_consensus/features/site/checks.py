@@ -16,7 +16,7 @@ from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_paths import resolve
 from swarm_consensus.core.settings.yaml_tree import Fields, Text, Tree, YamlField, YamlList
 from swarm_consensus.features.site.locations import Location
-from swarm_consensus.features.site.settings import SITE_PARAMETERS, SiteSettings
+from swarm_consensus.features.site.settings import MARGIN_MIN_M, SITE_PARAMETERS, SiteSettings
 
 SITE = Section(
     'site',
@@ -118,10 +118,15 @@ def _complete(draft: SwarmDraft, state: ReadingState) -> SwarmDraft:
 
 
 def _summary(swarm: Swarm) -> Iterator[str]:
-    if (site := site_settings(swarm).load()) is not None:
+    settings = site_settings(swarm)
+    if (site := settings.load()) is not None:
         from swarm_consensus.features.site.problems import site_summary
 
         yield from site_summary(site, len(swarm.robots))
+    if settings.right_of_way:
+        yield 'warning: only the fast simulation follows right of way; real robots ignore it'
+        if settings.margin < MARGIN_MIN_M:
+            yield f'warning: robots on routes can touch if site.margin is below {MARGIN_MIN_M} m'
 
 
 _TABLE = ParameterTable(

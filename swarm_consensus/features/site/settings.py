@@ -17,6 +17,8 @@ if TYPE_CHECKING:
 
 # Key of the content of the site's files among the settings of a recording.
 RECORDED = 'site_content'
+# With right of way, a robot may be half of this from its path, even if the margin is smaller.
+MARGIN_MIN_M = 0.2
 
 
 class SiteSettings(FeatureSettings):

@@ -26,6 +26,7 @@ from swarm_consensus.simulation.node.parameters import SimulationSettings
 
 # The virtual duration of a search for a route.
 SEARCH_NS = SECOND // 50
+NOISE_M = 0.05
 
 
 class KinematicFleet:
@@ -51,7 +52,7 @@ class KinematicFleet:
         *,
         workers: Mapping[str, NavWorkerSettings] | None = None,
         chargers: Sequence[Place] = (),
-        noise_m: float = 0.05,
+        noise_m: float = NOISE_M,
         solid: bool = True,
     ) -> None:
         self._swarm, self._workers, self._chargers = swarm, workers or {}, chargers

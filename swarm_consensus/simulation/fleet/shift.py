@@ -20,13 +20,15 @@ from swarm_consensus.features.tasks.protocol.itinerary import (
 from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
-from swarm_consensus.simulation.fleet.fleet import KinematicFleet
+from swarm_consensus.simulation.fleet.fleet import NOISE_M, KinematicFleet
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.node.parameters import SimulationSettings
 from swarm_consensus.simulation.robot_settings import settings_of
 
 # The work at each end of a transport, and the timeout of the request that adds it.
 WORK_S, ADD_NS = 2.0, 3 * SECOND
+# Three standard deviations of the localization error for each of two robots.
+MARGIN_M = round(6 * NOISE_M, 3)
 
 
 class TransportShift:
@@ -92,7 +94,7 @@ class TransportShift:
         self._adding: dict[str, tuple[AddTaskWithPlaces, int]] = {}
         self._live: set[str] = set()
         self._waits_s: dict[str, float] = {}
-        self._refusal = ''
+        self._refusal, self._margin = '', site.margin
         swarm.listen(self._on_output)
         self._add()
 
@@ -120,6 +122,8 @@ class TransportShift:
                 f'waiting   {statistics.median(waits):.0f} s until the pickup (median), at most '
                 f'{max(waits):.0f} s; {len(self.records) - len(waits)} loads were not picked up'
             )
+        if self._margin < MARGIN_M and any(each.routes for each in robots):
+            lines.append(f'warning   localization errors can exceed site.margin; use {MARGIN_M} m')
         levels = [each.body.battery.level for each in robots]
         return [
             *lines,

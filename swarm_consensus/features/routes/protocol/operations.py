@@ -40,7 +40,7 @@ class RouteStatus(IntEnum):
     BLOCKED = 5  # Neither robot can go first.
     CIRCULAR = 6
     CLOSED = 7
-    CONFLICT = 8
+    CONFLICT = 8  # The robot shares its floor, or the name belongs to another closure.
     BUSY = 9  # It is the turn of a robot that was refused repeatedly.
     FULL = 10
     NOT_LOST = 11
@@ -132,10 +132,9 @@ class LoseRobot:
 
 @value
 class ClearRobot:
-    """Free a robot's floor. Without `force`, the robot must be lost or in a conflict."""
+    """Free the floor of a lost robot."""
 
     robot: str
-    force: bool = False
 
 
 @value

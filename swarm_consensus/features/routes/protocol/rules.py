@@ -28,9 +28,8 @@ def execute(
         result = _closure(draft, operation, time_ms)
     else:
         result = _absent(draft, operation)
-    return draft.finish(time_ms), result if isinstance(result, RouteOutcome) else RouteOutcome(
-        result
-    )
+    outcome = result if isinstance(result, RouteOutcome) else RouteOutcome(result)
+    return draft.finish(time_ms), outcome
 
 
 def _by_robot(draft: RouteDraft, op: ops.RobotOperation, now: int) -> RouteOutcome | RouteStatus:
@@ -48,19 +47,16 @@ def _by_robot(draft: RouteDraft, op: ops.RobotOperation, now: int) -> RouteOutco
     elif isinstance(op, ops.WantFloor):
         if len(op.points) > ops.POINTS_MAX or not in_range(*op.points):
             return RouteStatus.INVALID
-        since = (old.wanted_since or number) if op.points else 0
-        draft.routes[op.robot] = replace(old, wanted=op.points, wanted_since=since)
+        draft.routes[op.robot] = replace(old, wanted=op.points)
         return RouteStatus.DONE
     elif not 0 <= op.start <= op.start + op.keep <= old.held:
         return RouteStatus.INVALID
     elif op.start + op.keep < old.reached:
         return RouteStatus.STALE
     else:
-        kept, size = (
-            slice(op.start, op.start + op.keep + 1),
-            (old.clearance, old.horizon, old.graph),
-        )
+        kept = slice(op.start, op.start + op.keep + 1)
         points, times = old.points[kept], old.times[kept]
+        size = old.clearance, old.horizon, old.graph
         route = RobotRoute(op.robot, old.slot, number, op.tag, points, times, *size, now)
         route = replace(
             route, reached=max(0, old.reached - op.start), held=op.keep, speed=old.speed
@@ -124,9 +120,9 @@ def _absent(draft: RouteDraft, op: ops.LoseRobot | ops.ClearRobot) -> RouteStatu
     if old is None:
         return RouteStatus.UNKNOWN
     if isinstance(op, ops.LoseRobot):
-        draft.routes[op.robot] = replace(old, lost=True, wanted=(), wanted_since=0)
+        draft.routes[op.robot] = replace(old, lost=True, wanted=())
         draft.cut_back([op.robot])
-    elif old.lost or old.conflicts or op.force:
+    elif old.lost:
         draft.remove(op.robot)
         draft.cleared = draft.version
     else:
@@ -144,10 +140,13 @@ def _closure(draft: RouteDraft, op: ops.CloseFloor | ops.ReopenFloor, now: int) 
         return RouteStatus.INVALID
     if not new.area and new.a == new.b:
         return RouteStatus.INVALID
+    old = draft.closures.get(new.name)
+    # Moving an area would reopen its floor.
+    if old and (old.area, {old.a, old.b}) != (new.area, {new.a, new.b}):
+        return RouteStatus.CONFLICT
     # Blocked edges must leave room for an operator's areas.
     same_kind = sum(closure.area == new.area for closure in draft.closures.values())
-    old = draft.closures.get(new.name)
-    if same_kind >= ops.CLOSURES_MAX // 2 and not (old and old.area == new.area):
+    if same_kind >= ops.CLOSURES_MAX // 2 and not old:
         return RouteStatus.FULL
     draft.closures[new.name] = replace(new, until_ms=op.duration_ms and now + op.duration_ms)
     routes = draft.routes.items()

@@ -23,7 +23,7 @@ from swarm_consensus.features.routes.protocol.operations import (
 )
 
 if TYPE_CHECKING:
-    from swarm_consensus.features.routes.protocol.geometry import Ints, Mask
+    from swarm_consensus.features.routes.protocol.geometry import Ints
 
 STRIDE = 2 * POINTS_MAX
 # The rows of an array of steps.
@@ -62,7 +62,6 @@ class RobotRoute:
     cut: bool = False
     conflicts: Robots = ()
     wanted: Spots = ()
-    wanted_since: int = 0
     refusals: int = 0
     unconfirmed: bool = False
 
@@ -91,22 +90,11 @@ class RouteView:
         """Return (robot, step, other robot, the step that it must finish first) for all routes."""
         return self._named()
 
-    def waits(self, robot: str) -> list[tuple[int, str, int]]:
-        """Return (step, other robot, the step that it must finish first) for one route."""
-        first = self.routes[robot].slot * STRIDE
-        return [each[1:] for each in self._named(first, first + STRIDE)]
-
     def waiting_for(self, robot: str) -> tuple[str, ...]:
         """Return the robots that keep a route from holding its next step."""
         route = self.routes[robot]
         key = route.slot * STRIDE + route.held + 1
         return tuple(sorted(each[2] for each in self._named(key, key + 1)))
-
-    def closed_steps(self, segments: Ints, clearance: int) -> Mask:
-        """Return which segments (rows) are closed."""
-        from swarm_consensus.features.routes.protocol.geometry import closed_by
-
-        return closed_by(self.closures.values(), segments, clearance)
 
     def _named(self, first: int = 0, end: int = 2**62) -> list[tuple[str, int, str, int]]:
         if self.arrays is None:

@@ -68,13 +68,15 @@ def test_operator_closes_reopens_and_clears(processes, tmp_path, repository, mon
         for answer, code in (('no\n', 2), ('yes\n', 0)):
             monkeypatch.setattr(sys.stdin, 'readline', lambda answer=answer: answer)
             assert swarm('routes', 'clear', 'robot_1', *ROBOT)[0] == code
-        assert swarm('routes', *ROBOT)[1] == 'no robot holds floor\n'
+        assert swarm('routes', *ROBOT)[1].startswith('No robot holds floor. Real robots do not')
         # Audit records are written in the background.
-        out, deadline = '', time.monotonic() + WAIT_S
-        while 'clear_robot' not in out and time.monotonic() < deadline:
+        records, deadline = [], time.monotonic() + WAIT_S
+        while all('station' in each for each in records) and time.monotonic() < deadline:
             code, out, errors = swarm('log', 'read', 'audit', '--json', *ROBOT)
             assert code == 0, errors
-        records = [json.loads(line)['value'] for line in out.splitlines()]
+            records = [json.loads(line)['value'] for line in out.splitlines()]
         [record] = [each for each in records if each.get('rights') == ['clear_robot']]
         assert (record['station'], record['arguments']) == (OPERATOR, {'robot': 'robot_1'})
+        [own] = [each for each in records if 'station' not in each]
+        assert (own['arguments'], own['outcome']) == ({'robot': 'robot_1'}, {'status': 'decided'})
         assert station.interrupt() == 0

@@ -50,7 +50,8 @@ def is_found(monkeypatch, pattern):
 def test_checker_finds_a_timeout_that_frees_floor(monkeypatch):
     def execute(table, operation, time_ms, original=RouteTable.execute):
         if isinstance(operation, ops.LoseRobot):
-            operation = ops.ClearRobot(operation.robot, force=True)
+            original(table, operation, time_ms)
+            operation = ops.ClearRobot(operation.robot)
         return original(table, operation, time_ms)
 
     monkeypatch.setattr(RouteTable, 'execute', execute)

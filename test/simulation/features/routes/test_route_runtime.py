@@ -33,6 +33,7 @@ from swarm_consensus.features.tasks.protocol.record import TaskStatus
 from swarm_consensus.operations.recovery.plan import plan_recovery
 from swarm_consensus.operations.recovery.rewriting import recover
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
+from swarm_consensus.simulation.fleet.shift import TransportShift
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.robot_settings import settings_of
 
@@ -282,6 +283,14 @@ def test_routes_are_refused_until_all_robots_have_their_format():
     floor.send(A, B)
     floor.arrive(A, B)
     assert 'is off' in floor.request(C, AREA).reason
+
+
+@pytest.mark.parametrize('margin', ['0.1', '0.3'])
+def test_results_warn_of_a_margin_below_the_localization_error(margin):
+    site = SITE.replace('margin: 0.3', f'margin: {margin}')
+    file = parse_swarm(f'{{swarm: a, robots: 1, site: {site}}}', 'a')
+    lines = TransportShift(file, settings_of(file)[0].config.of(SiteSettings).site).lines()
+    assert any('site.margin' in line for line in lines) == (margin == '0.1')
 
 
 def test_searches_run_in_a_thread():

@@ -187,3 +187,25 @@ def test_capacity_is_that_of_the_planner(settings, tmp_path, monkeypatch, capsys
         out = capsys.readouterr().out
         assert f'can hold {capacity} robots' in out
         assert ('too large for the site' in out) == (robots > capacity)
+
+
+@pytest.mark.parametrize(('on', 'margin'), [(False, 0.1), (True, 0.1), (True, 0.2)])
+def test_check_says_what_right_of_way_does_not_cover(settings, tmp_path, capsys, on, margin):
+    site = f'{{map: map.yaml, margin: {margin}, right_of_way: {on}}}'
+    (tmp_path / 'swarm.yaml').write_text(f'swarm: zoo\nrobots: 3\nsite: {site}\n')
+    assert main(['check', str(tmp_path / 'swarm.yaml')]) == 0
+    out = capsys.readouterr().out
+    assert ('real robots ignore it' in out, 'can touch' in out) == (on, on and margin < 0.2)
+
+
+@pytest.mark.parametrize(('work', 'speed'), [(math.nan, 1), (-1, 1), (0, 0), (0, math.inf)])
+def test_invalid_goal_is_refused(work, speed):
+    with pytest.raises(ValueError, match='invalid work'):
+        messages.RouteGoal(1, EAST, work, speed)
+
+
+def test_goal_with_very_long_work_is_reached(settings):
+    fleet = Fleet(settings, {'r1': (3.0, 2.0)})
+    fleet.world.put('r1', messages.RouteGoal(1, (4.0, 2.0), 1e9, 0.5))
+    fleet.work(8)
+    assert fleet.listing().routes[0].state == 'at_goal'

@@ -85,8 +85,10 @@ class Search:
             for reached in range(row.reached + (not row.lost), at + 1):
                 report = ops.ReportProgress((ops.RouteProgress(name, row.id, reached),))
                 yield report, name, floor, unsent, fault
-            if row.lost or row.conflicts:
+            if row.lost:
                 yield ops.ClearRobot(name), name, None, unsent, fault
+            elif row.conflicts:
+                yield ops.LoseRobot(name), name, floor, unsent, fault
             if name in unsent and floor == self.routes[name][:1]:
                 for each in self.proposals(view, name, self.routes[name], at, 0):
                     yield each, name, floor, unsent - {name}, fault

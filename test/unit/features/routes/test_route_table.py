@@ -169,6 +169,7 @@ def test_a_claim_on_held_floor_stops_both_until_one_is_moved():
     table.claim('c', (1, 0))
     assert (table['a'].conflicts, table['c'].conflicts, table['a'].held) == (('c',), ('a',), 1)
     assert table.go('c', (1, 0), (1, 1)) == Status.CONFLICT
+    assert table.do(ops.ClearRobot('c')) == Status.NOT_LOST
     table.claim('c', (1, 5))
     assert table['a'].conflicts == table['c'].conflicts == ()
 
@@ -196,6 +197,14 @@ def test_a_closure_cuts_and_refuses_routes_until_it_ends(area):
     assert table.go('a', (0, 0), (6, 0)) == Status.CLOSED
     table.elapse(9, 5000)
     assert table.go('a', (0, 0), (6, 0)) == Status.DONE
+
+
+def test_a_closure_cannot_be_replaced_by_one_elsewhere():
+    table, spill = Table(), ops.FloorClosure('spill', (0, 0), (1000, 1000), True)
+    assert table.do(ops.CloseFloor(spill)) == table.do(ops.CloseFloor(spill)) == Status.DONE
+    for change in ({'b': (9, 9)}, {'area': False}):
+        assert table.do(ops.CloseFloor(replace(spill, **change))) == Status.CONFLICT
+    assert table.view.closures == {'spill': spill}
 
 
 def test_a_robot_may_leave_a_closed_area_but_not_stay_or_return():
