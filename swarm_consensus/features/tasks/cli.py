@@ -40,7 +40,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add.add_argument(
         '--at',
         metavar='PLACE',
-        type=place_or_name,
         default='',
         help='instead of x and y: a location, or the id of a map object such as object_17, which '
         'the task follows',
@@ -142,7 +141,7 @@ async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
             arguments.x,
             arguments.y,
             arguments.z,
-            at=arguments.at or arguments.pickup,
+            at=place_or_name(arguments.at) or arguments.pickup,
             to=arguments.to,
             work=arguments.work,
             worth=arguments.worth,

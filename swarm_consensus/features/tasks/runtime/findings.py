@@ -184,7 +184,7 @@ class WorkerFindings:
         if self._paused_ns is not None and now_ns - self._paused_ns >= PAUSE_LONG_S * SECOND:
             return f'the worker is paused for over {PAUSE_LONG_S} s: {self._reason}'
         if sum(now_ns - x < PAUSES_WINDOW_S * SECOND for x in self._pauses_ns) >= PAUSES_MAX:
-            return f'the worker is paused again and again, last because: {self._reason}'
+            return f'the worker is paused repeatedly, most recently because: {self._reason}'
         if self._nav2_lost and now_ns - self._nav2_lost[0] < NAV2_LOSS_S * SECOND:
             return f'the worker lost its Nav2 in the last {NAV2_LOSS_S} s: {self._nav2_lost[1]}'
         return ''

@@ -126,7 +126,7 @@ def test_tasks_stall_while_all_robots_charge():
     [
         ('worker-silent', 'stopped reporting', ['silent'] * 6),
         ('worker-paused', 'over 30 s: <battery_low>', ['battery_low'] * 18),
-        ('worker-paused', 'again and again', ['not_localized', ''] * 4),
+        ('worker-paused', 'repeatedly', ['not_localized', ''] * 4),
         ('worker-paused', '<nav2_inactive>', ['nav2_inactive', *[''] * 30]),
         ('worker-suspect', 'suspect', ['broken'] * 10),
     ],
