@@ -35,10 +35,12 @@ HEARTBEAT_S = 1.0
 REST_S = 1.0
 # A released robot waits this long for its next goal before it parks.
 LINGER_S = 1.0
-# A robot that holds fewer steps than AHEAD looks for a faster route at this interval.
-IMPROVE_S, GAIN_S, AHEAD = 2.0, 2.0, 2
-RETRY_S, RETRY_MAX_S, REFUSALS_MAX, SLOT_S = 0.5, 8.0, 10, 0.02
+# A robot that holds fewer steps than AHEAD looks for a faster route at this interval. Each
+# failure doubles it, up to IMPROVE_MAX_S per robot: a search costs more in a large fleet.
+IMPROVE_S, IMPROVE_MAX_S, GAIN_S, AHEAD = 2.0, 0.12, 2.0, 2
+RETRY_S, RETRY_MAX_S, REFUSALS_MAX, SLOT_S = 0.5, 8.0, 10, 0.05
 BLOCKED_MS = 30_000
+_FINAL = NoRouteReason.UNREACHABLE, NoRouteReason.TOO_LONG
 # A robot holds what it drives in this time. More floor would delay others when it stalls.
 HORIZON_S, HORIZON_MIN_M = 2.0, 1.4
 
@@ -140,7 +142,8 @@ class RouteAgent:
         self._query: RouteQuery | None = None
         self._optional = self._park_next = False
         self._version = self._refusals = 0
-        self._retry, self._backoff, self._improve, self._check = 0.0, RETRY_S, 0.0, 0.0
+        self._retry = self._improve = self._check = 0.0
+        self._backoff, self._interval = RETRY_S, IMPROVE_S
         self._askers: tuple[str, ...] = ()
         self._reported: tuple[int, int, bool] | None = None
 
@@ -187,6 +190,8 @@ class RouteAgent:
             self._replace(plan.operation, start, order, plan.operation.goal if order else 0)
             return
         if query.gain_s:
+            self._interval = min(2 * self._interval, IMPROVE_MAX_S * len(self._view.routes))
+            self._improve = self._now + max(IMPROVE_S, self._interval)
             return
         if query.goal and not self._has_route():
             # Parking meanwhile lets the robots that are in the way get out.
@@ -215,9 +220,10 @@ class RouteAgent:
         self._refusals += 1
         if result.status == ops.RouteStatus.INVALID or self._refusals > REFUSALS_MAX:
             self._back_off()
-        elif self._view and (self._refusals > 1 or result.status == ops.RouteStatus.BUSY):
-            # Many robots may have received their goals at once.
-            self._retry = self._now + self._random.uniform(0, SLOT_S * len(self._view.routes))
+        elif self._view:
+            # All robots without a route to a goal may be proposing at once.
+            rivals = sum(not route.paused for route in self._view.routes.values())
+            self._retry = self._now + self._random.uniform(0, SLOT_S * rivals * self._refusals)
 
     def step(self, now: float, view: RouteView) -> list[AgentEffect]:
         """Act on the inputs so far and on this robot's replica of the table."""
@@ -241,8 +247,7 @@ class RouteAgent:
                 path = self._drive(view, row, self._tracker)
             elif at_rest and self._is_free(view):
                 self._claim(view, row, self._pose)
-        if path != self.path:
-            self.path = path
+        self.path = self.path if path == self.path else path
         if now >= self._check:
             self._check = now + HEARTBEAT_S
         self.due = self._retry if now < self._retry < self._check else self._check
@@ -262,8 +267,7 @@ class RouteAgent:
         if self._goal and not self._has_route():
             if not (failure := self._failure):
                 return AgentStatus(RoutePhase.PLANNING)
-            final = failure.reason == NoRouteReason.UNREACHABLE
-            phase = RoutePhase.UNREACHABLE if final else RoutePhase.WAITING
+            phase = RoutePhase.UNREACHABLE if failure.reason in _FINAL else RoutePhase.WAITING
             return AgentStatus(phase, failure.blockers, failure.reason.value)
         if self._goal and tracker.reached == self._stop:
             return AgentStatus(RoutePhase.ARRIVED)
@@ -279,7 +283,7 @@ class RouteAgent:
         old, proposal = self._tracker, self._proposed.get(row.tag) if row else None
         self._id, self._tracker, self._proposed = row.id if row else None, None, {}
         self._awaited = self._query = None
-        self._refusals, self._onward, self._check = 0, False, self._now
+        self._refusals, self._interval, self._onward, self._check = 0, IMPROVE_S, False, self._now
         if row and proposal:
             start, self._serves, self._stop = proposal
             if start < 0:
@@ -349,8 +353,7 @@ class RouteAgent:
         """Ask for a plan if the route does not serve, or if the robot must wait."""
         goal, self._optional = self._goal, False
         must = bool(self._proposed or self._askers) or row.cut
-        failed = self._failure and self._failure.reason == NoRouteReason.UNREACHABLE
-        if not goal or self._park_next or failed:
+        if not goal or self._park_next or (self._failure and self._failure.reason in _FINAL):
             goal, self._park_next = None, False
             outdated = tracker.reached < self._stop
             if not (must or outdated) and self._planner.is_parking_spot(row.points[-1]):
@@ -361,8 +364,7 @@ class RouteAgent:
             if self._now < self._improve or row.held >= min(self._stop, row.reached + AHEAD):
                 return
             self._optional, self._improve = True, self._now + IMPROVE_S
-        self._ticket += 1
-        self._awaited = self._ticket
+        self._awaited = self._ticket = self._ticket + 1
         self._query = RouteQuery(
             self.robot,
             goal,

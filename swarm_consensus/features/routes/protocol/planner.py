@@ -219,7 +219,7 @@ class _Plan:
         if not (working or onward or old.paused) and points == old.points[self._first :]:
             return NoRoute(NoRouteReason.STAY)
         if len(points) > POINTS_MAX:
-            return NoRoute(NoRouteReason.GAVE_UP)
+            return NoRoute(NoRouteReason.TOO_LONG)
         arrivals = kept + [visit.time for visit in to_goal + onward]
         goal = len(kept) - 1 + len(to_goal)
         operation = propose_route(
@@ -234,12 +234,10 @@ class _Plan:
             goal=goal if working else 0,
             work_ms=self._work if working else 0,
             speed=self._speed,
-            pause=query.pause and working,
+            pause=working,
             last=query.last,
         )
-        index, former = (goal, old.goal) if working else (-1, -1)
-        former_ms = times.arrivals[query.robot][min(former, len(old.points) - 1)]
-        return PlannedRoute(operation, points, arrivals[index] / 1000, former_ms / 1000)
+        return PlannedRoute(operation, points, arrivals[goal if working else -1] / 1000)
 
 
 def _stay(route: RobotRoute) -> list[Segment]:

@@ -79,6 +79,5 @@ class PlannerGraph:
         """Return the parts that any segment excludes."""
         a, b = segment[:2], segment[2:]
         others = self._around(np.add(a, b) / 2, math.dist(a, b) / 2 + clearance)
-        return list(
-            others[close_pairs(np.array([segment]), self.segments[others], clearance)[1]].tolist()
-        )
+        found = close_pairs(np.array([segment]), self.segments[others], clearance)[1]
+        return list(others[found].tolist())

@@ -9,9 +9,10 @@ import math
 import numpy as np
 
 from swarm_consensus.features.routes.protocol.geometry import close_pairs
+from swarm_consensus.features.routes.protocol.ordering import NO_ARRAYS
 from swarm_consensus.features.routes.protocol.parking import Segment
 from swarm_consensus.features.routes.protocol.planner_graph import Part, PlannerGraph
-from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
+from swarm_consensus.features.routes.protocol.view import STRIDE, RobotRoute, RouteView
 
 Interval = tuple[int, int]
 FOREVER = 2**60
@@ -33,10 +34,9 @@ class Timetable:
         self, graph: PlannerGraph, view: RouteView, robot: str, pause: Callable[[], None]
     ) -> None:
         self._graph, self._pause = graph, pause
-        self._waits: dict[tuple[str, int], list[tuple[str, int]]] = defaultdict(list)
-        for name, step, other, passed in view.all_waits():
-            if view.routes[other].reached < passed < len(view.routes[other].points):
-                self._waits[name, step].append((other, passed))
+        self._waits: dict[int, list[int]] = defaultdict(list)
+        for key, other in zip(*(view.arrays or NO_ARRAYS)[1].tolist(), strict=True):
+            self._waits[key].append(other)
         self.arrivals = {name: [0] * (route.reached + 1) for name, route in view.routes.items()}
         self._departures = {name: list(times) for name, times in self.arrivals.items()}
         # The robot's present route counts here, so that following it remains a solution.
@@ -74,24 +74,26 @@ class Timetable:
 
     def _estimate(self, view: RouteView) -> None:
         """Advance each robot until it waits for a time that is not yet known."""
-        arrivals, ready = self.arrivals, list(view.routes.values())
-        waiting: dict[tuple[str, int], list[RobotRoute]] = defaultdict(list)
-        after: dict[tuple[str, int], int] = {}
+        ready = list(view.routes.values())
+        waiting: dict[int, list[RobotRoute]] = defaultdict(list)
+        # When other robots learn that a step is finished, by its key. Nobody waits for an end.
+        known = defaultdict(lambda: FOREVER, {r.slot * STRIDE + len(r.points): 0 for r in ready})
         while ready:
             route = ready.pop()
-            name, points, speed = route.robot, route.points, route.speed or 500
-            times, departures = arrivals[name], self._departures[name]
+            points, speed, base = route.points, route.speed or 500, route.slot * STRIDE
+            times, departures = self.arrivals[route.robot], self._departures[route.robot]
             for step in range(len(times), len(points)):
                 leaves = times[-1] + (_work_left(view, route) if step == route.goal + 1 else 0)
-                waits = self._waits.get(key := (name, step))
-                while waits and waits[-1][1] < len(arrivals[waits[-1][0]]):
-                    other, passed = waits.pop()
-                    after[key] = max(after.get(key, 0), arrivals[other][passed] + _LAG)
-                if waits:
-                    waiting[waits[-1]].append(route)
-                    break
-                departures.append(leaves := max(leaves, after.get(key, 0)))
+                if waits := self._waits.get(key := base + step):
+                    if (after := known[last := max(waits, key=known.__getitem__)]) == FOREVER:
+                        waiting[last].append(route)
+                        break
+                    leaves = max(leaves, after)
+                elif step == route.reached + 1 <= route.held:
+                    leaves += _stall(view, route)
+                departures.append(leaves)
                 times.append(leaves + duration(math.dist(points[step - 1], points[step]), speed))
+                known[key] = times[-1] + _LAG
                 ready += waiting.pop(key, ())
                 if step % 64 == 0:
                     self._pause()
@@ -99,10 +101,10 @@ class Timetable:
     def _enter(self, route: RobotRoute) -> None:
         points, arrivals = route.points, self.arrivals[route.robot]
         held, clearance = route.held, max(route.clearance, self._graph.clearance)
-        if (route.robot, held + 1) not in self._waits and not (route.paused and held == route.goal):
+        pauses = route.paused and held == route.goal
+        if not (pauses or route.slot * STRIDE + held + 1 in self._waits):
             held += 1  # This step may be held by the time that a proposal is committed.
-        visits = []
-        departures = self._departures[route.robot]
+        visits, departures = [], self._departures[route.robot]
         for step in range(route.reached + 1, len(points)):
             start = 0 if step <= held else departures[step] - _LAG
             end = FOREVER if route.lost or route.conflicts else arrivals[step] + _LAG

@@ -5,7 +5,7 @@ from __future__ import annotations
 from enum import Enum
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.routes.protocol.operations import ProposeRoute
+from swarm_consensus.features.routes.protocol.operations import POINTS_MAX, ProposeRoute
 
 
 @value
@@ -25,7 +25,6 @@ class RouteQuery:
     start: int | None = None
     keep: int | None = None
     tag: int = 0
-    pause: bool = True
     last: bool = False
     gain_s: float = 0.0
     age_s: float = 0.0  # Since the view changed; its time stands still while all robots wait.
@@ -33,18 +32,18 @@ class RouteQuery:
 
 @value
 class PlannedRoute:
-    """A route in mm. It reaches its goal in `arrival_s`, and the present route in `former_s`."""
+    """A route in mm. It reaches its goal in `arrival_s`."""
 
     operation: ProposeRoute
     points: tuple[tuple[int, int], ...]
     arrival_s: float
-    former_s: float
 
 
 class NoRouteReason(Enum):
-    """Why there is no route. Only UNREACHABLE is permanent."""
+    """Why there is no route. UNREACHABLE and TOO_LONG make the goal fail."""
 
     UNREACHABLE = 'the map has no path to the goal'
+    TOO_LONG = f'the route needs more than {POINTS_MAX} waypoints; use an intermediate goal'
     CLOSED = 'the path is closed'
     BLOCKED = 'other robots block the path'
     GAVE_UP = 'the search reached its limit'

@@ -7,6 +7,7 @@ import numpy as np
 import pytest
 from swarm_testing.route_world import LogModel, RouteWorld
 
+from swarm_consensus.features.routes.protocol import agent as agent_module
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent import Propose, RoutePhase
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker
@@ -85,7 +86,8 @@ def test_robot_claims_its_floor_before_it_moves_again(event):
     robot = world.run(3.5).robots[0]
     assert robot.agent.path
     if event == 'clear':
-        world.submit(ops.ClearRobot(robot.name, force=True))
+        world.submit(ops.LoseRobot(robot.name))
+        world.submit(ops.ClearRobot(robot.name))
         world.run(world.now + 0.2)
     world.failover(10)
     if event == 'restart':
@@ -254,3 +256,25 @@ def test_waiting_robot_keeps_its_route_if_no_other_is_faster():
     assert world.robots[1].agent.status.waits_for == ('robot_0',)
     assert world.plans['STAY'] > 5
     assert world.entries['ProposeRoute'] == before
+
+
+def test_waiting_robot_searches_less_often_in_a_large_fleet(monkeypatch):
+    def searches():
+        world = fleet(cell(14, 2), EAST)
+        world.send(0, DEAD_END, work=60)
+        world.run(3).send(1, DEAD_END)
+        return world.run(50).plans['STAY']
+
+    small = searches()
+    monkeypatch.setattr(agent_module, 'IMPROVE_MAX_S', 50 * agent_module.IMPROVE_MAX_S)
+    assert 2 < searches() < small / 3
+
+
+def test_goal_fails_if_its_route_has_too_many_points(monkeypatch):
+    monkeypatch.setattr('swarm_consensus.features.routes.protocol.planner.POINTS_MAX', 10)
+    world = fleet(WEST)
+    world.send(0, DEAD_END)
+    assert phase(world.run(20)) == RoutePhase.UNREACHABLE
+    assert 'more than 1024 waypoints' in world.robots[0].agent.status.reason
+    world.send(0, cell(4, 4))
+    assert world.run(50).done == 1

@@ -11,6 +11,7 @@ from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol import planner_search
 from swarm_consensus.features.routes.protocol.parking import in_the_way, site_capacity
 from swarm_consensus.features.routes.protocol.planner import RoutePlanner
+from swarm_consensus.features.routes.protocol.planner_times import Timetable
 from swarm_consensus.features.routes.protocol.plans import NoRouteReason, PlannedRoute, RouteQuery
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.graph.cache import load_roadmap
@@ -116,7 +117,8 @@ def test_fast_robot_uses_the_gap_before_a_slow_one_and_does_not_delay_it():
     floor = Floor(slow=(0, 0), fast=(10, 3))
     slow = floor.go('slow', (11, 1), speed=0.2)
     assert floor.go('fast', (6, 6)).arrival_s < 8
-    assert floor.plan('slow', (11, 1), speed=0.2).former_s == slow.arrival_s
+    times = Timetable(floor.planner.graph, floor.view, 'slow', lambda: None)
+    assert times.arrivals['slow'][slow.operation.goal] / 1000 == slow.arrival_s
 
 
 def test_robot_waits_for_held_floor():
@@ -219,3 +221,10 @@ def test_table_accepts_every_plan_in_dense_traffic(seed):
         for _ in range(20):
             floor.advance(rng.choice(names))
     floor.finish()
+
+
+def test_robot_that_is_overdue_is_expected_to_stay_for_a_while():
+    floor = Floor(stalled=(6, 3), a=(10, 3))
+    floor.go('stalled', (11, 1))
+    on_time, late = (floor.plan('a', (1, 6), age_s=age).arrival_s for age in (0, 3))
+    assert late > on_time + 4
