@@ -36,8 +36,8 @@ REST_S = 1.0
 # A released robot waits this long for its next goal before it parks.
 LINGER_S = 1.0
 # A robot that holds fewer steps than AHEAD looks for a faster route at this interval. Each
-# failure doubles it, up to IMPROVE_MAX_S per robot: a search costs more in a large fleet.
-IMPROVE_S, IMPROVE_MAX_S, GAIN_S, AHEAD = 2.0, 0.12, 2.0, 2
+# failure doubles it in a fleet above LARGE_FLEET, where more robots wait and a search costs more.
+IMPROVE_S, LARGE_FLEET, GAIN_S, AHEAD = 2.0, 40, 2.0, 2
 RETRY_S, RETRY_MAX_S, REFUSALS_MAX, SLOT_S = 0.5, 8.0, 10, 0.05
 BLOCKED_MS = 30_000
 _FINAL = NoRouteReason.UNREACHABLE, NoRouteReason.TOO_LONG
@@ -190,8 +190,9 @@ class RouteAgent:
             self._replace(plan.operation, start, order, plan.operation.goal if order else 0)
             return
         if query.gain_s:
-            self._interval = min(2 * self._interval, IMPROVE_MAX_S * len(self._view.routes))
-            self._improve = self._now + max(IMPROVE_S, self._interval)
+            if (size := len(self._view.routes) / LARGE_FLEET) > 1:
+                self._interval = min(2 * self._interval, IMPROVE_S * size**2)
+                self._improve = self._now + self._interval
             return
         if query.goal and not self._has_route():
             # Parking meanwhile lets the robots that are in the way get out.

@@ -163,6 +163,13 @@ class _Plan:
             self._weights[found[: len(graph.segments)]] *= 10 if inside else math.inf
             for each in np.flatnonzero(found):
                 closed[parts[each]] = inside and closed.get(parts[each], True)
+        outside = [node for node in range(len(graph.points)) if node not in closed]
+        if outside and any(closed.values()) and all(self._entries.values()):
+            # A robot leaves an area without going deeper into it, so it does not cross a door.
+            depth = self._remaining(outside, self._weights)
+            for node, links in enumerate(graph.links):
+                for _, part, *_ in links if depth[node] > depth[self._start] else ():
+                    closed[part], self._weights[part] = False, math.inf
         return closed
 
     def _under(self, segments: Iterable[Segment]) -> list[int]:
@@ -202,7 +209,7 @@ class _Plan:
         remaining, successors = graph.distances(targets, weights)
         nodes = [self._start, min(self._entries[self._start], key=remaining.__getitem__)]
         if remaining[nodes[1]] == math.inf or (goal and self._part(goal[0]) in self._closed):
-            return NoRoute(NoRouteReason.CLOSED)
+            return NoRoute(NoRouteReason.CLOSED, wanted=tuple(self._points[each] for each in goal))
         while successors[nodes[-1]] >= 0:
             nodes.append(int(successors[nodes[-1]]))
         path = tuple(self._points[node] for node in dict.fromkeys(nodes + goal))[-POINTS_MAX:]

@@ -266,7 +266,7 @@ def test_waiting_robot_searches_less_often_in_a_large_fleet(monkeypatch):
         return world.run(50).plans['STAY']
 
     small = searches()
-    monkeypatch.setattr(agent_module, 'IMPROVE_MAX_S', 50 * agent_module.IMPROVE_MAX_S)
+    monkeypatch.setattr(agent_module, 'LARGE_FLEET', 0.8)
     assert 2 < searches() < small / 3
 
 

@@ -136,7 +136,7 @@ def test_goal_behind_a_closed_area_is_a_finding_until_it_is_reopened(settings):
     fleet.go('r1', EAST)
     fleet.work(20)
     assert fleet.only('goal-closed-off').robots == ('r1',)
-    assert fleet.listing().routes[0].state == 'idle'
+    assert fleet.listing().routes[0].state == 'waiting'
     assert fleet.operate(ReopenFloor('spill')).status is Status.DECIDED
     fleet.work(30)
     assert math.dist(fleet.poses['r1'], EAST) < 0.1 and not fleet.findings()

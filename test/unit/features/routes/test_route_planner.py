@@ -166,6 +166,13 @@ def test_closed_area_is_avoided_and_can_be_left():
     assert floor.plan('a', (1, 1)).reason == NoRouteReason.CLOSED
 
 
+def test_robot_in_a_closed_area_does_not_cross_it():
+    floor = Floor(a=(5, 3))
+    floor.do(ops.CloseFloor(ops.FloorClosure('door', mm((4, 1)), mm((10, 5)), True)))
+    assert floor.plan('a', (13, 6)).reason == NoRouteReason.CLOSED
+    floor.go('a', (1, 1))
+
+
 def test_robot_leaves_a_closed_area_without_using_a_closed_edge():
     floor = Floor(a=(10, 3))
     floor.do(ops.CloseFloor(ops.FloorClosure('spill', mm((9, 2)), mm((11, 4)), True)))
