@@ -53,7 +53,7 @@ def texts(page: Any, selector: str) -> list[str]:
     return [' '.join(each.split()) for each in page.locator(selector).all_inner_texts()]
 
 
-def test_clicking_a_decision_shows_its_original_evidence(processes):
+def test_opening_a_decision_shows_its_original_evidence(processes):
     swarm = RobotProcesses(processes, 3, PARAMETERS)
     swarm.start_all()
     served = Served(processes, None)
@@ -81,7 +81,9 @@ def test_clicking_a_decision_shows_its_original_evidence(processes):
         def open_sheet(row: str, quality: str) -> str:
             page.keyboard.press('Escape')
             page.wait_for_selector('.evidence-sheet', state='detached')
-            page.locator(row).last.locator('a').first.click()
+            # A click is lost if an alarm moves the list while the button is down.
+            page.locator(row).last.locator('a').first.press('Enter')
+            page.wait_for_selector('.evidence-sheet')
             page.wait_for_selector(f'.evidence-quality b:text-is("{quality}")')
             return ' '.join(page.inner_text('.evidence-sheet').split())
 
