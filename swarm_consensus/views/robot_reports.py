@@ -16,6 +16,7 @@ import re
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.nodes import silent_node, status_findings
+from swarm_consensus.features.tasks.protocol.itinerary import shown_capabilities
 from swarm_consensus.views.detectors import DETECTION, OK, SILENT_S, WARN
 from swarm_consensus.views.values import DutyRow, WorkerDuty
 
@@ -186,7 +187,7 @@ class RobotReports:
         on_duty = duty is WorkerDuty.ON
         reports.range_m = range_m if on_duty and 0.0 <= range_m < RANGE_UNKNOWN_M else None
         if on_duty:
-            reports.capabilities = tuple(capabilities)
+            reports.capabilities = shown_capabilities(capabilities)
 
     def add_condition(
         self, namespace: str, battery: float, code: str, reason: str, now_s: float

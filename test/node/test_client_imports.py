@@ -32,7 +32,8 @@ BEHAVIOUR = re.compile(
 VALUES = {
     *('activity_policy', 'bounds', 'convert', 'entry', 'errors', 'events', 'feature_values'),
     *('frame', 'kinds', 'messages', 'operations', 'policy', 'record', 'records', 'settings'),
-    *('explanations', 'lazy_records', 'member_parameters', 'status', 'types', 'values'),
+    *('explanations', 'itinerary', 'lazy_records', 'member_parameters', 'status', 'types'),
+    'values',
     # The local channel encodes these values.
     *('chunks', 'codec', 'schema', 'validation'),
 }

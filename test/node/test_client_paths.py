@@ -23,7 +23,7 @@ from swarm_testing.seeds import BASE, TIMES
 from swarm_testing.swarm_processes import IN_CONTACT
 
 from fuzz.examples import examples
-from swarm_consensus.client import AsyncioSwarmClient, Status, SwarmClient
+from swarm_consensus.client import AsyncioSwarmClient, LoadResolution, Status, SwarmClient
 from swarm_consensus.core.base.calls import CallStatus
 from swarm_consensus.core.channel.endpoint import channel_endpoints
 from swarm_consensus.core.channel.wire import ChannelOffer
@@ -105,6 +105,12 @@ def requests(swarm: AsyncioSwarmClient, steps: str) -> list[Callable[[], Awaitab
         lambda: tasks.list(count_max=1),
         lambda: tasks.list('order'),
         lambda: tasks.list(count_max=2**32),
+        lambda: tasks.add('carry', 1.0, 2.0, to=(3.0, 4.0), data='17'),
+        lambda: tasks.add('carry', 1.0, 2.0, to=(3.0, 4.0)),
+        lambda: tasks.resolve('carry', LoadResolution.DELIVERED, why='by hand'),
+        lambda: tasks.resolve('missing', LoadResolution.AT_PLACE, (5.0, 6.0)),
+        lambda: tasks.explain('carry'),
+        lambda: tasks.explain(count_max=0),
         lambda: swarm.begin_mission('tour', 'code', {'rooms': 3}, request_id='d'),
         lambda: swarm.begin_mission('tour', 'code'),
         lambda: swarm.signal_mission('tour', 'go', [1]),

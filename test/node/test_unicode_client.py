@@ -25,7 +25,7 @@ from swarm_testing.seeds import BASE, TIMES
 from swarm_testing.unicode_robot import ARRAYS, MODEL, ROBOT, STREAM, unicode_robot
 from swarm_testing.unicode_texts import invalid_texts, is_invalid, mixed_text, texts
 
-from swarm_consensus.client import NoAnswerError, Status, SwarmClient
+from swarm_consensus.client import LoadResolution, NoAnswerError, Status, SwarmClient
 from swarm_consensus.client.reference import GROUPS
 from swarm_consensus.features.recall.store.sharing import stored_kind
 
@@ -212,6 +212,11 @@ CASES = {
     'swarm.tasks.explain': case(),
     'swarm.tasks.changes': case(),
     'swarm.tasks.serve': case(handler=asyncio.sleep, position=(0.0, 0.0)),
+    'swarm.tasks.resolve': case(task=new_task, load=LoadResolution.GIVE_UP),
+    'swarm.site.location': case(),
+    'swarm.routes.close': case(area=NEW, place=(0.0, 0.0, 1.0, 1.0)),
+    'swarm.routes.reopen': case(area=NEW),
+    'swarm.routes.clear': case(robot='robot_2'),
     'swarm.fleet.release': case(),
     'swarm.log.__call__': case(follow=False),
     'swarm.log.consume': case(stream=STREAM, name=NEW, robots=[ROBOT]),
@@ -231,7 +236,7 @@ CASES = {
     'swarm.signal_mission': case(signalled, mission=new_mission, name='go', payload='p'),
     'swarm.cancel_mission': case(mission=new_mission),
     'swarm.forget_mission': case(),
-    'swarm.acknowledge': case(),
+    'swarm.acknowledge': case(code='tasks-failed'),
     'swarm.query_mission': case(answered, mission=new_mission, query='echo', argument='a'),
     'swarm.missions': case(),
     'swarm.mission': case(),

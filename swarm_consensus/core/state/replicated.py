@@ -61,7 +61,7 @@ from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 from swarm_consensus.features.missions.protocol.operations import MissionResult, MissionResultStatus
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.data import apply_with_places, forget_data
-from swarm_consensus.features.tasks.protocol.itinerary import (
+from swarm_consensus.features.tasks.protocol.itinerary_table import (
     ItineraryCommand,
     ItineraryOutcome,
     ItineraryTable,

@@ -75,7 +75,7 @@ MANIFEST = Manifest(
     ),
     commands=(
         LogCommandKind(17, 'protocol.roster:WorkerRoster', format=19),
-        LogCommandKind(18, 'protocol.itinerary:ItineraryTable', format=20),
+        LogCommandKind(18, 'protocol.itinerary_table:ItineraryTable', format=20),
     ),
     verbs=(Verb('tasks', 'cli'),),
     client=ClientAttribute('tasks', 'client.methods:Tasks', 'client.methods:AsyncioTasks'),

@@ -92,12 +92,13 @@ def test_nav_worker_refusals_and_battery_state_are_parsed() -> None:
 
 def test_stale_reports_and_defaults_are_not_shown_as_measurements() -> None:
     reports = RobotReports()
-    reports.add_worker('/r1', WorkerDuty.ON, 1e9, [], 0.0)
+    reports.add_worker('/r1', WorkerDuty.ON, 1e9, ['grip', 'swarm_consensus/transport'], 0.0)
     reports.add_status(WORKER, OK, 'takes tasks', {'task': 'a', 'battery': '0.5'}, 0.0)
     reports.add_consensus('/r1/consensus_node', '', (), 100.0, 0.0)
     assert reports.duty('/r1', 1.0) == DutyRow(WorkerDuty.ON, task='a', battery=0.5)
     details = reports.details('/r1', ['/r1'], 1.0)
     assert (details.range_m, details.version, details.clock_s) == (None, '', 101.0)
+    assert details.capabilities == ('grip',)
     reports.add_condition('/r1', -1.0, 'lid', 'open', 0.0)
     assert (reports.duty('/r1', 1.0).battery, reports.duty('/r1', 1.0).reason) == (0.5, 'open')
     assert reports.duty('/r1', SILENT_S + 1) == DutyRow(WorkerDuty.SILENT)

@@ -42,12 +42,12 @@ from swarm_consensus.features.tasks.protocol.itinerary import (
     TRANSPORT,
     AddTaskWithPlaces,
     Itinerary,
-    ItineraryTable,
     LoadResolution,
     LoadState,
     ResolveTransport,
     TaskPlace,
 )
+from swarm_consensus.features.tasks.protocol.itinerary_table import ItineraryTable
 from swarm_consensus.features.tasks.protocol.operations import (
     TTL_MS_MAX,
     AddTask,

@@ -22,7 +22,7 @@ from swarm_consensus.features.tasks.protocol.explanations import (
     WorkerActivity,
     WorkerSummary,
 )
-from swarm_consensus.features.tasks.protocol.itinerary import PICKUP, Itinerary
+from swarm_consensus.features.tasks.protocol.itinerary import PICKUP, Itinerary, shown_capabilities
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.protocol.roster import WorkerRoster
 from swarm_consensus.features.tasks.protocol.roster_values import Availability, RosterRow
@@ -82,7 +82,10 @@ class WorkExplainer:
         if worker is None:
             return summary
         return replace(
-            summary, described=True, capabilities=worker.capabilities, payload=worker.payload_kg
+            summary,
+            described=True,
+            capabilities=shown_capabilities(worker.capabilities),
+            payload=worker.payload_kg,
         )
 
     def _activity(self, row: RosterRow, busy: bool) -> tuple[WorkerActivity, str, str]:
@@ -204,12 +207,14 @@ class WorkExplainer:
             text = f'it needs a payload of {task.payload_kg:g} kg; the most is {max(payloads):g} kg'
             return TaskCause.PAYLOAD, text, ()
         known = sorted({name for worker in self._described for name in worker.capabilities})
-        for name in task.capabilities:
+        named = shown_capabilities(task.capabilities)
+        for name in named:
             if name not in known:
-                nearest = difflib.get_close_matches(name, known, 1, 0.0)
+                nearest = difflib.get_close_matches(name, shown_capabilities(known), 1, 0.0)
                 hint = f"the nearest name is '{nearest[0]}'" if nearest else 'no robot has any'
                 return TaskCause.NO_CAPABILITY, f"no robot has the capability '{name}'; {hint}", ()
-        return TaskCause.NO_CAPABILITY, f'no single robot has {_listed(task.capabilities)}', ()
+        needs = [*named, *['a worker that takes transports'] * (named != task.capabilities)]
+        return TaskCause.NO_CAPABILITY, f'no single robot has {_listed(needs)}', ()
 
     def _wait_for(self, record: TaskRecord, capable: list[Worker]) -> _Cause:
         task = self._book.planned(record)

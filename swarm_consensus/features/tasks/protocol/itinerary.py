@@ -8,29 +8,19 @@ unnoticed. Only that robot's report or a person takes this back. docs/wire.md sp
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from enum import IntEnum
-from typing import Annotated, Self
+from typing import Annotated
 
-from swarm_consensus.core.base.bounds import Bounds, Kinds
-from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.state.replicated_type import (
-    OperationCommand,
-    OperationOutcome,
-    ReplicatedType,
-)
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     CAPABILITIES_MAX,
     ID_CHARACTERS_MAX,
     NUMBER_MAX,
 )
-from swarm_consensus.features.tasks.protocol.operations import (
-    REASON_CHARACTERS_MAX,
-    AddTask,
-    TaskResult,
-    TaskResultStatus,
-)
+from swarm_consensus.features.tasks.protocol.operations import REASON_CHARACTERS_MAX, AddTask
 
 ITINERARY_FORMAT = 20
 # The capability that every transport needs; workers of older releases do not have it.
@@ -40,6 +30,11 @@ APPROACH, PICKUP, DROPOFF = 'approach', 'pickup', 'dropoff'
 REPEATED_PICKUP = 'the worker was restarted during the pickup'
 
 _Id = Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)]
+
+
+def shown_capabilities(names: Iterable[str]) -> tuple[str, ...]:
+    """Return the capabilities that users have named, without the internal one."""
+    return tuple(name for name in names if name != TRANSPORT)
 
 
 @value
@@ -169,86 +164,3 @@ class ResolveTransport:
 
 
 ItineraryOperation = AddTaskWithPlaces | ResolveTransport
-
-
-@value
-class ItineraryCommand(OperationCommand):
-    """Log command for one operation on an itinerary."""
-
-    operation: Annotated[ItineraryOperation, Kinds(((1, AddTaskWithPlaces), (2, ResolveTransport)))]
-
-
-@value
-class ItineraryOutcome(OperationOutcome):
-    """Result of an `ItineraryCommand`."""
-
-    result: TaskResult
-
-    @property
-    def status(self) -> TaskResultStatus:
-        """The status of the result."""
-        return self.result.status
-
-    @property
-    def index(self) -> int:
-        """The log index of the result."""
-        return self.result.index
-
-
-@value
-class ItineraryImage:
-    """State image of the itineraries, sorted by task."""
-
-    rows: tuple[Itinerary, ...]
-
-
-class ItineraryTable(ReplicatedType):
-    """
-    Replicated itineraries; the task book changes them.
-
-    :ivar rows: the itineraries, by task.
-    :ivar loads: the task whose load each robot has, or may have.
-    """
-
-    command = ItineraryCommand
-    outcome = ItineraryOutcome
-    image = ItineraryImage
-
-    def __init__(self) -> None:
-        self.rows: dict[str, Itinerary] = {}
-        self.loads: dict[str, str] = {}
-
-    def put(self, row: Itinerary) -> None:
-        """Add or replace an itinerary."""
-        if (before := self.rows.get(row.task)) is not None and before.carried:
-            del self.loads[before.carrier]
-        self.rows[row.task] = row
-        if row.carried:
-            self.loads[row.carrier] = row.task
-
-    def expired(self, index: int) -> ItineraryOutcome:
-        """Return the outcome of a command whose result has expired."""
-        return ItineraryOutcome(TaskResult(TaskResultStatus.SESSION_EXPIRED, index))
-
-    def to_image(self) -> ItineraryImage | None:
-        """Return the state image, or None if there are no itineraries."""
-        rows = tuple([row for _, row in sorted(self.rows.items())])
-        return ItineraryImage(rows) if rows else None
-
-    @classmethod
-    def restored(cls, image: ItineraryImage, index: int) -> Self:
-        """
-        Restore the table from an image.
-
-        :raises ImageError: the image is inconsistent.
-        """
-        self = cls()
-        for row in image.rows:
-            if (
-                not row.places
-                or row.task in self.rows
-                or (row.carried and row.carrier in self.loads)
-            ):
-                raise ImageError(f"the itinerary of task '{row.task}' is invalid")
-            self.put(row)
-        return self

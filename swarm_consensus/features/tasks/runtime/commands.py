@@ -12,7 +12,10 @@ from swarm_consensus.core.state.commands import (
     task_command,
 )
 from swarm_consensus.features.tasks.messages import TaskResponse
-from swarm_consensus.features.tasks.protocol.itinerary import ItineraryCommand, ItineraryOutcome
+from swarm_consensus.features.tasks.protocol.itinerary_table import (
+    ItineraryCommand,
+    ItineraryOutcome,
+)
 from swarm_consensus.features.tasks.protocol.operations import (
     REASONS,
     REASONS_WITH_DATA,

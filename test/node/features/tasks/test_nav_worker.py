@@ -20,6 +20,7 @@ from swarm_testing.node_probe import NodeProbe
 
 from swarm_consensus.features.tasks.node.convert import is_pause
 from swarm_consensus.features.tasks.protocol.execution.worker_core import RUNAWAY, TAKEN_OVER
+from swarm_consensus.features.tasks.protocol.itinerary import TRANSPORT
 from swarm_consensus.features.tasks.worker.nav_worker import STOP, NavWorker
 from swarm_consensus.msg import StopState, WorkerCondition
 from swarm_consensus.srv import ReportTask
@@ -95,7 +96,7 @@ def test_worker_runs_a_task_at_its_position_and_returns_it_on_stop(scene: Scene)
     assert scene.carried_out('t1', 2.0, capabilities=['grip']) == (DONE, '')
     assert scene.grips == [pytest.approx(2.0)]
     state = scene.orders.states[-1]
-    assert (state.capabilities, state.speed) == (['grip', 'say'], 0.5)
+    assert (state.capabilities, state.speed) == (['grip', 'say', TRANSPORT], 0.5)
     scene.grip_fails = True
     kind, reason = scene.carried_out('t2', 2.0, capabilities=['grip'])
     assert (kind, reason) == (FAILED, "the service 'grip' has given up: nothing to grip")

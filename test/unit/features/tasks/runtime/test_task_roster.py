@@ -11,6 +11,7 @@ from swarm_consensus.features.tasks.messages import WorkerConditionUpdate, Worke
 from swarm_consensus.features.tasks.protocol import roster
 from swarm_consensus.features.tasks.protocol.allocation.config import Method
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.tasks.protocol.itinerary import TRANSPORT
 from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.settings import TaskSettings
 
@@ -160,3 +161,22 @@ def test_swarm_with_an_older_robot_keeps_the_released_rules_and_says_unknown():
     site.add('odd', 1, capabilities=('x',))
     assert (site.explain().tasks[0].code, site.states()) == ('unknown', ['unknown'] * 3)
     assert site.state.roster.to_image() is None
+
+
+@pytest.mark.parametrize(
+    ('has', 'needs', 'text'),
+    [
+        ((TRANSPORT,), ('transport',), 'no robot has any'),
+        (('arm',), ('arm', TRANSPORT), 'no single robot has arm, a worker that takes transports'),
+    ],
+)
+def test_explanations_do_not_name_the_internal_capability(has, needs, text):
+    site = TaskFleet(3, dict.fromkeys(('r1', 'r2', 'r3')))
+    for robot in ('r1', 'r2', 'r3'):
+        site.says[robot] = [WorkerUpdate(Worker(robot, 0, 0, capabilities=has))]
+    site.run(1)
+    site.add('t', 2, capabilities=needs)
+    site.run(2)
+    answer = site.explain('t', 'r3')
+    assert text in answer.tasks[0].text
+    assert TRANSPORT not in repr(answer)
