@@ -102,9 +102,9 @@ set(interface_files
   msg/SwarmStatus.msg
   msg/Task.msg
   msg/TaskExplanation.msg
+  msg/TaskPlace.msg
   msg/TaskItinerary.msg
   msg/TaskOrder.msg
-  msg/TaskPlace.msg
   msg/TaskState.msg
   msg/TaskStep.msg
   msg/WorkerCondition.msg

@@ -97,6 +97,14 @@ def test_cmake_lists_exactly_the_existing_messages() -> None:
     assert listed == {str(path.relative_to(ROOT)) for path in (ROOT / 'msg').glob('*.*')}
 
 
+def test_cmake_lists_a_message_before_those_that_contain_it() -> None:
+    """Otherwise the unity build of the C++ type support fails, which only colcon runs."""
+    listed = re.findall(r'^\s+msg/(\w+)\.msg$', (ROOT / 'CMakeLists.txt').read_text(), re.M)
+    for index, name in enumerate(listed):
+        parts = re.findall(r'^[A-Z]\w+', (ROOT / 'msg' / f'{name}.msg').read_text(), re.M)
+        assert set(parts) <= set(listed[:index]), name
+
+
 def test_message_packages_are_declared_where_interfaces_use_them(package: Package) -> None:
     text = '\n'.join(path.read_text() for kind in INTERFACES for path in (ROOT / kind).glob('*.*'))
     used = set(re.findall(r'^(\w+)/\w+', text, re.MULTILINE))
