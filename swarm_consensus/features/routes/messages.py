@@ -14,7 +14,7 @@ from swarm_consensus.features.routes.protocol.operations import (
     ReopenFloor,
     RouteOutcome,
 )
-from swarm_consensus.features.routes.protocol.plans import NoRoute, PlannedRoute, RouteQuery
+from swarm_consensus.features.routes.protocol.plans import FoundRoute, NoRoute, RouteQuery
 
 if TYPE_CHECKING:
     from swarm_consensus.features.routes.protocol.agent import RoutePhase
@@ -79,7 +79,7 @@ class RouteSearched(FeatureInput):
     """Result of the RouteSearch with the same `ticket`."""
 
     ticket: int
-    plan: PlannedRoute | NoRoute
+    plan: FoundRoute | NoRoute
 
 
 @value

@@ -30,6 +30,7 @@ from swarm_consensus.features.site.settings import MARGIN_MIN_M, SiteSettings
 POSE_NS = 3 * SECOND
 # The work is only an estimate, and the table refuses a route with weeks of it.
 WORK_MAX_S = 86_400.0
+NO_GOAL = messages.RouteGoal(0, None, 0.0, 0.5)
 OFF = 'right of way is off; set `site: {right_of_way: true}` in swarm.yaml'
 OLD = f'routes need format {FORMAT}, and a robot is absent, has `format_max` or is not updated'
 CHANGE = OperationKind(
@@ -56,7 +57,7 @@ class RouteFeature(Feature):
         self._monitor = RouteMonitor(core)
         self._agent: RouteAgent | None = None
         self._held: messages.HeldPath | None = None
-        self._goal = messages.RouteGoal(0, None, 0.0, 0.5)
+        self._goal = NO_GOAL
         self._pose: messages.RoutePose | None = None
         self._pose_ns = 0
         # The view of the agent's last step; None if it has had an input since.
@@ -116,7 +117,9 @@ class RouteFeature(Feature):
         if self._agent is None and self._pose and not self.refusal():
             self._start_agent()
         if self._agent is None:
-            self._publish(messages.HeldPath(self._goal.number, reason=self.refusal()), outputs)
+            # With right of way off, stay silent until a driver asks, as if not loaded.
+            if self._settings.right_of_way or self._pose or self._goal != NO_GOAL:
+                self._publish(messages.HeldPath(self._goal.number, reason=self.refusal()), outputs)
         elif view is not self._seen or now >= self._agent.due:
             self._step_agent(self._agent, view, now_ns, outputs)
         if term and ticked:

@@ -44,7 +44,7 @@ _RESOLVE = Right(
 
 MANIFEST = Manifest(
     name='tasks',
-    requires=('keyvalue', 'site', 'routes'),
+    requires=('keyvalue', 'site'),
     consensus_settings=NodeSettings('settings:TaskSettings', rank=9),
     runtime=(
         RuntimePart(

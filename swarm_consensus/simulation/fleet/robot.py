@@ -32,7 +32,6 @@ from swarm_consensus.features.tasks.protocol.execution.execution import (
 )
 from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
 from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Nav2Driver, Place
-from swarm_consensus.features.tasks.protocol.execution.route_driver import RouteDriver
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 from swarm_consensus.features.tasks.protocol.itinerary import (
     APPROACH,
@@ -44,6 +43,7 @@ from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.navigation import RoadmapChassis, follow_path
+from swarm_consensus.simulation.fleet.route_driver import RouteDriver
 from swarm_consensus.simulation.nav2.course import Velocity, turn_rate
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model, Nav2State
 

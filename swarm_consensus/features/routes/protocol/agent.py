@@ -17,9 +17,9 @@ from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker, nearest
 from swarm_consensus.features.routes.protocol.parking import in_the_way
 from swarm_consensus.features.routes.protocol.plans import (
+    FoundRoute,
     NoRoute,
     NoRouteReason,
-    PlannedRoute,
     RouteQuery,
 )
 
@@ -176,7 +176,7 @@ class RouteAgent:
             self._effects.append(Propose(0, ops.CloseFloor(closure, BLOCKED_MS)))
             self._leave_route()
 
-    def on_plan(self, ticket: int, plan: PlannedRoute | NoRoute) -> None:
+    def on_plan(self, ticket: int, plan: FoundRoute | NoRoute) -> None:
         """Take the result of a search."""
         query, tracker = self._query, self._tracker
         if ticket != self._awaited or not (query and tracker and self._view):
@@ -185,7 +185,7 @@ class RouteAgent:
         start, keep = query.start or 0, query.keep or 0
         if tracker.offered > start + keep:
             return
-        if isinstance(plan, PlannedRoute):
+        if isinstance(plan, FoundRoute):
             order = self._order if query.goal else 0
             self._replace(plan.operation, start, order, plan.operation.goal if order else 0)
             return

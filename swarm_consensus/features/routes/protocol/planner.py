@@ -18,9 +18,9 @@ from swarm_consensus.features.routes.protocol.planner_graph import Part, Planner
 from swarm_consensus.features.routes.protocol.planner_search import IntervalSearch, Visit
 from swarm_consensus.features.routes.protocol.planner_times import FOREVER, Timetable, duration
 from swarm_consensus.features.routes.protocol.plans import (
+    FoundRoute,
     NoRoute,
     NoRouteReason,
-    PlannedRoute,
     RouteQuery,
 )
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
@@ -50,7 +50,7 @@ class RoutePlanner:
         """Return whether a point in mm is a parking spot."""
         return point in self._spots
 
-    def plan(self, view: RouteView, query: RouteQuery) -> PlannedRoute | NoRoute:
+    def plan(self, view: RouteView, query: RouteQuery) -> FoundRoute | NoRoute:
         """Return a route that delays no other route by the estimates, or why there is none."""
         if query.goal and not (np.isfinite(query.goal).all() and self.roadmap.reaches(query.goal)):
             return NoRoute(NoRouteReason.UNREACHABLE)
@@ -79,7 +79,7 @@ class _Plan:
         self._weights = graph.lengths.copy()
         self._closed = self._close() if view.closures else {}
 
-    def run(self) -> PlannedRoute | NoRoute:
+    def run(self) -> FoundRoute | NoRoute:
         start, goal, weights = self._start, self._goal, self._weights.copy()
         if not all(self._entries.values()):
             return NoRoute(NoRouteReason.UNREACHABLE)
@@ -219,7 +219,7 @@ class _Plan:
 
     def _proposal(
         self, times: Timetable, kept: list[int], arrival: Visit, end: Visit
-    ) -> PlannedRoute | NoRoute:
+    ) -> FoundRoute | NoRoute:
         query, old, working = self._query, self._old, self._goal is not None
         to_goal, onward = arrival.trail(), end.trail()
         points = (*self._kept, *(self._points[visit.node] for visit in to_goal + onward))
@@ -244,7 +244,7 @@ class _Plan:
             pause=working,
             last=query.last,
         )
-        return PlannedRoute(operation, points, arrivals[goal if working else -1] / 1000)
+        return FoundRoute(operation, points, arrivals[goal if working else -1] / 1000)
 
 
 def _stay(route: RobotRoute) -> list[Segment]:

@@ -31,7 +31,7 @@ class RouteQuery:
 
 
 @value
-class PlannedRoute:
+class FoundRoute:
     """A route in mm. It reaches its goal in `arrival_s`."""
 
     operation: ProposeRoute

@@ -12,7 +12,7 @@ from swarm_consensus.features.routes.protocol import planner_search
 from swarm_consensus.features.routes.protocol.parking import in_the_way, site_capacity
 from swarm_consensus.features.routes.protocol.planner import RoutePlanner
 from swarm_consensus.features.routes.protocol.planner_times import Timetable
-from swarm_consensus.features.routes.protocol.plans import NoRouteReason, PlannedRoute, RouteQuery
+from swarm_consensus.features.routes.protocol.plans import FoundRoute, NoRouteReason, RouteQuery
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid
@@ -57,7 +57,7 @@ class Floor:
 
     def go(self, robot, cell=None, **options):
         plan = self.plan(robot, cell, **options)
-        assert isinstance(plan, PlannedRoute), plan
+        assert isinstance(plan, FoundRoute), plan
         self.do(plan.operation)
         return plan
 
