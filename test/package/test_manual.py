@@ -26,6 +26,7 @@ from swarm_consensus.cli._support.verbs import verb_modules
 from swarm_consensus.cli.main import main, verbs
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
 from swarm_consensus.core.cli.arguments import Parser
+from swarm_consensus.core.settings.schema import sections
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.key_files import write_keys
@@ -239,6 +240,8 @@ def words_of_the_source() -> set[str]:
 def test_identifiers_in_the_manual_exist_in_the_source() -> None:
     """Parameter, field and counter names in the manual exist in the source."""
     known = words_of_the_source() | NAMES_OF_OTHERS | MADE_UP | benches()
+    # Some parameter names are composed of a prefix and a field.
+    known |= {each.name for section in sections().values() for each in section.parameters}
     wrong = {
         f'{name_of(page)}: {word}'
         for page in PAGES
