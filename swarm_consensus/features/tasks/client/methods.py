@@ -199,6 +199,9 @@ class Tasks(ClientMethods):
         at_object = at if isinstance(at, str) and _OBJECT_ID.fullmatch(at) else ''
         if at_object and len(to):
             raise ValueError(f'a transport starts at a location or at x and y, not at {at_object}')
+        if isinstance(at, str) and len(at) > NAME_CHARACTERS_MAX:
+            # No location has such a name, so skip the lookup; the size limit refuses it at once.
+            at_object = at
         fields: dict[str, Any] = {
             'task': carried(task),
             'x': float(x or 0.0),
