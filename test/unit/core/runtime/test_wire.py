@@ -98,8 +98,8 @@ show()
 """
     batch = MESSAGES.encode_batch([MESSAGES.table[67]('sign', 1)])
     output = subprocess.check_output([sys.executable, '-c', program, batch.hex()], text=True)
-    # Every robot applies the releases of stops, which contain the stops' message types.
-    assert output.splitlines() == ['stop', 'stop agreed']
+    # Every robot applies the log commands of stops and routes, which contain their message types.
+    assert output.splitlines() == ['stop routes', 'stop agreed routes']
 
 
 # Released values: numbers, traffic class, format, named robots only, admitted guests too.
