@@ -306,14 +306,14 @@ class RouteAgent:
 
     def _claim(self, view: RouteView, row: RobotRoute | None, at: ops.Spot) -> None:
         # Lanes and parking spots have no slack, so a localization error would cause a conflict.
-        # On new floor a robot may use only its half of the margin; its neighbour has the other.
+        # A robot may use only its half of the margin; its neighbour has the other.
         roadmap = self._planner.roadmap
         slack = min(self._tolerance, self._clearance / 2 - roadmap.radius * 1000)
         entries = roadmap.entries((at[0] / 1000, at[1] / 1000))
-        near = [(self._planner.graph.points[each], slack) for each in entries[:1]]
+        near = [self._planner.graph.points[each] for each in entries[:1]]
         if row:
-            near.append((nearest(at, row.points[row.reached : row.held + 1]), self._tolerance))
-        at = next((each for each, limit in near if math.dist(each, at) <= limit), at)
+            near.append(nearest(at, row.points[row.reached : row.held + 1]))
+        at = next((each for each in near if math.dist(each, at) <= slack), at)
         self._ticket += 1
         horizon = round(1000 * max(HORIZON_MIN_M, HORIZON_S * self.speed))
         claim = ops.ClaimFloor(
