@@ -256,6 +256,9 @@ class TaskWorker:
             self._obey(step.order, step)
 
     def _obey(self, order: TaskOrder, step: TaskStep | None = None) -> None:
+        if order.order == TaskOrder.GO and not _has_valid_numbers(order, step):
+            logging.getLogger(__name__).warning('ignoring a task order with an invalid number')
+            return
         with self._obeying:
             work = self._works.get(order.award)
             if work is None and order.award in self._ended:
@@ -374,6 +377,14 @@ class TaskWorker:
             self._ended[work.award] = report
             if len(self._ended) > ENDED_MAX:
                 del self._ended[next(iter(self._ended))]
+
+
+def _has_valid_numbers(order: TaskOrder, step: TaskStep | None) -> bool:
+    task = order.task
+    place = task.x, task.y, task.z, step.place.heading if step else 0.0
+    times = task.work, task.opens_in, task.closes_in, task.deadline_in, order.valid
+    # Far above all that a robot sends; false for NaN.
+    return all(abs(each) <= 1e15 for each in (*place, *times))
 
 
 def _assigned(order: TaskOrder) -> AssignedTask:

@@ -136,6 +136,18 @@ def test_task_runs_once_despite_repeated_go_orders() -> None:
     assert robot.told[0] is True and robot.told[-1] is False and robot.told.count(False) == 1
 
 
+def test_order_with_an_invalid_number_is_ignored() -> None:
+    async def work(task: AssignedTask) -> None:
+        assert task.x == 3.0
+
+    async def act(robot: Robot) -> None:
+        for award, x in enumerate((float('nan'), float('-inf'), 1e300, 3.0), 1):
+            robot.order(GO, award, x=x)
+        await robot.reported(1)
+
+    assert play(work, act)[1] == [('t4', 4, DONE, '')]
+
+
 def test_task_handler_gets_task_data_despite_unanswered_requests() -> None:
     seen: list[bytes] = []
 
