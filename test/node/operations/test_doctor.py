@@ -136,11 +136,12 @@ def test_doctor_reports_differing_settings(fleet: Fleet) -> None:
 
 
 def test_doctor_reports_differing_models(fleet: Fleet, probe: NodeProbe) -> None:
-    fleet.write(2, SUBJECTS + CAMERA.replace('camera/image', '/camera'))
     for number in (1, 2):
-        fleet.model(number)
+        # A file for each robot, since both nodes of a robot read it, each at its own start.
+        name = f'm{number}.onnx'
+        fleet.model(number, name)
+        fleet.write(2, SUBJECTS + CAMERA.replace('camera/image', '/camera').replace('m.onnx', name))
         fleet.start(number)
-        fleet.nodes[f'robot_{number}/inference_node'].wait_for_output('m.onnx')
     fleet.wait()
     camera = probe.publisher(Image, '/camera')
     meanwhile(probe, lambda: camera.publish(image(probe)), lambda: fleet.only('models-differ'))

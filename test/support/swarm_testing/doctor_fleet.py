@@ -45,9 +45,9 @@ class Fleet:
             f'network: {{{network}}}\n{more}'
         )
 
-    def model(self, weight: float = 1.0) -> None:
+    def model(self, weight: float = 1.0, name: str = 'm.onnx') -> None:
         weights = np.full((12, 2), weight, np.float32)
-        linear_model(self.directory / 'm.onnx', [1, 3, 2, 2], weights)
+        linear_model(self.directory / name, [1, 3, 2, 2], weights)
 
     def start(
         self,
