@@ -103,31 +103,28 @@ class Duty:
         """End the backoff, because its cause has been removed."""
         self._paused_until_ns = 0
 
-    def code(self, now_ns: int) -> str:
-        """Return the code that goes with a `refusal`."""
+    def refusal(self, now_ns: int) -> TaskRefusal | None:
+        """Return why the robot declines tasks, or None if it accepts them."""
         if now_ns < self._paused_until_ns:
-            return 'failure'
-        return 'battery_unknown' if self.level(now_ns) is None else 'battery_low'
-
-    def refusal(self, now_ns: int) -> str:
-        """Return why the robot declines tasks, or '' if it accepts them."""
-        if now_ns < self._paused_until_ns:
-            return f'it leaves tasks to others for a moment: {self._reason}'
+            return TaskRefusal('failure', f'it leaves tasks to others for a moment: {self._reason}')
         if not self._settings.reserve or self._heard_ns is None:
-            return ''
-        if self._silent(now_ns):
-            return f'no message from its battery for {BATTERY_SILENCE_NS // SECOND} s'
-        if not self._measured and self._unclear:
-            return 'its battery percentage may be a fraction or per cent; set battery_unit'
-        if not self._measured:
-            return (
-                'its battery percentage is 0, unset or invalid; battery_reserve: 0 disables the '
-                'check'
-            )
+            return None
+        if self.level(now_ns) is None:
+            return TaskRefusal('battery_unknown', self._why_unknown(now_ns))
         if self._empty:
             enough = self._settings.charged
-            return f'its battery is at {self._level:.0%}; it works again from {enough:.0%} on'
-        return ''
+            text = f'its battery is at {self._level:.0%}; it works again from {enough:.0%} on'
+            return TaskRefusal('battery_low', text)
+        return None
+
+    def _why_unknown(self, now_ns: int) -> str:
+        if self._silent(now_ns):
+            return f'no message from its battery for {BATTERY_SILENCE_NS // SECOND} s'
+        if self._unclear:
+            return 'its battery percentage may be a fraction or per cent; set battery_unit'
+        return (
+            'its battery percentage is 0, unset or invalid; battery_reserve: 0 disables the check'
+        )
 
     def range_m(self, unlimited_m: float) -> float:
         """

@@ -127,10 +127,7 @@ class WorkerCore:
             return TaskRefusal('stop', self._held)
         if isinstance(self.located, str):
             return TaskRefusal('not_localized', self.located)
-        if refusal := self._driver.refusal(now_ns, self._run is not None):
-            return refusal
-        text = self.duty.refusal(now_ns)
-        return TaskRefusal(self.duty.code(now_ns), text) if text else None
+        return self._driver.refusal(now_ns, self._run is not None) or self.duty.refusal(now_ns)
 
     @property
     def off_duty(self) -> bool:

@@ -10,32 +10,37 @@ from swarm_consensus.features.tasks.protocol.execution.duty import SECOND, Duty,
 from swarm_consensus.features.tasks.protocol.execution.motion import MotionHistory
 
 
+def why(duty, now_ns):
+    refusal = duty.refusal(now_ns)
+    return refusal.text if refusal else ''
+
+
 def test_low_battery_refuses_tasks_until_charged() -> None:
     duty = Duty(DutySettings(reserve=0.2, charged=0.5, range_m=1000.0))
-    assert duty.refusal(0) == '' and duty.range_m(7.0) == 7.0
+    assert why(duty, 0) == '' and duty.range_m(7.0) == 7.0
     for level, works in ((0.3, True), (0.1, False), (0.4, False), (0.6, True), (0.3, True)):
         duty.battery(0, level, math.nan, math.nan)
-        assert (duty.refusal(0) == '') is works, level
+        assert (why(duty, 0) == '') is works, level
     assert math.isclose(duty.range_m(7.0), 100.0)
-    assert 'no message from its battery' in duty.refusal(61 * SECOND)
+    assert 'no message from its battery' in why(duty, 61 * SECOND)
 
 
 def test_battery_level_is_read_in_percent_or_ampere_hours() -> None:
     duty = Duty(DutySettings())
     for percentage in (80.0, 40.0, 5.0, 0.9):
         duty.battery(0, percentage, math.nan, math.nan)
-    assert 'its battery is at 1%' in duty.refusal(0)
+    assert 'its battery is at 1%' in why(duty, 0)
     # After a gap in the readings, they may come from a different driver.
     duty.battery(61 * SECOND, 0.9, math.nan, math.nan)
-    assert duty.refusal(61 * SECOND) == ''
+    assert why(duty, 61 * SECOND) == ''
     other = Duty(DutySettings())
     other.battery(0, math.nan, 1.0, 10.0)
-    assert 'its battery is at 10%' in other.refusal(0)
+    assert 'its battery is at 10%' in why(other, 0)
     other.battery(0, math.nan, math.nan, math.nan)
-    assert 'battery_reserve: 0' in other.refusal(0)
+    assert 'battery_reserve: 0' in why(other, 0)
     without = Duty(DutySettings(reserve=0.0))
     without.battery(0, math.nan, math.nan, math.nan)
-    assert without.refusal(0) == ''
+    assert why(without, 0) == ''
 
 
 def test_repeated_failures_pause_duty_with_backoff() -> None:
@@ -43,12 +48,12 @@ def test_repeated_failures_pause_duty_with_backoff() -> None:
     now_ns = 0
     for pause_s in (5, 10, 20, 40, 60, 60):
         duty.went_wrong(now_ns, 'a wall')
-        assert 'a wall' in duty.refusal(now_ns + pause_s * SECOND - 1)
+        assert 'a wall' in why(duty, now_ns + pause_s * SECOND - 1)
         now_ns += pause_s * SECOND
-        assert duty.refusal(now_ns) == ''
+        assert why(duty, now_ns) == ''
     duty.went_well()
     duty.went_wrong(now_ns, 'a wall')
-    assert duty.refusal(now_ns + 5 * SECOND) == ''
+    assert why(duty, now_ns + 5 * SECOND) == ''
 
 
 def test_rest_requires_observed_standstill() -> None:
@@ -83,7 +88,7 @@ def test_invalid_battery_readings_have_no_lasting_effect(odd: list[float]) -> No
     for percentage in [*odd, 0.4] * 5:
         duty.battery(0, percentage, 0.0, 0.0)
         assert not duty.needs_charge
-    assert duty.refusal(0) == ''
+    assert why(duty, 0) == ''
 
 
 @pytest.mark.parametrize(
@@ -101,7 +106,7 @@ def test_unset_battery_fields_are_ignored_and_configured_unit_is_used(
 ) -> None:
     duty = Duty(DutySettings(unit=unit))
     duty.battery(0, *fields)
-    assert refusal in duty.refusal(0)
+    assert refusal in why(duty, 0)
 
 
 @pytest.mark.parametrize(
@@ -121,4 +126,4 @@ def test_battery_unit_follows_continuity_and_charge(readings, ratio, level) -> N
     for second, reading in enumerate(readings):
         duty.battery(second * SECOND, reading, ratio, 1.0)
     assert duty.level(second * SECOND) == level
-    assert ('set battery_unit' in duty.refusal(second * SECOND)) is (level is None)
+    assert ('set battery_unit' in why(duty, second * SECOND)) is (level is None)
