@@ -100,7 +100,7 @@ def _straight_links(field: ClearanceField, nodes: Ints) -> _Links:
 
 
 def _add_bends(field: ClearanceField, nodes: Ints, links: _Links) -> None:
-    """Add the ways that the floor has and the graph lacks, with waypoints where they bend."""
+    """Connect adjacent waypoints whose path in the graph is a detour, adding bends as needed."""
     owners = np.zeros(len(field.values), np.int32)
     owners[nodes] = np.arange(1, len(nodes) + 1)
     territories = Territories(field, owners, (field.lane, field.radius))
@@ -120,7 +120,7 @@ def _add_bends(field: ClearanceField, nodes: Ints, links: _Links) -> None:
 
 
 def _straighten(field: ClearanceField, trail: Ints) -> list[int]:
-    """Return few nodes of a trail, such that the robot fits on the lines between them."""
+    """Simplify a trail to a few nodes, such that the robot fits on the lines between them."""
     needed = max(min(int(field.values[trail].min()), field.lane) - FINE, field.radius)
     bends = [int(trail[0])]
     # A bend excludes its neighbours, which is worse than a line that is close to a wall.
