@@ -74,6 +74,17 @@ class RoadmapChassis:
     def on_map(self, place: Place) -> bool:
         return self._body.floor.walls.contains(place)
 
+    def is_free(self, place: Place, now_s: float) -> bool:
+        # The lidar measures from the true pose.
+        body, (x_m, y_m, _) = self._body, self._body.estimate
+        true, radius_m = (
+            (place[0] - x_m + body.at[0], place[1] - y_m + body.at[1]),
+            body.floor.radius_m,
+        )
+        near = body.floor.near(body, math.dist(true, body.at[:2]) + 2 * radius_m)
+        apart = all(math.dist(true, each.at[:2]) >= 2 * radius_m for each in near)
+        return apart and body.floor.wall_m(true) >= radius_m
+
     def plan(self, start: Pose, goal: Pose, now_s: float) -> LidarPath | None:
         floor, here, end = self._body.floor, start[:2], goal[:2]
         points = floor.roadmap.path(here, end)

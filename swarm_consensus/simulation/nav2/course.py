@@ -37,6 +37,9 @@ class Chassis(Protocol):
     def on_map(self, place: Place) -> bool:
         """Return whether a position is within the bounds of the map."""
 
+    def is_free(self, place: Place, now_s: float) -> bool:
+        """Return whether the robot would touch nothing that its lidar sees at a nearby position."""
+
     def plan(self, start: Pose, goal: Pose, now_s: float) -> PlannedPath | None:
         """Return a path, or None if there is none or the robot is in a wall."""
 

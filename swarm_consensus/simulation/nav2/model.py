@@ -1,12 +1,12 @@
 """
-The behaviour of `navigate_to_pose` in Nav2 1.4.2 with its stock behaviour tree. No ROS.
+The behaviour of Nav2 1.4.2: `navigate_to_pose` with the stock tree, and `follow_path`. No ROS.
 
 The nodes of the tree are generators: each yields one velocity per step and returns its error code.
 """
 
 from __future__ import annotations
 
-from collections.abc import Generator, Hashable
+from collections.abc import Generator, Hashable, Sequence
 from enum import Enum, IntEnum
 from itertools import cycle
 import math
@@ -14,10 +14,15 @@ from typing import Literal
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.simulation.nav2.course import Chassis, PlannedPath, Pose, Velocity, turn_rate
+from swarm_consensus.simulation.nav2.pursuit import PurePursuit
 
+UNKNOWN_CHECKER, UNKNOWN_CONTROLLER, INVALID_PATH = 100, 101, 103
 TF_ERROR, BLOCKED, NO_PROGRESS, CONTROLLER_TIMEOUT = 102, 104, 105, 107
 START_OUTSIDE, GOAL_OUTSIDE, PLANNER_TIMEOUT, NO_PATH = 203, 204, 207, 208
 TEXTS = {
+    UNKNOWN_CHECKER: 'Failed to find checker name',
+    UNKNOWN_CONTROLLER: 'Failed to find controller name',
+    INVALID_PATH: 'Resulting plan has 0 poses in it.',
     TF_ERROR: "Unable to transform robot pose into global plan's frame",
     BLOCKED: 'Controller patience exceeded',
     NO_PROGRESS: 'Failed to make progress',
@@ -36,6 +41,8 @@ PLAN_S, FAILED_PLAN_S = 1.0, 0.6
 PROGRESS_M, ALLOWANCE_S = 0.5, 10.0
 # The localization is stamped 1 s ahead. Zeros follow the end of a goal for 1 s.
 TF_TIMEOUT_S, ZEROS_S = 1.2, 1.0
+# `follow_path` tolerates an obstacle for this long.
+TOLERATED_S = 0.3
 # For each killed server: the time until the goal ends, its code, and the time until the action
 # vanishes.
 Server = Literal['controller_server', 'planner_server', 'bt_navigator', 'all']
@@ -75,12 +82,17 @@ class Nav2Model:
     The Nav2 of one robot. It starts active; all times are seconds on one clock.
 
     :param reached_m: the goal tolerance, with `reached_rad`.
+    :param speed_mps: the top speed of `follow_path`.
     :ivar goal: id of the active goal.
     :ivar course: the path that the controller follows.
     """
 
     def __init__(
-        self, chassis: Chassis, reached_m: float = 0.25, reached_rad: float = 0.25
+        self,
+        chassis: Chassis,
+        reached_m: float = 0.25,
+        reached_rad: float = 0.25,
+        speed_mps: float = 0.5,
     ) -> None:
         self.state = Nav2State.ACTIVE
         self.goal: Hashable | None = None
@@ -88,6 +100,7 @@ class Nav2Model:
         self.recoveries = 0
         self._chassis = chassis
         self._reached_m, self._reached_rad = reached_m, reached_rad
+        self._speed_mps = speed_mps
         self._target: Pose = (0.0, 0.0, 0.0)
         self._tree: _Behaviour | None = None
         self._results: list[Nav2Result] = []
@@ -101,10 +114,48 @@ class Nav2Model:
         """Return the remaining path length; 0 without a path."""
         return 0.0 if self.course is None else self.course.left_m
 
+    @property
+    def following(self) -> bool:
+        """Return whether the active goal is one of `follow_path`."""
+        return isinstance(self.course, PurePursuit)
+
+    def follow(
+        self,
+        goal: Hashable,
+        poses: Sequence[Pose],
+        now_s: float,
+        controller_id: str = '',
+        goal_checker_id: str = '',
+        progress_checker_id: str = '',
+    ) -> bool:
+        """Return whether a `follow_path` goal is accepted. It replaces the active goal at once."""
+        if self.state is not Nav2State.ACTIVE or self._killed == 'controller_server':
+            return False
+        # A replacement does not reset the progress check.
+        tree = self._tree if self.following else self._follow()
+        self.end(GoalEnd.ABORTED)
+        self.goal, self._now_s, self._survived, self.recoveries = goal, now_s, 0, 0
+        checkers = (
+            goal_checker_id or 'general_goal_checker',
+            progress_checker_id or 'progress_checker',
+        )
+        if controller_id not in ('', 'FollowPath'):
+            self.end(GoalEnd.ABORTED, UNKNOWN_CONTROLLER)
+        elif checkers != ('general_goal_checker', 'progress_checker'):
+            self.end(GoalEnd.ABORTED, UNKNOWN_CHECKER)
+        elif not poses:
+            self.end(GoalEnd.ABORTED, INVALID_PATH, 'Path is empty.')
+        else:
+            self._tree = tree
+            self.course = PurePursuit(poses, self._chassis.is_free, self._speed_mps)
+        return True
+
     def send(self, goal: Hashable, target: Pose, now_s: float) -> bool:
         """Return whether a goal is accepted. It preempts the active one, but not yet its path."""
         if self.state is not Nav2State.ACTIVE:
             return False
+        if self.following:
+            self.end(GoalEnd.ABORTED)
         if self.goal is not None:
             self._results.append(Nav2Result(self.goal, GoalEnd.ABORTED))
         self.goal, self._target, self._now_s, self.recoveries = goal, target, now_s, 0
@@ -114,12 +165,14 @@ class Nav2Model:
 
     def restart_goal(self) -> None:
         """Restart the active goal, after the clock was reset."""
-        if self.goal is not None:
+        if self.following:
+            self._tree = self._follow()
+        elif self.goal is not None:
             self._tree, self.course = self._navigate(), None
 
     def cancel(self, goal: Hashable) -> None:
         """Cancel a goal. Its result has the code of the last error that it recovered from."""
-        if goal == self.goal and self.state is Nav2State.ACTIVE:
+        if goal == self.goal and (self.following or self.state is Nav2State.ACTIVE):
             self.end(GoalEnd.CANCELED, self._survived)
 
     def end(self, status: GoalEnd, code: int = 0, text: str = '') -> None:
@@ -156,8 +209,11 @@ class Nav2Model:
     def kill(self, server: Server, now_s: float) -> None:
         """Kill a process. Without bt_navigator, the controller drives the rest of its path."""
         self._killed, self._killed_s = server, now_s
+        # A goal gets no result if the server of its action dies.
+        if server in ('all', 'controller_server' if self.following else 'bt_navigator'):
+            self.goal = None
         if server in ('bt_navigator', 'all'):
-            self.state, self.goal = Nav2State.DEAD, None
+            self.state = Nav2State.DEAD
             if self.course is None:
                 self._tree = None
 
@@ -169,7 +225,7 @@ class Nav2Model:
         if self._killed is not None:
             end_s, code, down_s = KILLED[self._killed]
             if now_s >= self._killed_s + end_s:
-                self.end(GoalEnd.ABORTED, code)
+                self.end(GoalEnd.ABORTED, 0 if self.following else code)
             if now_s >= self._killed_s + down_s:
                 self.state = Nav2State.DOWN
             if self._killed in ('controller_server', 'all'):
@@ -181,6 +237,38 @@ class Nav2Model:
             except StopIteration as ended:
                 self.end(GoalEnd.ABORTED if ended.value else GoalEnd.SUCCEEDED, ended.value)
         return REST if 0.0 <= now_s - self._driven_s < ZEROS_S else None
+
+    def _follow(self) -> _Behaviour:
+        """Follow the newest path, without recoveries."""
+        located_s = moved_s = free_s = self._now_s
+        moved_to, reached = (math.inf, math.inf), None
+        while isinstance(path := self.course, PurePursuit):
+            now_s = self._now_s
+            if (pose := self._chassis.pose(now_s)) is None:
+                if now_s - located_s > TF_TIMEOUT_S:
+                    return TF_ERROR
+                yield REST
+                continue
+            here, located_s = pose[:2], now_s
+            if math.dist(here, moved_to) > PROGRESS_M:
+                moved_to, moved_s = here, now_s
+            elif now_s - moved_s >= ALLOWANCE_S:
+                return NO_PROGRESS
+            if not path.locate(here):
+                return INVALID_PATH
+            # Only the last pose counts, not the path before it.
+            if math.dist(here, path.end) <= self._reached_m:
+                reached = path
+            off = math.remainder(path.yaw - pose[2], math.tau)
+            if reached is path and abs(off) <= self._reached_rad:
+                break
+            velocity = (0.0, turn_rate(off)) if reached is path else path.steer(pose, now_s)
+            if velocity is not None:
+                free_s = now_s
+            elif now_s - free_s > TOLERATED_S:
+                return BLOCKED
+            yield velocity if velocity and self._chassis.has_scan(now_s) else REST
+        return 0
 
     def _navigate(self) -> _Behaviour:
         """Drive, and recover from errors: each try clears one costmap and drives again."""

@@ -10,6 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.simulation.embedded.arena import Place, Pose
+from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M
 from swarm_consensus.simulation.nav2.course import Velocity
 from swarm_consensus.simulation.node.pilot import Map, Pilot
 
@@ -23,6 +24,8 @@ PATIENCE_S, RETRY_S = 20.0, 1.0
 STEP_MAX_S = 0.5
 # A smaller change of the pose in one step, in m or rad, is no motion.
 STILL = 0.005
+# The radius of the robot in the costmap.
+RADIUS_M = 0.22
 
 
 class Bodies(Protocol):
@@ -102,6 +105,14 @@ class ArenaChassis:
     def on_map(self, place: Place) -> bool:
         """Return whether a position is in the arena."""
         return self._ways.area.contains(*place)
+
+    def is_free(self, place: Place, now_s: float) -> bool:
+        """Return whether no lidar point is within the robot's radius of a position."""
+        x_m, y_m, yaw = self.bodies.pose(self._robot)
+        scan = self.bodies.scan(self._robot)
+        near = scan < min(LIDAR_RANGE_M, math.dist(place, (x_m, y_m)) + RADIUS_M)
+        points = scan[near] * np.exp(1j * (yaw + np.flatnonzero(near) * math.tau / len(scan)))
+        return not (np.abs(points - complex(place[0] - x_m, place[1] - y_m)) < RADIUS_M).any()
 
     def plan(self, start: Pose, goal: Pose, now_s: float) -> Trip | None:
         """Return the trip to a goal, or None if the goal is deep in a wall or walled off."""
