@@ -71,6 +71,7 @@ set(interface_files
   msg/Frame.msg
   msg/FrameCounters.msg
   msg/GateState.msg
+  msg/HeldPath.msg
   msg/KeyEvent.msg
   msg/KeyOperation.msg
   msg/KeyValueItem.msg
@@ -90,6 +91,8 @@ set(interface_files
   msg/RadioLinks.msg
   msg/RadioStatus.msg
   msg/RobotMotion.msg
+  msg/RouteGoal.msg
+  msg/RoutePose.msg
   msg/RouteState.msg
   msg/SharedValue.msg
   msg/SharedItem.msg
@@ -162,6 +165,7 @@ install_executable(gazebo_node ${PROJECT_NAME}.simulation.gazebo.gazebo_node)
 install_executable(view_node ${PROJECT_NAME}.views.live.view_node)
 install_executable(agent_node ${PROJECT_NAME}.features.agents.node)
 install_executable(nav_worker ${PROJECT_NAME}.features.tasks.worker.nav_worker)
+install_executable(route_driver ${PROJECT_NAME}.features.routes.driver_node.node)
 install_executable(velocity_gate ${PROJECT_NAME}.features.stop.node.velocity_gate)
 install_executable(station_node ${PROJECT_NAME}.features.stations.node.station_node)
 install_executable(swarm ${PROJECT_NAME}.cli.main)

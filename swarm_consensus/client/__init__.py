@@ -65,6 +65,8 @@ from swarm_consensus.features.objects.client import (
 from swarm_consensus.features.recall.client import MemoryList, RecalledMemory, RememberOutcome
 from swarm_consensus.features.routes.client import FloorOutcome, RouteList
 from swarm_consensus.features.routes.listing import ClosedArea, RouteState
+from swarm_consensus.features.routes.messages import HeldPath
+from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.shared_state.client.values import (
     SharedEvent,
     SharedOutcome,
@@ -151,6 +153,8 @@ __all__ = [
     'RobotStatus',
     'Role',
     'RouteList',
+    'RoutePhase',
+    'HeldPath',
     'RouteState',
     'SharedEvent',
     'SharedItem',

@@ -18,6 +18,7 @@ from swarm_testing.swarm_processes import IN_CONTACT
 
 from swarm_consensus.client import ClientClosedError, Status, SwarmClient
 from swarm_consensus.client.reference import GROUPS
+from swarm_consensus.core.client import calls as client_calls
 from swarm_consensus.core.client.calls import RESEND_S
 from swarm_consensus.core.client.service_calls import ServiceCall
 
@@ -35,6 +36,7 @@ COMPOSED = {'swarm.lock', 'swarm.election', 'swarm.log.consume', 'shared.consume
 ELSEWHERE = {'swarm.tasks.serve', 'swarm.tasks.resolve', 'swarm.keys.commit'}
 # These need a site.
 ELSEWHERE |= {'swarm.routes.close', 'swarm.routes.reopen', 'swarm.routes.clear'}
+ELSEWHERE |= {'swarm.routes.set_manual'}
 
 
 def changes(swarm, leases=(0, 0), steps=''):
@@ -118,11 +120,15 @@ async def prepare(swarm):
     return [(await swarm.grant(600.0, **WAIT)).lease for _ in range(2)]
 
 
-async def during_pause(robot, calls):
+async def during_pause(robot, calls, sent, *services):
+    """Make calls, and pause the robot until the client has resent to each service twice."""
+    sent.clear()
     robot.suspend()
     try:
         running = [asyncio.ensure_future(call()) for call in calls.values()]
-        await asyncio.sleep(2.3 * RESEND_S)
+        async with asyncio.timeout(WAIT_S):
+            while min(sent[service] for service in services) < 3:  # noqa: ASYNC110
+                await asyncio.sleep(0.05)
     finally:
         robot.resume()
     return dict(zip(calls, await asyncio.gather(*running), strict=True))
@@ -132,14 +138,13 @@ async def change_all(robot, steps, sent):
     async with SwarmClient.connect('robot_1', timeout=WAIT_S) as swarm:
         calls = changes(swarm, await prepare(swarm), steps)
         stop, release = ({x: calls.pop(x)} for x in ('swarm.fleet.stop', 'swarm.fleet.release'))
-        sent.clear()
-        results = await during_pause(robot, calls)
-        await during_pause(robot, stop)
+        resent = 'remember', 'merge_model', 'append_records'
+        results = await during_pause(robot, calls, sent, *resent)
+        assert sent['contribute_model'] == 1
+        await during_pause(robot, stop, sent, 'stop')
         assert len((await swarm.fleet.motion(timeout=0.1)).stops) == 1
-        results |= await during_pause(robot, release)
+        results |= await during_pause(robot, release, sent, 'release_stop')
 
-        assert sent.pop('contribute_model') == 1
-        assert sent['remember'] > 1 and sent['merge_model'] > 1 and sent['append_records'] > 1
         assert results.pop('swarm.contribute').accepted
         results['swarm.merge'] = results['swarm.merge'].decision
         assert {name: x.reason for name, x in results.items() if x.status != Status.DECIDED} == {}
@@ -165,7 +170,9 @@ def test_retried_writes_are_applied_once_by_a_paused_robot(processes, tmp_path, 
         'model_files': [model, model],
     }
     robot = MissionRobots(processes, 1, parameters).start('robot_1')
-    robot.wait_for_output(IN_CONTACT)
+    robot.wait_for_output('all robots support format')
+    # The robot answers a stop only at its timeout, so the client must allow for busy cores.
+    monkeypatch.setattr(client_calls, 'GRACE_S', WAIT_S)
     sent, send = Counter(), ServiceCall._send_to_service
 
     def counted(call, *arguments):

@@ -217,6 +217,7 @@ CASES = {
     'swarm.routes.close': case(area=NEW, place=(0.0, 0.0, 1.0, 1.0)),
     'swarm.routes.reopen': case(area=NEW),
     'swarm.routes.clear': case(robot='robot_2'),
+    'swarm.routes.set_manual': case(robot='robot_2'),
     'swarm.fleet.release': case(),
     'swarm.log.__call__': case(follow=False),
     'swarm.log.consume': case(stream=STREAM, name=NEW, robots=[ROBOT]),

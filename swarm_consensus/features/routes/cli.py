@@ -1,4 +1,4 @@
-"""Show the robots' routes, close and reopen areas, and clear the floor of a lost robot."""
+"""Show the robots' routes, close and reopen areas, clear a lost robot, or drive one by hand."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from swarm_consensus.features.routes.client import AsyncioRouteMethods
 
 GROUP = 'operate'
-SIMULATED = 'Real robots do not follow routes: they hold no floor, and enter closed areas.'
+ACTIONS = 'list', 'close', 'reopen', 'clear', 'manual', 'auto'
 
 
 def _place(text: str) -> str | tuple[float, ...]:
@@ -27,8 +27,13 @@ def _place(text: str) -> str | tuple[float, ...]:
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     add = parser.add_argument
-    add('action', nargs='?', default='list', choices=('list', 'close', 'reopen', 'clear'))
-    add('name', nargs='?', default='', help='the area to close or reopen, or the robot to clear')
+    add('action', nargs='?', default='list', choices=ACTIONS)
+    add(
+        'name',
+        nargs='?',
+        default='',
+        help='the area (close, reopen) or robot (clear, manual, auto)',
+    )
     add('--at', type=_place, default='', help='close: a location, or the corners x,y,x,y in metres')
     add('--radius', type=metres, help='close: from the location to each side (default: 1 m)')
     add('--why', default='', help='close: reason to record')
@@ -44,8 +49,8 @@ def route_row(route: RouteState) -> str:
     if route.goal >= 0:
         parts.append('goal ({:.1f}, {:.1f})'.format(*points[route.goal]))
     if route.waits_for:
-        verb = 'overlaps' if route.state == 'conflict' else 'waits for'
-        parts.append(f'{verb} {", ".join(route.waits_for)}')
+        overlap = f'overlaps {", ".join(route.waits_for)}'
+        parts.append(overlap if route.state == 'conflict' else route.waiting)
     state = route.state + f' {route.seconds:.0f} s' * (route.seconds > 0)
     return f'{route.robot:<12} {state:<14} {"; ".join(parts)}'
 
@@ -60,7 +65,7 @@ def area_row(area: ClosedArea) -> str:
 def _misuse(arguments: argparse.Namespace) -> str:
     action = arguments.action
     if bool(arguments.name) == (action == 'list'):
-        return 'give a name after close, reopen or clear, and only there'
+        return 'give a name after close, reopen, clear, manual or auto, and only there'
     if bool(arguments.at) != (action == 'close'):
         return 'give --at with close, and only there'
     if arguments.radius is not None and not (arguments.at and isinstance(arguments.at, str)):
@@ -87,17 +92,25 @@ async def _ask(arguments: argparse.Namespace, routes: AsyncioRouteMethods) -> in
     name, timeout = arguments.name, arguments.timeout
     if arguments.action == 'list':
         found = await routes.list(timeout=timeout)
-        for row in (*map(route_row, found.routes), *map(area_row, found.areas)):
+        located = {each.robot for each in found.routes if each.state != 'lost'}
+        unknown = [
+            f'{robot:<12} {"manual":<14} position unknown; all robots wait'
+            for robot in found.manual
+            if robot not in located
+        ]
+        for row in (*map(route_row, found.routes), *unknown, *map(area_row, found.areas)):
             print(escaped(row))
         if found.status is Status.DECIDED and not found.routes:
-            print(f'No robot holds floor. {SIMULATED}')
+            print('No robot holds floor.')
         return _exit_code(found.status, found.reason)
     if arguments.action == 'close':
         radius = 1.0 if arguments.radius is None else arguments.radius
         at, why = arguments.at, arguments.why
         outcome = await routes.close(name, at, radius=radius, why=why, timeout=timeout)
         if outcome.done:
-            print(f'Closed to new routes; floor that is already held stays in use. {SIMULATED}')
+            print('Closed to new routes; floor that is already held stays in use.')
+    elif arguments.action in ('manual', 'auto'):
+        outcome = await routes.set_manual(name, arguments.action == 'manual', timeout=timeout)
     else:
         change = routes.reopen if arguments.action == 'reopen' else routes.clear
         outcome = await change(name, timeout=timeout)

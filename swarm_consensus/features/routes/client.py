@@ -2,20 +2,32 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from collections.abc import Callable
+from dataclasses import dataclass, replace
 import math
+import secrets
 from typing import Any
 
+from rclpy.callback_groups import CallbackGroup
+from rclpy.clock import Clock, ClockType
+
+from swarm_consensus import msg
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import carried
 from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
-from swarm_consensus.core.client.twins import Twin, awaited
+from swarm_consensus.core.client.twins import Twin, awaited, iterated
+from swarm_consensus.core.client.watches import Watch, WatchIterator
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.same_fields import from_message
+from swarm_consensus.features.routes import wire
 from swarm_consensus.features.routes.listing import ClosedArea, RouteState
-from swarm_consensus.srv import ClearRobot, CloseArea, ListRoutes
+from swarm_consensus.features.routes.messages import PATH_TIMEOUT_NS, HeldPath, RouteGoal, RoutePose
+from swarm_consensus.features.routes.protocol.phase import RoutePhase
+from swarm_consensus.srv import ClearRobot, CloseArea, ListRoutes, SetManual
+
+_SILENT = HeldPath(reason='consensus_node sends no path: it is down, or right of way is off')
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,11 +39,12 @@ class RouteList(Answer):
     index: int = 0
     routes: tuple[RouteState, ...] = ()
     areas: tuple[ClosedArea, ...] = ()
+    manual: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
 class FloorOutcome(Outcome):
-    """Result of `close`, `reopen` and `clear`."""
+    """Result of `close`, `reopen`, `clear` and `set_manual`."""
 
     status: Status
     reason: str
@@ -39,6 +52,8 @@ class FloorOutcome(Outcome):
 
 class RouteMethods(ClientMethods):
     """The routes of the robots, and the floor that is closed to them."""
+
+    _goal: RouteGoal | None = None
 
     def list(self, *, timeout: float = 2.0) -> PollingFuture[RouteList]:
         """List the routes and closed areas. The status is REFUSED without right of way."""
@@ -98,6 +113,84 @@ class RouteMethods(ClientMethods):
         request = ClearRobot.Request(robot=carried(robot))
         return self._change(ClearRobot, 'clear_robot', request, timeout, request_id)
 
+    def set_manual(
+        self, robot: str, manual: bool = True, *, timeout: float = 2.0, request_id: str = ''
+    ) -> PollingFuture[FloorOutcome]:
+        """Take a robot out of right of way so that a person can drive it, or put it back."""
+        request = SetManual.Request(robot=carried(robot), manual=bool(manual))
+        return self._change(SetManual, 'set_manual', request, timeout, request_id)
+
+    def report_pose(
+        self,
+        x: float,
+        y: float,
+        yaw: float = 0.0,
+        *,
+        uncertainty: float = 0.0,
+        blocked: bool = False,
+    ) -> PollingFuture[None]:
+        """
+        Report this robot's pose in the map frame. A driver calls it at 10 Hz, also at rest.
+
+        :param uncertainty: standard deviation of the position, m.
+        :param blocked: close the edge ahead for 30 s, and plan again.
+        :raises ValueError: a number is invalid.
+        """
+        pose = RoutePose((x, y), bool(blocked), float(yaw), float(uncertainty))
+        message = wire.pose_message(pose)
+        wire.pose_of(message)
+        return self._connection.publish('route_pose', message)
+
+    def set_goal(
+        self, point: tuple[float, float] | None, *, speed: float = 0.5, work: float = 0.0
+    ) -> PollingFuture[int]:
+        """
+        Set this robot's goal, or park if it is None. Return the `goal` of its held paths.
+
+        While `held_paths` is open, the goal is sent again if consensus_node lacks it.
+
+        :param speed: the robot's usual speed, m/s.
+        :param work: the seconds that it expects to stay at the goal.
+        :raises ValueError: the speed or work is invalid.
+        """
+        goal = RouteGoal(secrets.randbits(62) + 1, point, work, speed)
+        self._connection.publish('route_goal', wire.goal_message(goal))
+        self._goal, future = goal, PollingFuture[int](self._connection.node)
+        future.set_result(goal.number)
+        return future
+
+    def held_paths(self) -> WatchIterator[HeldPath]:
+        """
+        Iterate over the paths that this robot may drive; a slow consumer gets only the newest.
+
+        Drive along `points`, and stand still if there are none. That is also the case while
+        consensus_node is silent, so a value comes at least every 2 s.
+        """
+        return self._connection.stream(self._watch_paths, newest_only=True)
+
+    def _watch_paths(self, push: Callable[[HeldPath], None], group: CallbackGroup) -> Watch:
+        connection, node = self._connection, self._connection.node
+        convert = connection.known(wire.path_of, 'a held path')
+
+        def take(message: msg.HeldPath) -> None:
+            if (held := convert(message)) is None:
+                return
+            timer.reset()
+            if self._goal and held.goal != self._goal.number:
+                connection.publish('route_goal', wire.goal_message(self._goal))
+                if held.phase in (RoutePhase.ARRIVED, RoutePhase.PARKED, RoutePhase.UNREACHABLE):
+                    held = replace(held, phase=RoutePhase.PLANNING)
+            push(held)
+
+        def stop() -> None:
+            watch.close()
+            node.destroy_timer(timer)
+
+        steady = Clock(clock_type=ClockType.STEADY_TIME)
+        timer = node.create_timer(PATH_TIMEOUT_NS / 1e9, lambda: push(_SILENT), group, steady)
+        watch = connection.listen(msg.HeldPath, 'held_path', take, group, depth=1, latched=False)
+        return connection.watch(stop)
+
     def _change(
         self, kind: Any, name: str, request: Any, timeout: float, request_id: str
     ) -> PollingFuture[FloorOutcome]:
@@ -120,3 +213,7 @@ class AsyncioRouteMethods(Twin):
     close = awaited(RouteMethods.close)
     reopen = awaited(RouteMethods.reopen)
     clear = awaited(RouteMethods.clear)
+    set_manual = awaited(RouteMethods.set_manual)
+    report_pose = awaited(RouteMethods.report_pose)
+    set_goal = awaited(RouteMethods.set_goal)
+    held_paths = iterated(RouteMethods.held_paths)

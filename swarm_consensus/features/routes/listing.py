@@ -7,18 +7,25 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 
 
+def waiting_text(robots: tuple[str, ...], place: str) -> str:
+    """Describe for whom a robot waits, and where."""
+    return f'waits for {", ".join(robots)}' + (place and f' at {place}') if robots else ''
+
+
 @value
 class RouteState:
     """
     The route of one robot, from the last point that it has reached.
 
-    :param state: driving, waiting, at_goal, idle, conflict or lost.
+    :param state: driving, waiting, at_goal, idle, manual, conflict or lost.
     :param held: the robot holds the points up to this index.
     :param goal: index of the goal; -1 if none lies ahead.
     :param clearance: the distance that other robots keep from the held steps, m.
     :param near: the location next to the last held point; '' if none is near.
     :param waits_for: the robots that it waits for, or is in conflict with.
     :param seconds: how long it has been waiting, lost or in conflict, as the answering robot saw.
+    :param waits_at: the location next to the floor that it waits for, or ''.
+    :param waited: its total seconds of waiting since the answering robot started.
     """
 
     robot: str
@@ -31,6 +38,13 @@ class RouteState:
     near: str
     waits_for: tuple[str, ...]
     seconds: float
+    waits_at: str = ''
+    waited: float = 0.0
+
+    @property
+    def waiting(self) -> str:
+        """Describe the wait, as in "waits for robot_3 at door_1"; '' if there is none."""
+        return waiting_text(self.waits_for, self.waits_at)
 
     @property
     def place(self) -> str:
@@ -71,3 +85,4 @@ class RouteListResponse(FeatureOutput):
     index: int = 0
     routes: tuple[RouteState, ...] = ()
     areas: tuple[ClosedArea, ...] = ()
+    manual: tuple[str, ...] = ()

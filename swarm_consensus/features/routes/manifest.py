@@ -2,10 +2,11 @@
 
 from typing import Any
 
-from swarm_consensus.core.graph.access import Right, Use, offer
-from swarm_consensus.core.graph.name import service
+from swarm_consensus.core.graph.access import LOCAL, Right, Use, offer
+from swarm_consensus.core.graph.name import IN, OUT, action, service, topic
 from swarm_consensus.core.manifest import (
     ClientAttribute,
+    Executable,
     LogCommandKind,
     Manifest,
     MessageKind,
@@ -15,10 +16,23 @@ from swarm_consensus.core.manifest import (
 )
 
 FORMAT = 21
+ROUTE_DRIVER = 'route_driver'
 
 _READ = Right('read_routes', Use.PUBLIC, 'See routes and closed areas.')
 _CLOSE = Right('close_area', Use.CHANGE, 'Close an area, and reopen it.')
 _CLEAR = Right('clear_robot', Use.CHANGE, 'Free the floor of a lost robot.')
+_MANUAL = Right('drive_by_hand', Use.CHANGE, 'Take a robot out of right of way, and put it back.')
+
+
+_DRIVER_NAMES: tuple[tuple[Any, str, str, str], ...] = (
+    (action, 'navigate_on_route', 'nav2_msgs/action/NavigateToPose', 'Drive with right of way.'),
+    (action, 'follow_path', 'nav2_msgs/action/FollowPath', 'Follow a path; Nav2 offers it.'),
+    (service, 'park', 'std_srvs/srv/Trigger', 'Let this robot leave its last goal, and park.'),
+    (topic, 'route_goal_pose', 'geometry_msgs/msg/PoseStamped', 'A goal from RViz.'),
+    (topic, 'amcl_pose', 'geometry_msgs/msg/PoseWithCovarianceStamped', 'The pose uncertainty.'),
+    (topic, 'keep_place', 'std_msgs/msg/Float64', 'Whether the worker keeps the robot in place.'),
+    (topic, 'drive_status', 'diagnostic_msgs/msg/DiagnosticStatus', 'Why the robot stands.'),
+)
 
 
 def _needed(core: Any) -> bool:
@@ -29,7 +43,7 @@ def _needed(core: Any) -> bool:
 
 MANIFEST = Manifest(
     name='routes',
-    requires=('site',),
+    requires=('site', 'tasks'),
     messages=(
         MessageKind(128, 'protocol.operations:RouteProgress', format=FORMAT, coalescing=('robot',)),
     ),
@@ -45,11 +59,29 @@ MANIFEST = Manifest(
     part=Part('node:RouteServices'),
     client=ClientAttribute('routes', 'client:RouteMethods', 'client:AsyncioRouteMethods'),
     verbs=(Verb('routes', 'cli'),),
+    schema='checks:SCHEMA',
+    executables=(
+        Executable(
+            ROUTE_DRIVER,
+            'driver_node.node',
+            publishes=('route_pose', 'route_goal', 'drive_status', 'diagnostics'),
+            subscribes=(
+                *('held_path', 'stop_state', 'keep_place', 'route_goal_pose', 'amcl_pose'),
+                *('tf', 'tf_static'),
+            ),
+            services=('navigate_on_route', 'follow_path', 'park'),
+        ),
+    ),
     names=(
+        *(kind(*name, ends=(), overridable=False, stations=LOCAL) for kind, *name in _DRIVER_NAMES),
         service(
             'list_routes', 'ListRoutes', 'List routes and closed areas.', stations=offer(_READ)
         ),
         service('close_area', 'CloseArea', 'Close or reopen an area.', stations=offer(_CLOSE)),
         service('clear_robot', 'ClearRobot', 'Clear a lost robot.', stations=offer(_CLEAR)),
+        service('set_manual', 'SetManual', 'Let a person drive a robot.', stations=offer(_MANUAL)),
+        topic('route_pose', 'RoutePose', 'The pose, from the driver.', IN, stations=LOCAL),
+        topic('route_goal', 'RouteGoal', 'The goal, from the driver.', IN, stations=LOCAL),
+        topic('held_path', 'HeldPath', 'Where this robot may drive.', OUT, stations=LOCAL),
     ),
 )

@@ -8,17 +8,16 @@ from typing import TYPE_CHECKING
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
-from swarm_consensus.features.routes.protocol.operations import (
-    ClearRobot,
-    CloseFloor,
-    ReopenFloor,
-    RouteOutcome,
-)
+from swarm_consensus.features.routes.listing import waiting_text
+from swarm_consensus.features.routes.protocol.operations import OperatorChange, RouteOutcome
+from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.plans import FoundRoute, NoRoute, RouteQuery
 
 if TYPE_CHECKING:
-    from swarm_consensus.features.routes.protocol.agent import RoutePhase
     from swarm_consensus.features.routes.protocol.view import RouteView
+
+# The held path is repeated at the first interval, and must not be used after the second.
+PATH_REPEAT_NS, PATH_TIMEOUT_NS = 500_000_000, 2_000_000_000
 
 
 @value
@@ -26,11 +25,15 @@ class RoutePose(FeatureInput):
     """
     The robot's position; due at least once a second. A robot that sends none takes no part.
 
-    :param blocked: whether the robot makes no progress on its held path.
+    :param blocked: whether the robot makes no progress on its held path. See msg/RoutePose.msg.
     """
 
     point: tuple[float, float]
     blocked: bool = False
+    yaw: float = 0.0
+    uncertainty: float = 0.0
+    problem: str = ''
+    age: float = 0.0
 
 
 @value
@@ -50,11 +53,12 @@ class RouteGoal(FeatureInput):
 @value
 class HeldPath(FeatureOutput):
     """
-    Where the robot may drive; replaces the previous path at once.
+    Where the robot may drive; replaces the previous path at once. See msg/HeldPath.msg.
 
     :param goal: number of the newest RouteGoal of this boot, or 0.
     :param points: begins with the last point that was passed; () means stand still.
     :param phase: None while right of way is not in force.
+    :param floor: the held points, also at rest; () if the robot must not move at all.
     """
 
     goal: int = 0
@@ -62,6 +66,17 @@ class HeldPath(FeatureOutput):
     phase: RoutePhase | None = None
     waits_for: tuple[str, ...] = ()
     reason: str = ''
+    floor: tuple[tuple[float, float], ...] = ()
+    leeway: float = 0.0
+    remaining: float = 0.0
+    age: float = 0.0
+    stopped: bool = False
+    waits_at: str = ''
+
+    @property
+    def waiting(self) -> str:
+        """Describe the wait, as in "waits for robot_3 at door_1"; '' if there is none."""
+        return waiting_text(self.waits_for, self.waits_at)
 
 
 @dataclass(frozen=True)
@@ -87,7 +102,7 @@ class RouteRequest(FeatureInput):
     """An operator's change; it is applied once per `request_id`."""
 
     key: int
-    operation: CloseFloor | ReopenFloor | ClearRobot
+    operation: OperatorChange
     request_id: str
     timeout_ns: int
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator
 import math
 
@@ -28,19 +29,30 @@ class RouteMonitor:
         self._core = core
         self._locations = core.config.of(SiteSettings).named()
         self._since_ns: dict[tuple[object, ...], int] = {}
+        self._waited_ns: Counter[str] = Counter()
+        self._observed_ns = core.now_ns
 
     def listing(self, key: int, view: RouteView, inactive: str, now_ns: int) -> RouteListResponse:
         """Return all routes and closed areas; `inactive` is why right of way is not in force."""
         status, reason = Status.REFUSED if inactive else Status.DECIDED, inactive
         if not inactive and not self._core.raft.has_quorum:
             status, reason = Status.NO_QUORUM, 'this robot has no quorum; it may be out of date'
-        routes = [self._described(x, now_ns) for x in _observed(view)]
+        routes = tuple(self._described(view, x, now_ns) for x in _observed(view))
         areas = [
             ClosedArea(name, not x.area, tuple(mm / 1000 for mm in (*x.a, *x.b)), x.reason)
             for name, x in sorted(view.closures.items())
         ]
         index = self._core.state.index
-        return RouteListResponse(key, status, reason, index, tuple(routes), tuple(areas))
+        return RouteListResponse(key, status, reason, index, routes, tuple(areas), view.manual)
+
+    def waits_at(self, view: RouteView, robot: str, others: tuple[str, ...]) -> str:
+        """Return the location next to the floor for which a robot waits, or ''."""
+        route, other = view.routes.get(robot), view.routes.get(others[0]) if others else None
+        if not (route and other) or other.unconfirmed or other.robot in view.unlocated():
+            return ''
+        if route.held + 1 < len(route.points):
+            return self._near(route.points[route.held + 1])
+        return self._near(other.points[other.held])
 
     def findings(
         self, view: RouteView, inactive: str, closed_off: bool, now_ns: int
@@ -48,6 +60,10 @@ class RouteMonitor:
         """Yield the findings; `closed_off` is whether closures keep this robot from its goal."""
         observed = _observed(view)
         keys = [_key(x, state) for x, state, _ in observed if state in _TIMED]
+        for key in keys:
+            if key[1] == 'waiting' and key in self._since_ns:
+                self._waited_ns[str(key[0])] += now_ns - self._observed_ns
+        self._observed_ns = now_ns
         if self._core.raft.has_quorum:
             keys += [(x,) for x, why in (('inactive', inactive), ('closed', closed_off)) if why]
         self._since_ns = first_seen(self._since_ns, keys, now_ns)
@@ -59,9 +75,13 @@ class RouteMonitor:
             yield Finding(
                 'goal-closed-off', 'closed floor leaves the robot no way to its goal', fix
             )
-        if lost := [each for each in observed if each[1] == 'lost']:
-            yield self._lost(lost, observed, now_ns)
-        conflicts = [self._described(each, now_ns) for each in observed if each[1] == 'conflict']
+        if unlocated := view.unlocated():
+            text = f'{unlocated[0]} is driven by hand, and its position is unknown; all robots wait'
+            fix = f'localize it, or remove it and run `swarm routes clear {unlocated[0]}`'
+            yield Finding('robot-lost', text, fix, shared=True)
+        elif lost := [each for each in observed if each[1] == 'lost']:
+            yield self._lost(view, lost, observed, now_ns)
+        conflicts = [self._described(view, x, now_ns) for x in observed if x[1] == 'conflict']
         if first := next((each for each in conflicts if each.seconds >= CONFLICT_S), None):
             text = (
                 f'{first.robot} and {", ".join(first.waits_for)} hold the same floor {first.place}'
@@ -69,9 +89,11 @@ class RouteMonitor:
             fix = 'neither drives; check their localization, or move one away by hand'
             yield Finding('floor-conflict', text, fix, Severity.ERROR, shared=True)
 
-    def _lost(self, lost: list[_Observed], observed: list[_Observed], now_ns: int) -> Finding:
+    def _lost(
+        self, view: RouteView, lost: list[_Observed], observed: list[_Observed], now_ns: int
+    ) -> Finding:
         worst = max(lost, key=lambda x: (x[0].unconfirmed, len(_queue(x[0].robot, observed))))
-        robot, place = worst[0].robot, self._described(worst, now_ns).place
+        robot, place = worst[0].robot, self._described(view, worst, now_ns).place
         waiting = ', '.join(_queue(robot, observed)) or 'no robot'
         effect = f'blocks the floor {place}; waiting: {waiting}'
         if worst[0].unconfirmed:
@@ -83,12 +105,15 @@ class RouteMonitor:
     def _seconds(self, key: tuple[object, ...], now_ns: int) -> float:
         return (now_ns - self._since_ns.get(key, now_ns)) / SECOND
 
-    def _described(self, observed: _Observed, now_ns: int) -> RouteState:
+    def _near(self, at: tuple[int, int]) -> str:
+        away = ((math.dist(x.point, (at[0] / 1000, at[1] / 1000)), x.name) for x in self._locations)
+        distance, near = min(away, default=(0.0, ''))
+        return near if distance <= NEAR_M else ''
+
+    def _described(self, view: RouteView, observed: _Observed, now_ns: int) -> RouteState:
         route, state, waits_for = observed
         points = [(x / 1000, y / 1000) for x, y in route.points[route.reached :]]
         held, goal = route.held - route.reached, route.goal - route.reached
-        away = ((math.dist(x.point, points[held]), x.name) for x in self._locations)
-        distance, near = min(away, default=(0.0, ''))
         return RouteState(
             route.robot,
             state,
@@ -97,9 +122,11 @@ class RouteMonitor:
             held,
             goal if 0 < goal < len(points) or (goal == 0 and route.paused) else -1,
             route.clearance / 1000,
-            near if distance <= NEAR_M else '',
+            self._near(route.points[route.held]),
             waits_for,
             self._seconds(_key(route, state), now_ns),
+            self.waits_at(view, route.robot, waits_for),
+            self._waited_ns[route.robot] / SECOND,
         )
 
 
@@ -117,8 +144,13 @@ def _observed(view: RouteView) -> list[_Observed]:
     for robot, route in sorted(view.routes.items()):
         if route.lost:
             found.append((route, 'lost', ()))
+        elif robot in view.manual:
+            found.append((route, 'manual', ()))
         elif route.conflicts:
-            found.append((route, 'conflict', tuple(route.conflicts)))
+            passing = set(route.conflicts) <= set(view.manual)
+            found.append((route, 'waiting' if passing else 'conflict', tuple(route.conflicts)))
+        elif view.unlocated():
+            found.append((route, 'waiting', view.unlocated()))
         elif route.paused and route.reached == route.goal:
             found.append((route, 'at_goal', ()))
         elif route.reached < route.held:
@@ -132,7 +164,7 @@ def _observed(view: RouteView) -> list[_Observed]:
 def _in_the_way(view: RouteView, route: RobotRoute) -> tuple[str, ...]:
     """Return the robots whose routes end on the path that a robot without a route wants."""
     steps = [
-        (other.robot, step)
+        (other, step)
         for other in (view.routes.values() if route.wanted else ())
         if other is not route and other.held == len(other.points) - 1
         for step in wanted_steps(other.points[other.reached :])

@@ -1,24 +1,25 @@
-"""The services of right of way in consensus_node, and the planner's thread."""
+"""The services and topics of right of way in consensus_node, and the planner's thread."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import partial
 import json
 from typing import TYPE_CHECKING, Any
 
+from swarm_consensus import msg
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.same_fields import to_message
-from swarm_consensus.features.routes import messages
+from swarm_consensus.features.routes import messages, wire
 from swarm_consensus.features.routes.areas import closure_of
 from swarm_consensus.features.routes.listing import RouteListRequest, RouteListResponse
 from swarm_consensus.features.routes.protocol import operations
 from swarm_consensus.features.site.settings import SiteSettings
-from swarm_consensus.msg import ClosedArea, RouteState
-from swarm_consensus.srv import ClearRobot, CloseArea, ListRoutes
+from swarm_consensus.srv import ClearRobot, CloseArea, ListRoutes, SetManual
 
 if TYPE_CHECKING:
     from swarm_consensus.features.routes.searches import RouteSearches
@@ -37,6 +38,16 @@ class RouteServices(NodePart):
         self._serve(ListRoutes, 'list_routes', self._on_list)
         self._serve(CloseArea, 'close_area', self._on_close)
         self._serve(ClearRobot, 'clear_robot', self._on_clear)
+        self._serve(SetManual, 'set_manual', self._on_manual)
+        self._paths = None
+        if self._settings.right_of_way:
+            self._paths = self._advertise(msg.HeldPath, 'held_path', wire.QOS)
+            self._subscribe(
+                msg.RoutePose, 'route_pose', partial(self._take, wire.pose_of), wire.QOS
+            )
+            self._subscribe(
+                msg.RouteGoal, 'route_goal', partial(self._take, wire.goal_of), wire.QOS
+            )
 
     def begin(self, driver: Driver) -> None:
         """Start the planner's thread, if right of way is on."""
@@ -54,16 +65,31 @@ class RouteServices(NodePart):
             self._searches = None
 
     def deliver(self, output: messages.RouteSearch | messages.HeldPath) -> None:
-        """Start a search. Only simulated robots drive a held path, so the node drops it."""
-        if self._searches is not None and isinstance(output, messages.RouteSearch):
-            self._searches.start(output)
+        """Start a search, or publish the held path."""
+        if isinstance(output, messages.RouteSearch):
+            if self._searches is not None:
+                self._searches.start(output)
+        elif self._paths is not None:
+            message = wire.path_message(output)
+            message.stamp = self._node.get_clock().now().to_msg()
+            self._paths.publish(message)
+
+    def _take(self, convert: Callable[[Any], messages.RouteInput], message: Any) -> None:
+        try:
+            request = convert(message)
+        except ValueError as error:
+            text = f'ignoring a {type(message).__name__}: {error}'
+            self._node.get_logger().warning(text, throttle_duration_sec=10.0)
+        else:
+            if (driver := self._driver) is not None:
+                driver.put(request)
 
     async def _on_list(
         self, request: ListRoutes.Request, response: ListRoutes.Response
     ) -> ListRoutes.Response:
         found = await self._ask(RouteListRequest) or RouteListResponse(0, Status.REFUSED, INACTIVE)
-        routes = [to_message(RouteState(), each) for each in found.routes]
-        areas = [to_message(ClosedArea(), each) for each in found.areas]
+        routes = [to_message(msg.RouteState(), each) for each in found.routes]
+        areas = [to_message(msg.ClosedArea(), each) for each in found.areas]
         return to_message(response, found, routes=routes, areas=areas)
 
     async def _on_close(
@@ -93,6 +119,12 @@ class RouteServices(NodePart):
             self._node.get_logger().warning(record)
             for write in self._audit:
                 write(record.encode(), self._audited)
+        return response
+
+    async def _on_manual(
+        self, request: SetManual.Request, response: SetManual.Response
+    ) -> SetManual.Response:
+        await self._change(operations.SetManual(request.robot, request.manual), request, response)
         return response
 
     def _audited(self, problem: str) -> None:

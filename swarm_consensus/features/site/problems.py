@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from itertools import islice
 import math
 
+from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.features.site.graph.route_graph import blocked_edges
 from swarm_consensus.features.site.graph.survey import narrow_passages, unreachable_floor
 from swarm_consensus.features.site.locations import Location
@@ -89,6 +90,11 @@ def example_points(site: Site) -> tuple[tuple[float, float], ...]:
     return tuple(dict.fromkeys(found))
 
 
+def site_capacity(roadmap: Roadmap, keep_free: Iterable[tuple[float, float]] = ()) -> int:
+    """Return how many robots can park at once while all locations remain reachable."""
+    return len(roadmap.parking_spots(keep_free, corridors=True))
+
+
 def site_summary(site: Site, robots: int) -> Iterator[str]:
     """Yield the size and capacity of the site, and the floor that robots cannot reach."""
     floor, radius, start = site.floor, site.robot_radius, start_of(site)
@@ -102,9 +108,9 @@ def site_summary(site: Site, robots: int) -> Iterator[str]:
     free, lost = (~floor.blocked).sum(), unreachable_floor(site.roadmap, start).sum()
     area = floor.resolution**2
     yield f'robots reach {(free - lost) * area:.1f} of {free * area:.1f} m2 of free floor'
-    spots = site.roadmap.parking_spots([each.point for each in site.locations], corridors=True)
-    yield f'the site can hold {len(spots)} robots, each on a parking spot; the fleet has {robots}'
-    if robots > len(spots):
+    spots = site_capacity(site.roadmap, [each.point for each in site.locations])
+    yield f'the site can hold {spots} robots, each on a parking spot; the fleet has {robots}'
+    if robots > spots:
         yield 'warning: the fleet is too large for the site, so idle robots will block the others'
     if site.route_graph and (edges := blocked_edges(site.route_graph.encode(), floor, radius)):
         shown = ', '.join(f'{_at(a)} to {_at(b)}' for a, b in edges[:_SHOWN_MAX])

@@ -8,7 +8,6 @@ unknown may still be committed, so the path does not grow until the route has be
 from __future__ import annotations
 
 from dataclasses import dataclass
-from enum import IntEnum
 import math
 from random import Random
 from typing import TYPE_CHECKING
@@ -16,6 +15,7 @@ from typing import TYPE_CHECKING
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker, nearest
 from swarm_consensus.features.routes.protocol.parking import in_the_way
+from swarm_consensus.features.routes.protocol.phase import RoutePhase as RoutePhase
 from swarm_consensus.features.routes.protocol.plans import (
     FoundRoute,
     NoRoute,
@@ -43,21 +43,8 @@ BLOCKED_MS = 30_000
 _FINAL = NoRouteReason.UNREACHABLE, NoRouteReason.TOO_LONG
 # A robot holds what it drives in this time. More floor would delay others when it stalls.
 HORIZON_S, HORIZON_MIN_M = 2.0, 1.4
-
-
-class RoutePhase(IntEnum):
-    """The state of a robot's way to its goal or parking spot."""
-
-    NO_POSE = 0
-    CLAIMING = 1
-    CONFLICT = 2
-    PLANNING = 3
-    DRIVING = 4
-    WAITING = 5
-    ARRIVED = 6
-    PARKING = 7
-    PARKED = 8
-    UNREACHABLE = 9
+# Others keep this much further from a robot that is driven by hand, since its claim lags behind.
+MANUAL_MM = 1000
 
 
 @dataclass(frozen=True)
@@ -117,6 +104,8 @@ class RouteAgent:
         tolerance: float = 0.1,
     ) -> None:
         self.robot, self.speed = robot, speed
+        # The held points, also at rest; `path` has them only while the robot may drive.
+        self.floor: tuple[Point, ...] = ()
         self.path: tuple[Point, ...] = ()
         self.due = 0.0
         self._planner, self._random = planner, random
@@ -174,7 +163,7 @@ class RouteAgent:
             name = 'blocked_{}_{}_{}_{}'.format(*min(a, b), *max(a, b))
             closure = ops.FloorClosure(name, a, b, False, self.robot, 'the robot made no progress')
             self._effects.append(Propose(0, ops.CloseFloor(closure, BLOCKED_MS)))
-            self._leave_route()
+            self.leave_route()
 
     def on_plan(self, ticket: int, plan: FoundRoute | NoRoute) -> None:
         """Take the result of a search."""
@@ -234,21 +223,26 @@ class RouteAgent:
         if (row.id if row else None) != self._id:
             self._adopt(row)
         self._ordered = min(self._ordered, now)
-        path: tuple[Point, ...] = ()
-        if self._pose:
+        floor: tuple[Point, ...] = ()
+        if self._tracker and row and row.clearance != self._clearance:
+            self.leave_route()
+        if self.robot in view.manual:
+            self._follow_person(view, row)
+        elif self._pose:
             if not self._rest or math.dist(self._pose, self._rest[0]) > self._tolerance:
                 self._rest = self._pose, now
             at_rest = now >= self._rest[1] + REST_S
             if self._tracker and not self._tracker.follow(self._pose):
-                self._leave_route()
+                self.leave_route()
             elif self._tracker and row and row.conflicts and len(row.points) > 1 and at_rest:
                 # The conflict may be on floor that this robot can give up.
-                self._leave_route()
+                self.leave_route()
             if self._tracker and row:
-                path = self._drive(view, row, self._tracker)
+                floor = self._drive(view, row, self._tracker)
             elif at_rest and self._is_free(view):
-                self._claim(view, row, self._pose)
-        self.path = self.path if path == self.path else path
+                self._claim(view, row, self._pose, self._clearance)
+        if floor != self.floor:
+            self.floor, self.path = floor, floor if len(floor) > 1 else ()
         if now >= self._check:
             self._check = now + HEARTBEAT_S
         self.due = self._retry if now < self._retry < self._check else self._check
@@ -264,7 +258,8 @@ class RouteAgent:
         if not (view and tracker):
             return AgentStatus(RoutePhase.CLAIMING)
         if conflicts := view.routes[self.robot].conflicts:
-            return AgentStatus(RoutePhase.CONFLICT, tuple(conflicts))
+            passing = set(conflicts) <= set(view.manual)
+            return AgentStatus(RoutePhase.WAITING if passing else RoutePhase.CONFLICT, conflicts)
         if self._goal and not self._has_route():
             if not (failure := self._failure):
                 return AgentStatus(RoutePhase.PLANNING)
@@ -278,6 +273,14 @@ class RouteAgent:
             return AgentStatus(RoutePhase.PARKED)
         phase = RoutePhase.WAITING if self._goal else RoutePhase.PARKING
         return AgentStatus(phase, tuple(view.waiting_for(self.robot)))
+
+    @property
+    def remaining(self) -> float:
+        """The metres of the route from the last point reached to the goal; 0 without a route."""
+        if not (self._tracker and self._goal and self._has_route()):
+            return 0.0
+        ahead = self._tracker.points[self._tracker.reached : self._stop + 1]
+        return sum(map(math.dist, ahead, ahead[1:])) / 1000
 
     def _adopt(self, row: RobotRoute | None) -> None:
         """Continue on a new route if it is this agent's. All other proposals are now stale."""
@@ -298,13 +301,30 @@ class RouteAgent:
             elif self._failure:
                 self._back_off()
 
-    def _leave_route(self) -> None:
+    def leave_route(self) -> None:
+        """Stop, and claim the floor anew."""
         self._tracker = self._awaited = self._query = None
         self._retry = 0.0
         if self.path:
             self._rest = None
 
-    def _claim(self, view: RouteView, row: RobotRoute | None, at: ops.Spot) -> None:
+    def _follow_person(self, view: RouteView, row: RobotRoute | None) -> None:
+        """Keep the claim under a robot that is driven by hand, or report it as lost."""
+        if self._tracker:
+            self.leave_route()
+        wide, at = min(self._clearance + MANUAL_MM, ops.CLEARANCE_MAX), self._pose
+        away = math.inf
+        if at and row and row.clearance == wide and not row.unconfirmed:
+            away = math.dist(at, row.points[0])
+        if at and away > self._tolerance and self._is_free(view):
+            self._claim(view, row, at, wide)
+        if row and self._now >= self._check:
+            if away <= MANUAL_MM:
+                self._effects.append(SendProgress(ops.RouteProgress(self.robot, row.id, 0)))
+            elif not (at or row.lost):
+                self._effects.append(Propose(0, ops.LoseRobot(self.robot)))
+
+    def _claim(self, view: RouteView, row: RobotRoute | None, at: ops.Spot, clearance: int) -> None:
         # Lanes and parking spots have no slack, so a localization error would cause a conflict.
         # A robot may use only its half of the margin; its neighbour has the other.
         roadmap = self._planner.roadmap
@@ -317,13 +337,13 @@ class RouteAgent:
         self._ticket += 1
         horizon = round(1000 * max(HORIZON_MIN_M, HORIZON_S * self.speed))
         claim = ops.ClaimFloor(
-            self.robot, view.version, self._ticket, at, self._clearance, horizon, self._graph
+            self.robot, view.version, self._ticket, at, clearance, horizon, self._graph
         )
         self._optional = False
         self._replace(claim, -1)
 
     def _drive(self, view: RouteView, row: RobotRoute, tracker: PathTracker) -> tuple[Point, ...]:
-        """Plan and report as needed, and return the path."""
+        """Plan and report as needed, and return the held points."""
         now, periodic = self._now, self._now >= self._check
         tracker.points = row.points
         if not (self._proposed or (self._query and not self._optional)):
@@ -345,7 +365,7 @@ class RouteAgent:
         if periodic or report != self._reported:
             self._reported = report
             self._effects.append(SendProgress(ops.RouteProgress(self.robot, *report)))
-        if row.conflicts or tracker.offered == tracker.reached:
+        if row.conflicts:
             return ()
         ahead = row.points[tracker.reached : tracker.offered + 1]
         return tuple((x / 1000, y / 1000) for x, y in ahead)

@@ -54,14 +54,15 @@ class RouteDraft:
         self.routes, self.closures = dict(view.routes), dict(view.closures)
         self.steps, self.order = view.arrays or NO_ARRAYS
         self.cleared, self.turn, self.turn_left = view.cleared, view.turn, view.turn_left
+        self.manual = view.manual
 
     def finish(self, time_ms: int) -> RouteView:
         """Return the new version, or the old one if nothing has changed."""
-        names = 'turn', 'turn_left', 'closures', 'routes'
+        names = 'manual', 'turn', 'turn_left', 'closures', 'routes'
         if all(getattr(self, name) == getattr(self._view, name) for name in names):
             return self._view
         self._hold_ahead(time_ms)
-        rest = (self.steps, self.order), self.cleared, self.turn, self.turn_left
+        rest = (self.steps, self.order), self.cleared, self.turn, self.turn_left, self.manual
         return RouteView(self.version, time_ms, self.routes, self.closures, *rest)
 
     def insert(self, route: RobotRoute, proposal: ProposeRoute) -> RouteOutcome:

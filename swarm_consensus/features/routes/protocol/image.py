@@ -43,9 +43,8 @@ def image_of(view: RouteView) -> RoutesImage:
     routes = tuple(view.routes[name] for name in sorted(view.routes))
     closures = tuple(view.closures[name] for name in sorted(view.closures))
     order = tuple(sorted(zip(*(view.arrays or NO_ARRAYS)[1].tolist(), strict=True)))
-    return RoutesImage(
-        view.version, view.time_ms, routes, closures, order, view.cleared, view.turn, view.turn_left
-    )
+    rest = view.cleared, view.turn, view.turn_left, view.manual
+    return RoutesImage(view.version, view.time_ms, routes, closures, order, *rest)
 
 
 def view_of(image: RoutesImage) -> RouteView:
@@ -70,5 +69,5 @@ def view_of(image: RoutesImage) -> RouteView:
         or is_circular(steps, order)
     ):
         raise ImageError('the order of the routes is invalid or circular')
-    rest = image.cleared, image.turn, image.turn_left
+    rest = image.cleared, image.turn, image.turn_left, image.manual
     return RouteView(image.version, image.time_ms, routes, closures, (steps, order), *rest)

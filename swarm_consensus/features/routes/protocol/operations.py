@@ -44,6 +44,7 @@ class RouteStatus(IntEnum):
     BUSY = 9  # It is the turn of a robot that was refused repeatedly.
     FULL = 10
     NOT_LOST = 11
+    LOST = 12
 
 
 @value
@@ -138,6 +139,14 @@ class ClearRobot:
 
 
 @value
+class SetManual:
+    """Take a robot out of right of way, or put it back if its position is known."""
+
+    robot: str
+    manual: bool
+
+
+@value
 class FloorClosure:
     """A closed rectangle with the corners `a` and `b` if `area` is set, else a closed edge."""
 
@@ -166,7 +175,8 @@ class ReopenFloor:
 
 
 RobotOperation = ClaimFloor | ProposeRoute | YieldFloor | WantFloor
-RouteOperation = RobotOperation | ReportProgress | LoseRobot | ClearRobot | CloseFloor | ReopenFloor
+OperatorChange = ClearRobot | CloseFloor | ReopenFloor | SetManual
+RouteOperation = RobotOperation | ReportProgress | LoseRobot | OperatorChange
 _KINDS = Kinds(
     (
         (0, ClaimFloor),
@@ -178,6 +188,7 @@ _KINDS = Kinds(
         (6, ClearRobot),
         (7, CloseFloor),
         (8, ReopenFloor),
+        (9, SetManual),
     )
 )
 

@@ -2,23 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from itertools import pairwise
 import math
 
 import numpy as np
 
-from swarm_consensus.features.routes.protocol.geometry import close_pairs
+from swarm_consensus.features.routes.protocol.geometry import box_pairs, contacts
 from swarm_consensus.features.routes.protocol.operations import STEP_MAX, Spot
-from swarm_consensus.features.routes.protocol.view import RouteView
-from swarm_consensus.features.site.graph.roadmap import Roadmap
+from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 
 Segment = tuple[int, int, int, int]
-
-
-def site_capacity(roadmap: Roadmap, keep_free: Iterable[tuple[float, float]] = ()) -> int:
-    """Return how many robots can park at once while all locations remain reachable."""
-    return len(roadmap.parking_spots(keep_free, corridors=True))
 
 
 def wanted_steps(points: Sequence[Spot]) -> list[Segment]:
@@ -28,17 +22,21 @@ def wanted_steps(points: Sequence[Spot]) -> list[Segment]:
 
 
 def owners_near(
-    steps: Sequence[tuple[str, Segment]], path: Sequence[Segment], clearance: int
+    steps: Sequence[tuple[RobotRoute, Segment]], path: Sequence[Segment], clearance: int
 ) -> tuple[str, ...]:
     """Return the robots that have a step which excludes a path."""
     if not steps:
         return ()
-    found = close_pairs(np.array([step for _, step in steps]), np.array(path), clearance)[0]
-    return tuple(sorted({steps[each][0] for each in found}))
+    a, b = np.array([step for _, step in steps]), np.array(path)
+    sizes = np.array([max(route.clearance, clearance) for route, _ in steps])
+    i, k = box_pairs(a, b, int(sizes.max()))
+    return tuple(
+        sorted({steps[each][0].robot for each in i[contacts(a[i].T, b[k].T, sizes[i])[0]]})
+    )
 
 
 def in_the_way(view: RouteView, robot: str) -> tuple[str, ...]:
     """Return the robots that want the floor on which a robot's route ends."""
     own, asking = view.routes[robot], [each for each in view.routes.values() if each.wanted]
-    steps = [(r.robot, step) for r in asking if r is not own for step in wanted_steps(r.wanted)]
+    steps = [(r, step) for r in asking if r is not own for step in wanted_steps(r.wanted)]
     return owners_near(steps, [own.points[-1] * 2], own.clearance)

@@ -75,7 +75,9 @@ class _Plan:
         if query.goal is not None:
             self._goal = self._node((round(query.goal[0] * 1000), round(query.goal[1] * 1000)))
         self._others = [route for name, route in view.routes.items() if name != query.robot]
-        self._floor = {route.robot: self._under(_stay(route)) for route in self._others}
+        self._floor = {
+            each.robot: self._under(_stay(each), each.clearance) for each in self._others
+        }
         self._weights = graph.lengths.copy()
         self._closed = self._close() if view.closures else {}
 
@@ -172,9 +174,9 @@ class _Plan:
                     closed[part], self._weights[part] = False, math.inf
         return closed
 
-    def _under(self, segments: Iterable[Segment]) -> list[int]:
-        graph = self._graph
-        return [part for each in segments for part in graph.touching(each, graph.clearance)]
+    def _under(self, segments: Iterable[Segment], clearance: int = 0) -> list[int]:
+        graph, clearance = self._graph, max(clearance, self._graph.clearance)
+        return [part for each in segments for part in graph.touching(each, clearance)]
 
     def _remaining(self, targets: list[int], weights: NDArray[np.float64]) -> list[float]:
         rest = self._graph.distances(targets, weights)[0]
@@ -213,7 +215,7 @@ class _Plan:
         while successors[nodes[-1]] >= 0:
             nodes.append(int(successors[nodes[-1]]))
         path = tuple(self._points[node] for node in dict.fromkeys(nodes + goal))[-POINTS_MAX:]
-        stays = [(route.robot, step) for route in self._others for step in _stay(route)]
+        stays = [(route, step) for route in self._others for step in _stay(route)]
         blockers = owners_near(stays, wanted_steps(path), graph.clearance)
         return NoRoute(NoRouteReason.BLOCKED, blockers, path)
 

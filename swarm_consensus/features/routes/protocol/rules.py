@@ -26,6 +26,8 @@ def execute(
         result = _progress(draft, operation, time_ms)
     elif isinstance(operation, ops.CloseFloor | ops.ReopenFloor):
         result = _closure(draft, operation, time_ms)
+    elif isinstance(operation, ops.SetManual):
+        result = _manual(draft, operation)
     else:
         result = _absent(draft, operation)
     outcome = result if isinstance(result, RouteOutcome) else RouteOutcome(result)
@@ -116,7 +118,11 @@ def _progress(draft: RouteDraft, op: ops.ReportProgress, now: int) -> RouteStatu
 
 
 def _absent(draft: RouteDraft, op: ops.LoseRobot | ops.ClearRobot) -> RouteStatus:
-    old = draft.routes.get(op.robot)
+    old, manual = draft.routes.get(op.robot), op.robot in draft.manual
+    if manual and isinstance(op, ops.ClearRobot) and (old is None or old.lost):
+        draft.manual = tuple(each for each in draft.manual if each != op.robot)
+        if old is None:
+            return RouteStatus.DONE
     if old is None:
         return RouteStatus.UNKNOWN
     if isinstance(op, ops.LoseRobot):
@@ -129,6 +135,19 @@ def _absent(draft: RouteDraft, op: ops.LoseRobot | ops.ClearRobot) -> RouteStatu
         return RouteStatus.NOT_LOST
     if draft.turn == op.robot:
         draft.turn, draft.turn_left = '', 0
+    return RouteStatus.DONE
+
+
+def _manual(draft: RouteDraft, op: ops.SetManual) -> RouteStatus:
+    old, others = draft.routes.get(op.robot), set(draft.manual) - {op.robot}
+    if op.manual == (op.robot in draft.manual):
+        return RouteStatus.DONE
+    if not op.manual and (old is None or old.lost):
+        return RouteStatus.LOST
+    if not op.robot or len(others) >= ops.ROBOTS_MAX:
+        return RouteStatus.INVALID
+    draft.manual = tuple(sorted({*others, op.robot} if op.manual else others))
+    draft.cut_back([op.robot] if old else [])
     return RouteStatus.DONE
 
 

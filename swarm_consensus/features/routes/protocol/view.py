@@ -75,6 +75,7 @@ class RouteView:
         the first is held only when the second is finished. None before the first change.
     :param cleared: the version at which a robot was last cleared.
     :param turn: the robot whose proposal goes first, until `turn_left` others have been refused.
+    :param manual: the robots that are driven by hand, sorted.
     """
 
     version: int = 0
@@ -85,6 +86,11 @@ class RouteView:
     cleared: int = 0
     turn: str = ''
     turn_left: int = 0
+    manual: tuple[str, ...] = ()
+
+    def unlocated(self) -> tuple[str, ...]:
+        """Return the robots that are driven by hand, and whose position is unknown."""
+        return tuple(x for x in self.manual if x not in self.routes or self.routes[x].lost)
 
     def all_waits(self) -> list[tuple[str, int, str, int]]:
         """Return (robot, step, other robot, the step that it must finish first) for all routes."""
@@ -119,3 +125,4 @@ class RoutesImage:
     cleared: int
     turn: str
     turn_left: int
+    manual: Robots = ()

@@ -15,8 +15,8 @@ from swarm_consensus.features.routes.areas import closure_of
 from swarm_consensus.features.routes.cli import route_row
 from swarm_consensus.features.routes.listing import RouteListRequest, RouteListResponse
 from swarm_consensus.features.routes.protocol.operations import ClearRobot, CloseFloor, ReopenFloor
-from swarm_consensus.features.routes.protocol.parking import site_capacity
 from swarm_consensus.features.routes.searches import search
+from swarm_consensus.features.site.problems import site_capacity
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.views.findings import swarm_findings
 

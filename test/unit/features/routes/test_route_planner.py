@@ -9,7 +9,7 @@ import pytest
 
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol import planner_search
-from swarm_consensus.features.routes.protocol.parking import in_the_way, site_capacity
+from swarm_consensus.features.routes.protocol.parking import in_the_way
 from swarm_consensus.features.routes.protocol.planner import RoutePlanner
 from swarm_consensus.features.routes.protocol.planner_times import Timetable
 from swarm_consensus.features.routes.protocol.plans import FoundRoute, NoRouteReason, RouteQuery
@@ -18,6 +18,7 @@ from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.features.site.graph.waypoints import WaypointGraph
+from swarm_consensus.features.site.problems import site_capacity
 
 # Two rooms with a door at (7, 3), and a dead end from (13, 3) to (17, 3).
 ROOMS = ['.' * 7 + '#' + '.' * 6 + '####'] * 3

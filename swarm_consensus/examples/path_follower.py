@@ -1,0 +1,67 @@
+"""
+A driver for a robot without Nav2: it reports the pose, and drives along the held path.
+
+    python -m swarm_consensus.examples.path_follower robot_1 --at 2.5 2 --goal 10.5 2.5
+
+The base is simulated; replace `step` with your motors and localization.
+"""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import math
+import sys
+
+from swarm_consensus.client import HeldPath, RobotNotFoundError, RoutePhase, SwarmClient
+
+Point = tuple[float, float]
+SPEED, PERIOD_S = 0.5, 0.1
+
+
+def step(at: Point, path: tuple[Point, ...]) -> Point:
+    """Move for one period towards the second point; the path drops the points that were passed."""
+    if not path:
+        return at
+    share = min(1.0, SPEED * PERIOD_S / (math.dist(at, path[1]) or 1.0))
+    return at[0] + share * (path[1][0] - at[0]), at[1] + share * (path[1][1] - at[1])
+
+
+async def drive(robot: str, at: Point, goal: Point) -> bool:
+    """Drive to a goal, and return whether it was reached."""
+    async with SwarmClient.connect(robot=robot) as swarm:
+        held = HeldPath()
+
+        async def watch() -> None:
+            nonlocal held
+            async for newest in swarm.routes.held_paths():
+                if (text := newest.waiting or newest.reason) and text != (
+                    held.waiting or held.reason
+                ):
+                    print(text, flush=True)
+                held = newest
+
+        await swarm.routes.set_goal(goal, speed=SPEED)
+        async with asyncio.TaskGroup() as tasks:
+            watcher = tasks.create_task(watch())
+            while held.phase not in (RoutePhase.ARRIVED, RoutePhase.UNREACHABLE):
+                at = step(at, held.points)
+                await swarm.routes.report_pose(*at)
+                await asyncio.sleep(PERIOD_S)
+            watcher.cancel()
+        print(f'{held.phase.name.lower()} at ({at[0]:.1f}, {at[1]:.1f})', flush=True)
+        return held.phase is RoutePhase.ARRIVED
+
+
+if __name__ == '__main__':
+    parser = argparse.ArgumentParser(description='drive a simulated base to a goal')
+    parser.add_argument('robot')
+    for flag in ('--at', '--goal'):
+        parser.add_argument(flag, nargs=2, type=float, required=True, metavar=('X', 'Y'))
+    given = parser.parse_args()
+    try:
+        sys.exit(not asyncio.run(drive(given.robot, tuple(given.at), tuple(given.goal))))
+    except (RobotNotFoundError, ValueError) as error:
+        sys.exit(str(error))
+    except KeyboardInterrupt:
+        pass
