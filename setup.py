@@ -241,6 +241,7 @@ setup(
             f'view_node = {PACKAGE}.views.live.view_node:main',
             f'agent_node = {PACKAGE}.features.agents.node:main',
             f'nav_worker = {PACKAGE}.features.tasks.worker.nav_worker:main',
+            f'route_driver = {PACKAGE}.features.routes.driver_node.node:main',
             f'velocity_gate = {PACKAGE}.features.stop.node.velocity_gate:main',
             f'swarm = {PACKAGE}.cli.main:main',
         ]

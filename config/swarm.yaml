@@ -181,6 +181,20 @@ topics:
   #odom: odom
   # Topic. In a simulation: which frames arrive where.
   #radio_links: /radio_links
+  # Topic. A goal from RViz.
+  #route_goal_pose: route_goal_pose
+  # Topic. The pose uncertainty.
+  #amcl_pose: amcl_pose
+  # Topic. Whether the worker keeps the robot in place.
+  #keep_place: keep_place
+  # Topic. Why the robot stands.
+  #drive_status: drive_status
+  # Topic. The pose, from the driver.
+  #route_pose: route_pose
+  # Topic. The goal, from the driver.
+  #route_goal: route_goal
+  # Topic. Where this robot may drive.
+  #held_path: held_path
   # Service. Propose a value.
   #propose: propose
   # Service. Read a subject or the log.
@@ -252,18 +266,26 @@ topics:
   #acknowledge_finding: acknowledge_finding
   # Service. List the locations of the site, or look one up.
   #list_locations: list_locations
+  # Service. Let this robot leave its last goal, and park.
+  #park: park
   # Service. List routes and closed areas.
   #list_routes: list_routes
   # Service. Close or reopen an area.
   #close_area: close_area
   # Service. Clear a lost robot.
   #clear_robot: clear_robot
+  # Service. Let a person drive a robot.
+  #set_manual: set_manual
   # Action. Wait for the decision on a subject.
   #decide: decide
   # Action. Drive this robot to a place; Nav2 offers it.
   #navigate_to_pose: navigate_to_pose
   # Action. Begin a mission and wait for its end.
   #run_mission: run_mission
+  # Action. Drive with right of way.
+  #navigate_on_route: navigate_on_route
+  # Action. Follow a path; Nav2 offers it.
+  #follow_path: follow_path
 
 # How the nodes of a robot are divided into processes.
 processes:
@@ -801,9 +823,9 @@ site:
   #graph: ""
   # Radius of a circle that contains the largest robot. Between 0.01 and 10 m.
   #robot_radius: 0.25
-  # Gap between robots on neighbouring waypoints, for errors of tracking and localization. Between 0
-  # and 10 m.
-  #margin: 0.1
+  # Gap between robots on neighbouring waypoints, for errors of tracking and localization. Each
+  # robot has half of it. Between 0 and 10 m.
+  #margin: 0.5
   # Named poses. In swarm.yaml, a mapping of names to `[x, y]` or `{at: [x, y], heading: 90 deg,
   # charger: true}`. As a node parameter, each is `<name> <x> <y> [heading <rad>] [charger]`.
   #locations: []
@@ -858,6 +880,31 @@ worker:
   # 1000000000 m.
   #battery_range: 0.0
 
+# The node that drives each robot with Nav2 if `site.right_of_way` is set.
+route_driver:
+  # False for a robot that drives its routes without Nav2.
+  #enabled: true
+  # Configure and activate at start, without a lifecycle manager.
+  #autostart: true
+  # Frame of the task positions.
+  #map_frame: map
+  # Frame of the robot. Empty: `base_footprint` or `base_link`, with the prefix `<robot>/` if that
+  # frame exists.
+  #base_frame: ""
+  # The robot takes no tasks while its last transform is older than this. Between 0.1 and 3600 s.
+  #localization_timeout: 2.0
+  # Average speed of the robot, for its bids. Between 0.001 and 1000 m/s.
+  #speed: 0.5
+  # How long the robot stays after a goal of a script, a mission or RViz before it parks. 0: until
+  # its next goal or task, or a call of `park`. Between 0 and 86400 s.
+  #stay: 0.0
+  # Plugin of `controller_server` that follows the path. Empty: the only one.
+  #controller_id: ""
+  # Its goal checker. Empty: the only one.
+  #goal_checker_id: ""
+  # Its progress checker. Empty: the only one.
+  #progress_checker_id: ""
+
 # The gate that holds each robot while a stop is active.
 velocity_gate:
   # Run `velocity_gate` between the controller and the base of each robot.
@@ -875,6 +922,12 @@ velocity_gate:
   #linear_at_rest: 0.01
   # Turn rate below which a robot is at rest. Between 0 and 1 rad/s.
   #angular_at_rest: 0.02
+  # With right of way: the deceleration that the base achieves at least, also when loaded. Between
+  # 0.05 and 20 m/s^2.
+  #deceleration: 1.0
+  # With right of way: the delay of the localization, plus that of the base, plus 0.05 s. Between
+  # 0.05 and 2 s.
+  #latency: 0.2
 
 # The simulated world, in MuJoCo (`swarm sim FILE --ros`) and in Gazebo (`--gazebo`).
 simulation:
@@ -905,7 +958,7 @@ simulation:
   # that you can run your own localization.
   #map_frame: ""
   # Velocity topic of the robots, e.g. `cmd_vel`, with which `sim_node` offers `navigate_to_pose`
-  # for each robot instead of Nav2. Empty: disabled. `worker: nav2` sets `cmd_vel`.
+  # and `follow_path` for each robot instead of Nav2. Empty: disabled. `worker: nav2` sets it.
   #navigator: ""
   # Radio range between robots without obstacles. With a site the default is 1000 m. Between 0 and
   # 1000 m.

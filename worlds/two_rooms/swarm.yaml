@@ -5,8 +5,7 @@ worker: nav2
 site:
   map: map.yaml
   robot_radius: 0.2
-  margin: 0.3
-  right_of_way: true  # Only the fast simulation follows it.
+  right_of_way: true
   locations:
     west_1: [2.5, 2.0]
     west_2: [2.5, 4.0]

@@ -84,8 +84,8 @@ def _other_nodes(swarm: Swarm, robot: Robot) -> Iterator[tuple[Section, str, Val
     for section in (section for schema in schemas() for section in schema.sections):
         if isinstance(section, RobotSection):
             values = robot.sections[section.attribute or section.key]
-            if values is not None:
-                yield section, section.executable, {**values, **section.derived(swarm)}
+            if values is not None and (defaults := section.defaults(swarm, robot)) is not None:
+                yield section, section.executable, {**defaults, **values, **section.derived(swarm)}
 
 
 def _node(

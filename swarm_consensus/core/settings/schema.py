@@ -98,9 +98,12 @@ class RobotSection(Section):
     :param switch: the key and the value that turn the node on. If the value is text, the user may
         write it in place of the mapping.
     :param derived: returns the parameters that the node takes from other parts of the file.
+    :param defaults: returns the values of keys that the file omits, or None if the rest of the file
+        does not need the node.
     """
 
     switch: tuple[str, Value] | None = None
+    defaults: Callable[[Swarm, Robot], Values | None] = lambda swarm, robot: {}
     attribute: str = ''
     derived: Callable[[Swarm], Values] = lambda swarm: {}
 

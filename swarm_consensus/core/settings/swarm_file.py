@@ -132,7 +132,9 @@ def _robot(robot: RobotDraft, folder: Path) -> Robot:
     found: dict[str, Any] = {}
     for section in sections_of(RobotSection):
         values = _values(robot.sections[section.key])
-        runs = not section.switch or values.pop(section.switch[0], None) == section.switch[1]
+        key, on = section.switch or ('', None)
+        default = next((each.default for each in section.parameters if each.name == key), None)
+        runs = values.pop(key, default) == on
         found[section.attribute or section.key] = values if runs else None
     for nodes in sections_of(NodeList):
         found[nodes.key] = tuple(

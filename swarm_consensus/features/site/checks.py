@@ -123,10 +123,8 @@ def _summary(swarm: Swarm) -> Iterator[str]:
         from swarm_consensus.features.site.problems import site_summary
 
         yield from site_summary(site, len(swarm.robots))
-    if settings.right_of_way:
-        yield 'warning: only the fast simulation follows right of way; real robots ignore it'
-        if settings.margin < MARGIN_MIN_M:
-            yield f'warning: robots on routes can touch if site.margin is below {MARGIN_MIN_M} m'
+    if settings.right_of_way and settings.margin < MARGIN_MIN_M:
+        yield f'warning: robots on routes can touch if site.margin is below {MARGIN_MIN_M} m'
 
 
 _TABLE = ParameterTable(

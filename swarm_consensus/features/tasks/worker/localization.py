@@ -2,16 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 import math
 from typing import Any
 
+from geometry_msgs.msg import PoseStamped
 from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
 from rclpy.qos import QoSProfile
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
-from swarm_consensus.core.geometry.transforms import BASE_FRAMES, TransformBuffer
+from swarm_consensus.core.geometry.transforms import BASE_FRAMES, NoTransformError, TransformBuffer
 from swarm_consensus.core.ros.transform_topics import feed_transforms
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
 from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
@@ -21,26 +22,18 @@ class RobotLocator:
     """
     Tracker of one robot's pose.
 
-    :param robot: name of the robot.
-    :param map_frame: frame of the task positions.
-    :param base_frame: base frame of the robot; '' detects it automatically.
-    :param age_ns: maximum age of a usable transform.
+    :param values: the node's parameters `robot`, `map_frame`, `base_frame` and
+        `localization_timeout`.
+    :ivar age_ns: age of the pose that `find` has returned last.
     """
 
-    def __init__(
-        self,
-        node: Node,
-        group: CallbackGroup,
-        robot: str,
-        map_frame: str,
-        base_frame: str,
-        age_ns: int,
-    ) -> None:
+    def __init__(self, node: Node, group: CallbackGroup, values: Mapping[str, Any]) -> None:
         self._node = node
-        self._map = map_frame.lstrip('/')
+        self._map, base_frame = values['map_frame'].lstrip('/'), values['base_frame']
+        robot = values['robot'] or node.get_namespace().rpartition('/')[2]
         names = (f'{robot}/{name}' for name in BASE_FRAMES)
         self._bases = (base_frame.lstrip('/'),) if base_frame else (*names, *BASE_FRAMES)
-        self._age_ns = age_ns
+        self._timeout_ns, self.age_ns = round(values['localization_timeout'] * 1e9), 0
         # The newest stamp, and when it was first seen.
         self._stamp_ns = self._seen_ns = 0
         self._problems = Problems()
@@ -74,7 +67,8 @@ class RobotLocator:
             self._stamp_ns, self._seen_ns = stamp_ns, now_ns
         # A timestamp from a clock that runs ahead must also age.
         age_ns = now_ns - min(stamp_ns, self._seen_ns)
-        if age_ns > self._age_ns:
+        self.age_ns = max(age_ns, 0)
+        if age_ns > self._timeout_ns:
             age_s = age_ns / 1e9
             return f'the newest transform from {frames[0]} to {self._map} is {age_s:.1f} s old'
         try:
@@ -88,6 +82,20 @@ class RobotLocator:
             # Ignore odometry that is missing, static or left at the identity.
             smooth = x_m, y_m, yaw
         return RobotLocation(newest_ns, x_m, y_m, yaw, smooth)
+
+    def on_map(self, goal: PoseStamped) -> tuple[float, float, float]:
+        """Return x, y and yaw of a pose, by the newest transform; raise PerceptionError if none."""
+        frame, at, q = goal.header.frame_id.lstrip('/'), goal.pose.position, goal.pose.orientation
+        if not frame or not math.isfinite(at.x + at.y + at.z + q.x + q.y + q.z + q.w):
+            raise NoTransformError('the goal needs a frame_id and finite numbers')
+        frames = {*self._buffer.above(frame)} ^ {*self._buffer.above(self._map)}
+        found = self._buffer.lookup(self._map, frame, self._buffer.newest_ns(frames) or 0)
+        x_m, y_m, _ = found.rotation @ (at.x, at.y, at.z) + found.translation
+        ahead = q.w * q.w + q.x * q.x - q.y * q.y - q.z * q.z, 2 * (q.w * q.z + q.x * q.y)
+        dx, dy, _ = found.rotation @ (*ahead, 2 * (q.x * q.z - q.w * q.y))
+        if not math.isfinite(dx + dy):
+            raise NoTransformError('the orientation of the goal is invalid')
+        return float(x_m), float(y_m), math.atan2(dy, dx)
 
     def _pose(self, target: str, source: str, stamp_ns: int) -> tuple[float, float, float]:
         found = self._buffer.lookup(target, source, stamp_ns)

@@ -3,7 +3,8 @@ nav_worker: offers its robot for the tasks of the swarm, and drives it to them w
 
 It reports the robot's position, sends it to each task with the action `navigate_to_pose`, runs the
 work configured by the parameter `works` there, and reports the result. The robot accepts tasks only
-while it is localized, has enough battery and has a responsive navigator.
+while it is localized, has enough battery and has a responsive navigator. With right of way, it
+calls `navigate_on_route` of route_driver instead.
 """
 
 from __future__ import annotations
@@ -48,7 +49,7 @@ from swarm_consensus.features.tasks.protocol.execution.worker_core import Worker
 from swarm_consensus.features.tasks.worker.calls import WorkCall
 from swarm_consensus.features.tasks.worker.findings import worker_findings
 from swarm_consensus.features.tasks.worker.localization import RobotLocator
-from swarm_consensus.features.tasks.worker.navigator import Navigator
+from swarm_consensus.features.tasks.worker.navigator import Navigator, RouteNavigator
 from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS
 from swarm_consensus.features.tasks.worker.validation import validate_worker
 from swarm_consensus.features.tasks.worker.work_clients import WorkClients
@@ -110,6 +111,7 @@ class NavWorker(ManagedNode):
         self._refusal: TaskRefusal | None = STARTING
         self._active_s = math.inf
         self._holding = False
+        self._waits = ''
 
     # -- lifecycle --------------------------------------------------------------------------------
 
@@ -134,16 +136,10 @@ class NavWorker(ManagedNode):
         group = MutuallyExclusiveCallbackGroup()
         self._work_clients = WorkClients(self, works, group)
         self._entities.append(self._work_clients.destroy)
-        self._localization = RobotLocator(
-            self,
-            group,
-            values['robot'] or self.get_namespace().rpartition('/')[2],
-            values['map_frame'],
-            values['base_frame'],
-            round(values['localization_timeout'] * SECOND),
-        )
+        self._localization = RobotLocator(self, group, values)
         self._entities.append(self._localization.destroy)
-        self._navigator = Navigator(self, group, self._now_ns, values['map_frame'])
+        navigator = RouteNavigator if values['site_right_of_way'] else Navigator
+        self._navigator = navigator(self, group, self._now_ns, values['map_frame'])
         self._entities.append(self._navigator.destroy)
         roadmap = None if site is None else site.roadmap
         self._core = WorkerCore(self._now_ns(), duty, self._navigator.driver, roadmap)
@@ -295,6 +291,9 @@ class NavWorker(ManagedNode):
         elif refusal:
             level, text = DiagnosticStatus.WARN, f'takes no tasks: {refusal.text}'
         values = [KeyValue(key='task', value=task)]
+        if self._waits:
+            text = self._waits if level == DiagnosticStatus.OK else text
+            values.append(KeyValue(key='waits', value=self._waits))
         if (battery := core.duty.level(self._now_ns())) is not None:
             values.append(KeyValue(key='battery', value=f'{battery:.2f}'))
         if level == DiagnosticStatus.WARN and refusal and refusal.code == 'not_localized':
@@ -357,6 +356,8 @@ class NavWorker(ManagedNode):
         )
 
     def _step(self) -> None:
+        assert self._navigator is not None
+        self._waits = self._navigator.tick()
         self._core.locate(self._now_ns(), self._localization.find())
         result = self._core.step(self._now_ns())
         if self._core.gate_hold and not self._holding:

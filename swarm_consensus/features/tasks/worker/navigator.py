@@ -10,23 +10,32 @@ import time
 from typing import Any
 
 from action_msgs.msg import GoalStatus, GoalStatusArray
-from geometry_msgs.msg import Point, Pose, PoseStamped, Quaternion
+from diagnostic_msgs.msg import DiagnosticStatus
+from geometry_msgs.msg import PoseStamped
 from lifecycle_msgs.msg import State, TransitionEvent
 from lifecycle_msgs.srv import GetState
 from nav2_msgs.action import NavigateToPose
 from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
-from rclpy.qos import qos_profile_action_status_default
-from std_msgs.msg import Header
+from rclpy.qos import DurabilityPolicy, QoSProfile, qos_profile_action_status_default
+from std_msgs.msg import Float64
 
 from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
-from swarm_consensus.features.tasks.protocol.execution.nav2_driver import NAME, Nav2Driver, Place
+from swarm_consensus.features.tasks.protocol.execution.nav2_driver import (
+    NAME,
+    ROUTE_ACTION,
+    WAITING,
+    WORKER_GOAL,
+    Nav2Driver,
+    Place,
+    RouteActionDriver,
+)
 from swarm_consensus.features.tasks.worker.calls import ActionCall, ServerPresence
 from swarm_consensus.features.tasks.worker.goal_client import GoalClient
 
 # Nav2 runs only one of its navigators at a time.
 NAVIGATORS = (NAME, 'navigate_through_poses')
-STATE_SERVICE, TRANSITIONS = 'bt_navigator/get_state', 'bt_navigator/transition_event'
+LATCHED = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 # Discovery lists a killed server for 20 s, so it counts as gone after this many unanswered polls.
 SILENT_POLLS = 10
 # Requests for the state that are kept open, since a response may be late.
@@ -39,6 +48,15 @@ OTHERS_S = 600.0
 _UNDER_WAY = (GoalStatus.STATUS_ACCEPTED, GoalStatus.STATUS_EXECUTING, GoalStatus.STATUS_CANCELING)
 
 
+def stamped_pose(frame: str, place: Place, yaw: float) -> PoseStamped:
+    """Return a pose with a zero stamp."""
+    found = PoseStamped()
+    at, turned, found.header.frame_id = found.pose.position, found.pose.orientation, frame
+    at.x, at.y, at.z = map(float, place)
+    turned.z, turned.w = math.sin(yaw / 2), math.cos(yaw / 2)
+    return found
+
+
 class Navigator:
     """
     The ROS side of a `Nav2Driver`.
@@ -49,16 +67,23 @@ class Navigator:
     :param frame: frame of the goals.
     """
 
+    # The action, the lifecycle node that serves it, and the `behavior_tree` of the goals.
+    action, server, tree = NAME, 'bt_navigator', ''
+    kind: Any = NavigateToPose
+    # Further actions whose goals take the robot over.
+    watched: tuple[str, ...] = NAVIGATORS
+    driver_type = Nav2Driver
+
     def __init__(
         self, node: Node, group: CallbackGroup, now_ns: Callable[[], int], frame: str
     ) -> None:
-        self.driver = Nav2Driver(self)
+        self.driver = self.driver_type(self)
         self._now_ns = now_ns
         self._node = node
         self._frame = frame
-        self._client = GoalClient(node, NavigateToPose, NAME, group)
+        self._client = GoalClient(node, self.kind, self.action, group)
         self._presence = ServerPresence(self._client.server_is_ready)
-        self._state = node.create_client(GetState, STATE_SERVICE, callback_group=group)
+        self._state = node.create_client(GetState, f'{self.server}/get_state', callback_group=group)
         self._polls: deque[Any] = deque()
         self._silent_polls = 0
         self._active: bool | None = None
@@ -75,11 +100,15 @@ class Navigator:
                 qos_profile_action_status_default,
                 callback_group=group,
             )
-            for name in NAVIGATORS
+            for name in dict.fromkeys((self.action, *self.watched))
         ]
         self._subscriptions.append(
             node.create_subscription(
-                TransitionEvent, TRANSITIONS, lambda _: self._poll_state(), 1, callback_group=group
+                TransitionEvent,
+                f'{self.server}/transition_event',
+                lambda _: self._poll_state(),
+                1,
+                callback_group=group,
             )
         )
 
@@ -102,6 +131,10 @@ class Navigator:
         for call in tuple(self._calls.values()):
             call.look()
         self._observe()
+
+    def tick(self) -> str:
+        """Prepare a step of the worker; return whom the robot waits for, or ''."""
+        return ''
 
     def _observe(self) -> None:
         present = self._presence.there and self._silent_polls <= SILENT_POLLS
@@ -133,22 +166,21 @@ class Navigator:
         self._silent_polls = 0
         for goal, call in self._calls.items():
             if call.goal_id == bytes(message.goal_id.uuid):
-                self.driver.feedback(self._now_ns(), goal, message.feedback.number_of_recoveries)
+                recoveries = getattr(message.feedback, 'number_of_recoveries', 0)
+                self.driver.feedback(self._now_ns(), goal, recoveries)
 
     def send(self, goal: int, place: Place, yaw: float) -> None:
-        x, y, z = place
-        turned = Quaternion(z=math.sin(yaw / 2), w=math.cos(yaw / 2))
-        pose = PoseStamped(
-            header=Header(frame_id=self._frame, stamp=self._node.get_clock().now().to_msg()),
-            pose=Pose(position=Point(x=x, y=y, z=z), orientation=turned),
-        )
+        pose = stamped_pose(self._frame, place, yaw)
+        pose.header.stamp = self._node.get_clock().now().to_msg()
+        self._call(goal, NavigateToPose.Goal(pose=pose, behavior_tree=self.tree), self.driver.ended)
 
+    def _call(self, goal: int, request: Any, report: Callable[..., object]) -> None:
         def ended(end: CallEnd, reason: str) -> None:
             self._take_feedback()
             code, text = self._calls.pop(goal).error
-            self.driver.ended(self._now_ns(), goal, end, code, text if code else reason)
+            report(self._now_ns(), goal, end, code, text if code else reason)
 
-        call = ActionCall(self._client, self._presence, NavigateToPose.Goal(pose=pose), ended)
+        call = ActionCall(self._client, self._presence, request, ended)
         self._calls[goal] = call
         self._own.append(call.goal_id)
 
@@ -167,3 +199,45 @@ class Navigator:
         self._node.destroy_client(self._state)
         for subscription in self._subscriptions:
             self._node.destroy_subscription(subscription)
+
+
+class RouteNavigator(Navigator):
+    """Drives through route_driver, and keeps it from parking a robot that has a task."""
+
+    action, server, tree = ROUTE_ACTION, 'route_driver', WORKER_GOAL
+    driver_type = RouteActionDriver
+    driver: RouteActionDriver
+
+    def __init__(
+        self, node: Node, group: CallbackGroup, now_ns: Callable[[], int], frame: str
+    ) -> None:
+        super().__init__(node, group, now_ns, frame)
+        self._keep = node.create_publisher(Float64, 'keep_place', LATCHED)
+        self._kept_s: float | None = math.nan
+        self._subscriptions.append(
+            node.create_subscription(
+                DiagnosticStatus, 'drive_status', self._on_report, LATCHED, callback_group=group
+            )
+        )
+
+    def _on_report(self, message: DiagnosticStatus) -> None:
+        self.driver.status = message.name, message.message
+
+    def tick(self) -> str:
+        self.driver.tick(self._now_ns())
+        self._keep_place(self.driver.keep_s)
+        code, text = self.driver.status
+        return text if code == WAITING and self.driver.available else ''
+
+    def send(self, goal: int, place: Place, yaw: float) -> None:
+        self._keep_place(self.driver.keep_s)
+        super().send(goal, place, yaw)
+
+    def _keep_place(self, work_s: float | None) -> None:
+        if work_s != self._kept_s:
+            self._kept_s = work_s
+            self._keep.publish(Float64(data=-1.0 if work_s is None else work_s))
+
+    def destroy(self) -> None:
+        super().destroy()
+        self._node.destroy_publisher(self._keep)

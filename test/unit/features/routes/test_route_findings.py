@@ -195,7 +195,7 @@ def test_check_says_what_right_of_way_does_not_cover(settings, tmp_path, capsys,
     (tmp_path / 'swarm.yaml').write_text(f'swarm: zoo\nrobots: 3\nsite: {site}\n')
     assert main(['check', str(tmp_path / 'swarm.yaml')]) == 0
     out = capsys.readouterr().out
-    assert ('real robots ignore it' in out, 'can touch' in out) == (on, on and margin < 0.2)
+    assert ('can touch' in out) == (on and margin < 0.2)
 
 
 @pytest.mark.parametrize(('work', 'speed'), [(math.nan, 1), (-1, 1), (0, 0), (0, math.inf)])

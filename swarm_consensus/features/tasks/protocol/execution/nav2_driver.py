@@ -46,7 +46,13 @@ SERVER_TIMEOUT = 'timed out waiting'
 REFUSAL_NS = 2 * SECOND
 REFUSED = 'it aborted at once; is another navigator active, or a transform or its tree missing?'
 INTERRUPTED = 'it aborted without an error code, as Nav2 does when it is stopped or paused'
-NAME = 'navigate_to_pose'
+NAME, ROUTE_ACTION = 'navigate_to_pose', 'navigate_on_route'
+# The `behavior_tree` of nav_worker's goals for route_driver, after which the robot may park.
+WORKER_GOAL = 'nav_worker'
+# The code with which route_driver reports a robot that waits for its right of way.
+WAITING = 'waiting'
+# GOAL_OUTSIDE_MAP and NO_VALID_PATH; route_driver's other errors concern only its robot.
+UNREACHABLE_CODES = (204, 208)
 # Retry interval for cancelling the goals of an earlier worker.
 CLEAR_RETRY_NS = 3 * SECOND
 # Time allowed for the navigator to end a goal after receiving the next one.
@@ -83,7 +89,8 @@ class Nav2Driver:
     The navigator may still have a goal from a killed worker, so all goals are cancelled first.
 
     :ivar recovered_ns: start time of the last recovery.
-    :ivar waited_ns: when the robot last waited for its right of way; never with this driver.
+    :ivar waited_ns: when the robot last waited for its right of way.
+    :ivar keep_s: the expected work while the robot must not park, else None.
     :ivar taken_over: whether the navigator has a goal of another client; set by the caller.
     :ivar available: whether the navigator answers and is not known to be inactive.
     """
@@ -91,6 +98,7 @@ class Nav2Driver:
     def __init__(self, port: NavigatorPort) -> None:
         self.recovered_ns = self.waited_ns = 0
         self.taken_over = self.available = False
+        self.keep_s: float | None = None
         self._port = port
         self._present = self._cleared = False
         self._active: bool | None = None
@@ -186,7 +194,7 @@ class Nav2Driver:
         return None
 
     def occupy(self, busy: bool, work_s: float) -> None:
-        """Do nothing, since the robot never moves without a goal."""
+        self.keep_s = work_s if busy else None
 
     def drive(self, now_ns: int, place: Place, yaw: float, told: Told) -> None:
         self._goal += 1
@@ -197,3 +205,31 @@ class Nav2Driver:
     def cancel(self) -> None:
         for goal in tuple(self._goals):
             self._port.cancel(goal)
+
+
+class RouteActionDriver(Nav2Driver):
+    """
+    Drives with the action of route_driver, which also reports why the robot cannot drive.
+
+    :ivar status: the newest report as a code and a text; the code is '' if all is well.
+    """
+
+    status = 'starting', 'it is starting'
+
+    def tick(self, now_ns: int) -> None:
+        """Count a reported wait or outage as waiting; call this before each step of the worker."""
+        if self.status[0] and self.available:
+            self.waited_ns = now_ns
+
+    def _judge_abort(self, now_ns: int, code: int, reason: str) -> tuple[CallEnd, str]:
+        if self.taken_over or code in UNREACHABLE_CODES:
+            return super()._judge_abort(now_ns, code, reason)
+        return CallEnd.ROBOT_FAULT, reason or INTERRUPTED
+
+    def refusal(self, now_ns: int, busy: bool) -> TaskRefusal | None:
+        if not self.available:
+            text = f"the navigator route_driver is not running, or does not offer '{ROUTE_ACTION}'"
+            return TaskRefusal('nav2_missing', text)
+        if self.status[0] not in ('', WAITING):
+            return TaskRefusal(*self.status)
+        return super().refusal(now_ns, busy)

@@ -18,7 +18,11 @@ SECOND = 1_000_000_000
 class Frames:
     def __init__(self) -> None:
         self._node = Mock(resolve_topic_name=lambda name: '/' + name.lstrip('/'))
-        self._localization = RobotLocator(self._node, Mock(), 'r', 'map', '', 2 * SECOND)
+        self._localization = RobotLocator(
+            self._node,
+            Mock(),
+            {'robot': 'r', 'map_frame': 'map', 'base_frame': '', 'localization_timeout': 2.0},
+        )
         calls = self._node.create_subscription.call_args_list
         self._callbacks = {call.args[1]: call.args[2] for call in calls}
 

@@ -1,0 +1,1 @@
+"""The node route_driver, which drives the routes of a robot with Nav2."""
