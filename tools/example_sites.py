@@ -67,7 +67,7 @@ def two_rooms(directory: Path) -> None:
     }
     locations['charger_1'] = '{at: [0.6, 7.0], heading: 180 deg, charger: true}'
     wall: list[Box] = [(6.95, 0.0, 7.05, 3.55), (6.95, 4.45, 7.05, 8.0)]
-    more = '  margin: 0.3\n  right_of_way: true  # Only the fast simulation follows it.\n'
+    more = '  right_of_way: true\n'
     write(directory, 'Two rooms with one door of 0.9 m.', (14, 8), wall, locations, more)
 
 

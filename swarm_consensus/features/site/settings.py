@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 RECORDED = 'site_content'
 # With right of way, a robot may be half of this from its path, even if the margin is smaller.
 MARGIN_MIN_M = 0.2
+# For each of two robots: 0.1 m of tracking, and three times a localization error of 0.05 m.
+MARGIN_M = 0.5
 
 
 class SiteSettings(FeatureSettings):
@@ -35,8 +37,9 @@ class SiteSettings(FeatureSettings):
     """Nav2 route graph (GeoJSON). Empty: the graph is computed from the map."""
     robot_radius: Annotated[float, Option(0.01, 10.0, 'm')] = 0.25
     """Radius of a circle that contains the largest robot."""
-    margin: Annotated[float, Option(0.0, 10.0, 'm')] = 0.1
-    """Gap between robots on neighbouring waypoints, for errors of tracking and localization."""
+    margin: Annotated[float, Option(0.0, 10.0, 'm')] = MARGIN_M
+    """Gap between robots on neighbouring waypoints, for errors of tracking and localization.
+    Each robot has half of it."""
     locations: tuple[str, ...] = ()
     """Named poses. In swarm.yaml, a mapping of names to `[x, y]` or `{at: [x, y], heading: 90 deg,
     charger: true}`. As a node parameter, each is `<name> <x> <y> [heading <rad>] [charger]`."""

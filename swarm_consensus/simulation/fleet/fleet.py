@@ -38,6 +38,7 @@ class KinematicFleet:
     :param workers: the settings of the workers that differ from the defaults.
     :param noise_m: standard deviation of the localization error on each axis.
     :param solid: False lets robots pass through each other, to study a fleet without traffic.
+    :param body_class: a subclass can add physics.
     :raises ValueError: a robot is not in the swarm, or does not fit at its start.
     :ivar driving_s: the time that all robots had a goal.
     :ivar blocked_s: the part of it in which a robot stood within 0.6 m of another.
@@ -54,6 +55,7 @@ class KinematicFleet:
         chargers: Sequence[Place] = (),
         noise_m: float = NOISE_M,
         solid: bool = True,
+        body_class: type[KinematicBody] = KinematicBody,
     ) -> None:
         self._swarm, self._workers, self._chargers = swarm, workers or {}, chargers
         self.floor = floor = SharedFloor(roadmap)
@@ -67,7 +69,7 @@ class KinematicFleet:
             if not floor.walls.contains(start[:2]):
                 raise ValueError(f'{where}, outside the map')
             random = Random(f'{settings.seed}/{name}')
-            body = KinematicBody(floor, start, settings.battery(), noise_m, random)
+            body = body_class(floor, start, settings.battery(), noise_m, random)
             if floor.wall_m(start[:2]) < floor.radius_m or floor.near(body, 2 * floor.radius_m):
                 raise ValueError(f'{where}, where it touches a wall or another robot')
             if solid:

@@ -8,7 +8,6 @@ Robots that meet in a door block each other until a recovery happens to part the
 from __future__ import annotations
 
 from collections.abc import Sequence
-from itertools import pairwise
 import math
 
 from swarm_consensus.simulation.fleet.body import ROBOT_GAP_M, KinematicBody
@@ -19,24 +18,6 @@ TOLERANCE_M = 0.5
 # The controller checks this far ahead, and tries these deviations from its path, in rad.
 AHEAD_M = 0.5
 SWERVES = [0.0] + [side * 0.3 * step for step in range(1, 6) for side in (-1, 1)]
-# The distance to the point of a held path that the robot steers to.
-PURSUIT_M = 0.2
-
-
-def follow_path(points: Sequence[Place], pose: Pose, speed_mps: float) -> Velocity:
-    """Steer along a held path, and stop at its end. It avoids nothing, so faults are contacts."""
-    dense = [points[0]]
-    for a, b in pairwise(points):
-        count = math.ceil(math.dist(a, b) / 0.04)
-        shares = (step / count for step in range(1, count + 1))
-        dense += [(a[0] + (b[0] - a[0]) * x, a[1] + (b[1] - a[1]) * x) for x in shares]
-    away = [math.dist(each, pose[:2]) for each in dense]
-    nearest = away.index(min(away))
-    index = next((n for n in range(nearest, len(away)) if away[n] >= PURSUIT_M), -1)
-    yaw = math.atan2(dense[index][1] - pose[1], dense[index][0] - pose[0])
-    off = math.remainder(yaw - pose[2], math.tau)
-    left_m = max(away[-1], 0.04 * (len(dense) - 1 - nearest))
-    return min(speed_mps * max(0.0, 1.0 - abs(off) / 0.7), 1.5 * left_m), turn_rate(off)
 
 
 class LidarPath(Polyline):

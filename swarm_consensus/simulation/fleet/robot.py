@@ -6,13 +6,14 @@ This module replaces only the ROS side of the worker: its action client and `tas
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 import math
 from typing import NoReturn
 
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.tasks.messages import (
     TaskEnded,
     TaskRenewal,
@@ -42,9 +43,8 @@ from swarm_consensus.features.tasks.protocol.itinerary import (
 from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
-from swarm_consensus.simulation.fleet.navigation import RoadmapChassis, follow_path
-from swarm_consensus.simulation.fleet.route_driver import RouteDriver
-from swarm_consensus.simulation.nav2.course import Velocity, turn_rate
+from swarm_consensus.simulation.fleet.navigation import RoadmapChassis
+from swarm_consensus.simulation.nav2.course import Pose
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model, Nav2State
 
 STEP_NS = SECOND // 10
@@ -87,12 +87,36 @@ class _ActionClient:
         self.driver.observe(now_ns, active or nav2.state is Nav2State.INACTIVE, active)
 
 
+class _ControllerClient:
+    """Connects a `RouteDriver` to the model; implements `ControllerPort`."""
+
+    def __init__(self, nav2: Nav2Model, put: Callable[[Input], None], speed: float) -> None:
+        self.driver = RouteDriver(put, self, speed, pose_ns=SECOND)
+        self._nav2 = nav2
+        self._now_ns = 0
+
+    def follow(self, goal: int, poses: Sequence[Pose]) -> None:
+        if not self._nav2.follow(goal, poses, self._now_ns / SECOND):
+            self.driver.controller.ended(self._now_ns, goal, CallEnd.REJECTED)
+
+    def cancel(self, goal: int) -> None:
+        self._nav2.cancel(goal)
+
+    def poll(self, now_ns: int) -> None:
+        self._now_ns, nav2, controller = now_ns, self._nav2, self.driver.controller
+        for end in nav2.take_results():
+            if isinstance(end.goal, int):
+                controller.ended(now_ns, end.goal, _ENDS[end.status], end.code, end.text)
+        controller.available = nav2.state is not Nav2State.DOWN
+        controller.taken_over = not isinstance(nav2.goal, int | None)
+
+
 class FleetRobot:
     """
     A worker, its Nav2 and its body. Inject faults through `nav2` and `body`.
 
     :param put: passes a request to the robot's runtime.
-    :ivar routes: the driver that replaces Nav2 if the site has right of way, or None.
+    :ivar routes: the driver that uses `follow_path` if the site has right of way, or None.
     """
 
     def __init__(
@@ -105,13 +129,15 @@ class FleetRobot:
         right_of_way: bool = False,
     ) -> None:
         self.body = body
-        self.nav2 = Nav2Model(RoadmapChassis(body, settings.speed))
-        self._client = _ActionClient(self.nav2)
+        self.nav2 = nav2 = Nav2Model(RoadmapChassis(body, settings.speed), speed_mps=settings.speed)
+        self._client = (
+            _ControllerClient(nav2, put, settings.speed) if right_of_way else _ActionClient(nav2)
+        )
         self._settings, pause_ns = settings, round(settings.failure_pause * SECOND)
         levels = settings.battery_reserve, settings.battery_charged, settings.battery_range
         duty = Duty(DutySettings(*levels, pause_ns, 'fraction'))
-        self.routes = RouteDriver(put, settings.speed) if right_of_way else None
-        driver = self.routes or self._client.driver
+        driver = self._client.driver
+        self.routes = driver if isinstance(driver, RouteDriver) else None
         self.worker = WorkerCore(now_ns, duty, driver, body.floor.roadmap)
         self._name, self._put = name, put
         self._orders: list[tuple[int, TaskRenewal | TaskStop]] = []
@@ -129,7 +155,7 @@ class FleetRobot:
         """Advance by STEP_NS."""
         # As behind a gate, the robot stands when Nav2 is silent or the worker holds it.
         body = self.body
-        velocity = self._follow(self.routes) if self.routes else self.nav2.step(now_ns / SECOND)
+        velocity = self.nav2.step(now_ns / SECOND)
         # Nav2's recovery does not back up into an obstacle.
         behind = velocity and velocity[0] < 0.0 and not body.is_clear(body.at[2] + math.pi, 0.1)
         held = behind or self.worker.gate_hold
@@ -155,13 +181,6 @@ class FleetRobot:
     def has_goal(self) -> bool:
         """Whether the robot is on its way to the place of a task."""
         return self.routes.has_goal if self.routes else self.nav2.goal is not None
-
-    def _follow(self, routes: RouteDriver) -> Velocity | None:
-        pose = self.body.estimate
-        if routes.heading is not None:
-            return 0.0, turn_rate(math.remainder(routes.heading - pose[2], math.tau))
-        moves = routes.path and self.body.lidar_works
-        return follow_path(routes.path, pose, self._settings.speed) if moves else None
 
     def _on_go(self, now_ns: int, go: TaskRenewal) -> None:
         task, running = go.record.task, self._running

@@ -9,6 +9,7 @@ from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.site.graph.survey import unreachable_floor
+from swarm_consensus.features.site.settings import MARGIN_M
 from swarm_consensus.features.site.site import Site
 from swarm_consensus.features.tasks.messages import TaskChanged, TaskRequest, TaskResponse
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
@@ -20,15 +21,14 @@ from swarm_consensus.features.tasks.protocol.itinerary import (
 from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
-from swarm_consensus.simulation.fleet.fleet import NOISE_M, KinematicFleet
+from swarm_consensus.simulation.fleet.body import KinematicBody
+from swarm_consensus.simulation.fleet.fleet import KinematicFleet
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.node.parameters import SimulationSettings
 from swarm_consensus.simulation.robot_settings import settings_of
 
 # The work at each end of a transport, and the timeout of the request that adds it.
 WORK_S, ADD_NS = 2.0, 3 * SECOND
-# Three standard deviations of the localization error for each of two robots.
-MARGIN_M = round(6 * NOISE_M, 3)
 
 
 class TransportShift:
@@ -44,6 +44,8 @@ class TransportShift:
     :raises ValueError: the site has too few parking spots, or a start is invalid.
     :ivar records: the newest record of each transport.
     """
+
+    body_class = KinematicBody
 
     def __init__(self, file: Swarm, site: Site, loss: float = 0.0, solid: bool = True) -> None:
         settings = SimulationSettings.from_values(file.simulation)
@@ -87,6 +89,7 @@ class TransportShift:
             settings,
             workers={x.name: NavWorkerSettings.from_values(x.worker or {}) for x in file.robots},
             solid=solid,
+            body_class=self.body_class,
             chargers=[(each.x, each.y) for each in site.locations if each.charger],
         )
         self.records: dict[str, TaskRecord] = {}
@@ -123,7 +126,7 @@ class TransportShift:
                 f'{max(waits):.0f} s; {len(self.records) - len(waits)} loads were not picked up'
             )
         if self._margin < MARGIN_M and any(each.routes for each in robots):
-            lines.append(f'warning   localization errors can exceed site.margin; use {MARGIN_M} m')
+            lines.append(f'warning   robots can touch with this site.margin; use {MARGIN_M} m')
         levels = [each.body.battery.level for each in robots]
         return [
             *lines,
@@ -152,15 +155,15 @@ class TransportShift:
                 if itinerary and itinerary.load is LoadState.ON_ROBOT:
                     self._waits_s.setdefault(name, (record.changed_ms - record.added_ms) / 1000)
 
+    def _ends(self) -> tuple[TaskPlace, ...]:
+        return tuple(self._random.sample(self._places, 2))
+
     def _add(self) -> None:
         swarm, now_ns = self.swarm, self.swarm.world.now_ns
         while len(self._live) + len(self._adding) < len(swarm.robots):
             name = f'load_{len(self.records) + len(self._adding) + 1}'
             add = AddTask(Task(name, 0.0, 0.0, work=WORK_S))
-            self._adding[name] = (
-                AddTaskWithPlaces(add, tuple(self._random.sample(self._places, 2))),
-                0,
-            )
+            self._adding[name] = AddTaskWithPlaces(add, self._ends()), 0
         for name, (operation, due_ns) in list(self._adding.items()):
             if now_ns >= due_ns and name in self._adding:
                 self._adding[name] = operation, now_ns + ADD_NS
