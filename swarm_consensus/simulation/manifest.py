@@ -17,7 +17,7 @@ MANIFEST = Manifest(
             'node.sim_node',
             validator='node.settings:starts_from',
             publishes=('odom', 'radio_links', 'battery_state'),
-            services=('navigate_to_pose',),
+            services=('navigate_to_pose', 'follow_path'),
         ),
         Executable(GAZEBO_NODE, 'gazebo.gazebo_node'),
         Executable(GAZEBO_BRIDGE, 'gazebo.gazebo_bridge'),

@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import Any
 
 from diagnostic_msgs.msg import DiagnosticArray
-from geometry_msgs.msg import PoseWithCovarianceStamped, Twist, TwistStamped
+from geometry_msgs.msg import PoseStamped, PoseWithCovarianceStamped, Twist, TwistStamped
 from lifecycle_msgs.msg import Transition
-from nav2_msgs.action import NavigateToPose
+from nav2_msgs.action import FollowPath, NavigateToPose
 from nav_msgs.msg import OccupancyGrid, Odometry
 from nav_msgs.msg import Path as Plan
 import pytest
@@ -149,6 +149,44 @@ def test_navigator_feeds_the_gate_and_can_be_deactivated(processes: ProcessGroup
             feedback.clear()
 
 
+def test_follow_path_drives_and_the_last_caller_wins(processes: ProcessGroup) -> None:
+    start(processes, map_frame='map', navigator='cmd_vel_in', camera_rate=0.0, real_time_factor=4.0)
+    with NodeProbe('/team/b') as probe:
+        commands, feedback = probe.collect(TwistStamped, 'cmd_vel_in'), []
+        controller = ActionClient(probe.node, FollowPath, 'follow_path')
+        navigator = ActionClient(probe.node, NavigateToPose, 'navigate_to_pose')
+
+        def send(client, goal):
+            probe.wait_for(client.server_is_ready)
+            accepted = probe.insist(lambda: client.send_goal_async(goal, feedback.append))
+            return accepted.get_result_async()
+
+        def follow(steps, frame='map', **ids):
+            goal = FollowPath.Goal(**ids)
+            goal.path.header.frame_id = frame
+            goal.path.poses = [PoseStamped() for _ in range(steps)]
+            for step, each in enumerate(goal.path.poses):
+                each.pose.position.x, each.pose.position.y = 7.0 + 0.1 * step, 6.5
+            return send(controller, goal)
+
+        def end(result):
+            probe.wait_for(result.done)
+            return result.result().status, result.result().result.error_code
+
+        far = NavigateToPose.Goal()
+        far.pose.header.frame_id = 'map'
+        far.pose.pose.position.x, far.pose.pose.position.y = 9.0, 1.0
+        navigating = send(navigator, far)
+        assert end(follow(0)) == (6, 103)
+        assert end(navigating) == (6, 0)
+        assert end(follow(9, 'elsewhere')) == (6, 102)
+        assert end(follow(9, controller_id='other')) == (6, 101)
+        feedback.clear()
+        # No base subscribes to the commands, so the robot makes no progress.
+        assert end(follow(9)) == (6, 105)
+        probe.wait_for(lambda: commands and any(hasattr(x.feedback, 'speed') for x in feedback))
+
+
 def test_base_accepts_both_types_of_velocity(processes: ProcessGroup) -> None:
     start(processes, camera_rate=0.0)
     with NodeProbe('/') as probe:
@@ -159,7 +197,9 @@ def test_base_accepts_both_types_of_velocity(processes: ProcessGroup) -> None:
             with NodeProbe('/a') as driver:
                 wheels = driver.publisher(type(command), 'cmd_vel')
                 driver.wait_for_subscriber(wheels)
+                deadline = time.monotonic() + WAIT_S
                 while not (odometry and sign * odometry[-1].twist.twist.angular.z > 0.5):
+                    assert time.monotonic() < deadline, f'the base ignores {command}'
                     wheels.publish(command)
                     probe.turn(0.1)
 

@@ -1,20 +1,27 @@
-"""The ROS interface of a `Nav2Model`: `navigate_to_pose` and the lifecycle of bt_navigator."""
+"""The ROS interface of a `Nav2Model`: `navigate_to_pose`, `follow_path` and the lifecycle."""
 
 from __future__ import annotations
 
-from collections.abc import Hashable
+from collections.abc import Hashable, Iterable
 import math
 import threading
 from typing import Any
 
+from geometry_msgs.msg import PoseStamped
 from lifecycle_msgs.msg import State, Transition, TransitionEvent
 from lifecycle_msgs.srv import ChangeState, GetState
-from nav2_msgs.action import NavigateToPose
+from nav2_msgs.action import FollowPath, NavigateToPose
 from rclpy.action import ActionServer, CancelResponse, GoalResponse
 from rclpy.node import Node
 
 from swarm_consensus.simulation.nav2.course import Pose, Velocity
-from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model, Nav2Result, Nav2State
+from swarm_consensus.simulation.nav2.model import (
+    TF_ERROR,
+    GoalEnd,
+    Nav2Model,
+    Nav2Result,
+    Nav2State,
+)
 
 FEEDBACK_HZ = 100.0
 # NavigateToPose.Result.UNKNOWN, which Jazzy does not define.
@@ -44,7 +51,7 @@ class Nav2Server:
         self._feedback.current_pose.header.frame_id = frame
         self._now_s = self._up_s = 0.0
         self._state = Nav2State.DOWN
-        self._action: ActionServer | None = None
+        self._actions: list[ActionServer] = []
         self.sync()
 
     def step(self, now_s: float) -> Velocity | None:
@@ -57,6 +64,9 @@ class Nav2Server:
             velocity = self.model.step(now_s)
             if results := self.model.take_results():
                 self._later(self._finish, results)
+            elif handle is not None and velocity is not None and self.model.following:
+                left_m, speed = float(self.model.left_m), float(velocity[0])
+                handle.publish_feedback(FollowPath.Feedback(distance_to_goal=left_m, speed=speed))
             up = self.model.state is not Nav2State.DOWN
             if up:
                 self._up_s = now_s
@@ -65,9 +75,10 @@ class Nav2Server:
             return velocity
 
     def publish_feedback(self, pose: Pose) -> None:
-        """Publish the feedback of the active goal, if there is one."""
+        """Publish the feedback of the active `navigate_to_pose` goal, if there is one."""
         with self._lock:
-            if (handle := self._handles.get(self.model.goal)) is not None:
+            handle = self._handles.get(self.model.goal)
+            if handle is not None and not self.model.following:
                 at = self._feedback.current_pose.pose.position
                 at.x, at.y = float(pose[0]), float(pose[1])
                 self._feedback.distance_remaining = float(self.model.left_m)
@@ -83,12 +94,12 @@ class Nav2Server:
         """Adopt the model's state: create or destroy the entities, and publish the transition."""
         with self._lock:
             before, self._state = self._state, self.model.state
-            if self._state is not Nav2State.DOWN and self._action is None:
+            if self._state is not Nav2State.DOWN and not self._actions:
                 self._create()
-            elif self._state is Nav2State.DOWN and self._action is not None:
+            elif self._state is Nav2State.DOWN and self._actions:
                 self._handles.clear()
-                self._action.destroy()
-                self._action = None
+                while self._actions:
+                    self._actions.pop().destroy()
                 self._node.destroy_publisher(self._events)
                 for service in self._services:
                     self._node.destroy_service(service)
@@ -102,16 +113,25 @@ class Nav2Server:
         self._services = (
             node.create_service(GetState, f'{name}/get_state', self._get_state),
             node.create_service(ChangeState, f'{name}/change_state', self._change_state),
+            node.create_service(
+                GetState, f'{self._prefix}controller_server/get_state', self._get_state
+            ),
         )
-        self._action = ActionServer(
-            node,
-            NavigateToPose,
-            f'{self._prefix}navigate_to_pose',
-            lambda handle: NavigateToPose.Result(),
-            goal_callback=self._admit,
-            handle_accepted_callback=self._accepted,
-            cancel_callback=lambda handle: CancelResponse.ACCEPT,
-        )
+        self._actions = [
+            ActionServer(
+                node,
+                kind,
+                self._prefix + action,
+                lambda handle: None,  # `_finish` replaces it
+                goal_callback=admit,
+                handle_accepted_callback=accepted,
+                cancel_callback=lambda handle: CancelResponse.ACCEPT,
+            )
+            for kind, action, admit, accepted in (
+                (NavigateToPose, 'navigate_to_pose', self._admit, self._accepted),
+                (FollowPath, 'follow_path', self._admit_path, self._accepted_path),
+            )
+        ]
 
     def _later(self, *call: Any) -> None:
         if self._node.executor is not None:
@@ -133,18 +153,37 @@ class Nav2Server:
         return response
 
     def _admit(self, request: NavigateToPose.Goal) -> GoalResponse:
-        valid = math.isfinite(sum(_target(request))) and self.model.state is Nav2State.ACTIVE
+        return self._response([request.pose])
+
+    def _admit_path(self, request: FollowPath.Goal) -> GoalResponse:
+        return self._response(request.path.poses)
+
+    def _response(self, poses: Iterable[PoseStamped]) -> GoalResponse:
+        finite = all(math.isfinite(sum(_pose(each))) for each in poses)
+        valid = finite and self.model.state is Nav2State.ACTIVE
         return GoalResponse.ACCEPT if valid else GoalResponse.REJECT
 
     def _accepted(self, handle: Any) -> None:
         goal, frame = bytes(handle.goal_id.uuid), handle.request.pose.header.frame_id.lstrip('/')
         with self._lock:
             self._handles[goal] = handle
-            if not self.model.send(goal, _target(handle.request), self._now_s):
+            if not self.model.send(goal, _pose(handle.request.pose), self._now_s):
                 self._finish([Nav2Result(goal, GoalEnd.ABORTED)])
             elif self._frame and frame != self._frame:
                 problem = f"the goal is in the frame '{frame}', not in '{self._frame}'"
                 self.model.end(GoalEnd.ABORTED, UNKNOWN, problem)
+            self._finish(self.model.take_results())
+
+    def _accepted_path(self, handle: Any) -> None:
+        goal, request = bytes(handle.goal_id.uuid), handle.request
+        poses = [_pose(each) for each in request.path.poses]
+        ids = request.controller_id, request.goal_checker_id, request.progress_checker_id
+        with self._lock:
+            self._handles[goal] = handle
+            if not self.model.follow(goal, poses, self._now_s, *ids):
+                self._finish([Nav2Result(goal, GoalEnd.ABORTED)])
+            elif self._frame and request.path.header.frame_id.lstrip('/') != self._frame:
+                self.model.end(GoalEnd.ABORTED, TF_ERROR)
             self._finish(self.model.take_results())
 
     def _finish(self, results: list[Nav2Result]) -> None:
@@ -154,12 +193,13 @@ class Nav2Server:
                 handle.execute(lambda handle, result=result: _conclude(handle, result))
 
 
-def _target(request: NavigateToPose.Goal) -> Pose:
-    at, turned = request.pose.pose.position, request.pose.pose.orientation
+def _pose(stamped: PoseStamped) -> Pose:
+    at, turned = stamped.pose.position, stamped.pose.orientation
     return at.x, at.y, 2.0 * math.atan2(turned.z, turned.w)
 
 
-def _conclude(handle: Any, result: Nav2Result) -> NavigateToPose.Result:
+def _conclude(handle: Any, result: Nav2Result) -> Any:
     ends = {GoalEnd.SUCCEEDED: handle.succeed, GoalEnd.CANCELED: handle.canceled}
     ends.get(result.status, handle.abort)()
-    return NavigateToPose.Result(error_code=result.code, error_msg=result.text)
+    kind = FollowPath if isinstance(handle.request, FollowPath.Goal) else NavigateToPose
+    return kind.Result(error_code=result.code, error_msg=result.text)

@@ -87,7 +87,7 @@ class Navigation:
             if (velocity := self._server.step(now_s)) is not None:
                 self._command(velocity)
             trip = self._chassis.trip
-            if trip is not None and self._model.goal is None:
+            if trip is not None and (self._model.goal is None or self._model.following):
                 self._chassis.trip = None
                 self._plans.publish(messages.plan(messages.stamp(now_s), self._frame, []))
             elif trip is not None and self._planning.due(now_s):

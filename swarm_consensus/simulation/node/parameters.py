@@ -43,7 +43,7 @@ class SimulationSettings(SettingsGroup):
     so that you can run your own localization."""
     navigator: str = ''
     """Velocity topic of the robots, e.g. `cmd_vel`, with which `sim_node` offers `navigate_to_pose`
-    for each robot instead of Nav2. Empty: disabled. `worker: nav2` sets `cmd_vel`."""
+    and `follow_path` for each robot instead of Nav2. Empty: disabled. `worker: nav2` sets it."""
     radio_range: Annotated[float, Option(0.0, 1000.0, 'm')] = 8.0
     """Radio range between robots without obstacles. With a site the default is 1000 m."""
     radio_wall: Annotated[float, Option(0.0, 1000.0, 'm')] = 2.0

@@ -19,7 +19,7 @@ from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.msg import KeyValueItem, Task, TaskOrder, WorkerState
-from swarm_consensus.simulation.nav2.course import Polyline, Pose
+from swarm_consensus.simulation.nav2.course import Polyline, Pose, advance
 from swarm_consensus.simulation.nav2.model import REST, GoalEnd, Nav2Model, Nav2State
 from swarm_consensus.simulation.node.nav2_server import FEEDBACK_HZ, UNKNOWN, Nav2Server
 from swarm_consensus.srv import Range, ReportTask
@@ -29,6 +29,8 @@ SPEED_MPS = 4.0
 # A late step catches up on at most this many periods.
 LATE_MAX = 3
 GO_PERIOD_S = 0.3
+# `follow_path` drives for this long in each step, which is faster than real time.
+FOLLOW_STEP_S = 0.1
 
 
 class Body:
@@ -42,7 +44,7 @@ class Body:
     def __init__(self, node: Node, robot: str, period_s: float = PERIOD_S) -> None:
         self.period_s = period_s
         self._stepped_s = time.monotonic()
-        self.x_m = self.y_m = 0.0
+        self.x_m = self.y_m = self.yaw = 0.0
         self.aim: tuple[float, float] | None = None
         self.located = True
         self._node = node
@@ -65,6 +67,8 @@ class Body:
             odom, base = f'{self._robot}/odom', f'{self._robot}/base_link'
             step = self._step(odom, base)
             step.transform.translation.x, step.transform.translation.y = self.x_m, self.y_m
+            step.transform.rotation.z = math.sin(self.yaw / 2)
+            step.transform.rotation.w = math.cos(self.yaw / 2)
             self._publisher.publish(TFMessage(transforms=[self._step('map', odom), step]))
 
     def _step(self, parent: str, child: str) -> TransformStamped:
@@ -84,16 +88,24 @@ class FaultyNavigator(Nav2Server):
     - `deaf`: ignores cancellation, keeps driving and sends no result.
     - `lies`: reports success without moving. `walled`: finds no path.
     - `blocked`: it reports a recovery, and aborts with START_OCCUPIED once `give_up` is set.
+
+    `follow_path` has none of these faults, and steers the body; it ends before `obstacle_x_m`.
+
+    :param tolerance: the goal tolerance in m and rad; `follow_path` needs that of Nav2, 0.25 each.
     """
 
-    def __init__(self, node: Node, body: Body) -> None:
+    def __init__(
+        self, node: Node, body: Body, tolerance: tuple[float, float] = (1e-6, math.pi)
+    ) -> None:
         self.faults: list[str] = []
         self.goals: list[tuple[float, float]] = []
         self.give_up = False
+        self.obstacle_x_m = math.inf
         self._body = body
         self._fault = ''
         self._begun = (0.0, 0.0)
-        self.nav2 = Nav2Model(self, reached_m=1e-6, reached_rad=math.pi)
+        self._followed_s = 0.0
+        self.nav2 = Nav2Model(self, *tolerance)
         super().__init__(node, '', self.nav2)
         node.create_timer(body.period_s, self._tick)
         self._timer = node.create_timer(1 / FEEDBACK_HZ, self._on_feedback)
@@ -112,13 +124,16 @@ class FaultyNavigator(Nav2Server):
         self.destroy()
 
     def pose(self, now_s: float) -> Pose:
-        return self._body.x_m, self._body.y_m, 0.0
+        return self._body.x_m, self._body.y_m, self._body.yaw
 
     def has_scan(self, now_s: float) -> bool:
         return self._fault != 'blocked'
 
     def on_map(self, place: tuple[float, float]) -> bool:
         return True
+
+    def is_free(self, place: tuple[float, float], now_s: float) -> bool:
+        return place[0] < self.obstacle_x_m
 
     def plan(self, start: Pose, goal: Pose, now_s: float) -> Polyline | None:
         end = start if self._fault == 'lies' else goal
@@ -136,7 +151,14 @@ class FaultyNavigator(Nav2Server):
         return GoalResponse.REJECT if self._fault == 'rejects' else super()._admit(request)
 
     def _tick(self) -> None:
-        nav2, fault = self.nav2, self._fault
+        nav2, fault, body = self.nav2, self._fault, self._body
+        if nav2.following:
+            # The controller's time is that of its steps, so a stall is no lack of progress.
+            self._followed_s += FOLLOW_STEP_S
+            velocity = self.step(self._followed_s) or REST
+            body.aim = None
+            body.x_m, body.y_m, body.yaw = advance(self.pose(0.0), velocity, FOLLOW_STEP_S)
+            return
         if nav2.goal is not None:
             if self._timer.is_canceled():
                 self._timer.reset()
@@ -154,7 +176,8 @@ class FaultyNavigator(Nav2Server):
                 if self.give_up:
                     nav2.end(GoalEnd.ABORTED, 205)
         # The body needs no steering: it moves straight to the end of the path.
-        driving = self.step(time.monotonic()) not in (None, REST)
+        self._followed_s = time.monotonic()
+        driving = self.step(self._followed_s) not in (None, REST)
         self._body.aim = nav2.course.end if driving and nav2.course else None
 
 
