@@ -54,6 +54,7 @@ MODULES = {
     'search': 'bench.search',
     'site': 'bench.features.site.site',
     'routes': 'bench.features.routes.routes',
+    'door': 'bench.features.routes.door',
 }
 OUTPUT = Path('build/bench.json')
 BUSY_SHARE = 0.5

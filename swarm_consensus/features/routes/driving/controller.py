@@ -90,7 +90,9 @@ class PathController:
         done = self._succeeded and end == self._end
         if done and self._turns and self._yaw == heading and last and left_m < CLOSE_M:
             return True
-        if left_m <= NEAR_M or (last and self._tries >= TRIES and left_m < CLOSE_M):
+        # A robot that only waits here does not turn for a correction that is this small.
+        near_m = 2 * NEAR_M if last and heading is None else NEAR_M
+        if left_m <= near_m or (last and self._tries >= TRIES and left_m < CLOSE_M):
             if heading is None or not last or angle(heading, pose[2]) < HEADING_RAD:
                 return last
             if now_ns >= self._due_ns:

@@ -1,0 +1,241 @@
+"""The driver's core with the model of `follow_path`, and a route that is held step by step."""
+
+from __future__ import annotations
+
+from itertools import pairwise
+import math
+
+import pytest
+
+from swarm_consensus.features.routes.driving.driver import RouteDriver
+from swarm_consensus.features.routes.messages import HeldPath, RouteGoal
+from swarm_consensus.features.routes.protocol.agent import RoutePhase
+from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker, nearest
+from swarm_consensus.features.tasks.protocol.execution.execution import SECOND, CallEnd
+from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
+from swarm_consensus.simulation.nav2.course import advance
+from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model
+
+LINE = [(0.9 * step, 0.0) for step in range(9)]
+ENDS = {GoalEnd.SUCCEEDED: CallEnd.SUCCEEDED, GoalEnd.CANCELED: CallEnd.CANCELLED}
+
+
+def mm(point):
+    return round(point[0] * 1000), round(point[1] * 1000)
+
+
+class Robot:
+    """The runtime, the chassis and the controller's port of one driver."""
+
+    def __init__(self, route=LINE, yaw=0.0, heading=0.0, **tolerances):
+        self.route, self.limit, self.ahead = route, len(route) - 1, 3
+        self.tracker = PathTracker([mm(each) for each in route], 250, 0, 0)
+        self.at, self.velocity, self.now_ns = (*route[0], yaw), (0.0, 0.0), SECOND
+        self.box, self.wheels, self.controller_id = None, True, ''
+        self.goal, self.blocked, self.off_m, self.ended, self.codes = None, 0, 0.0, [], []
+        self.nav2, self.driver = Nav2Model(self, **tolerances), RouteDriver(self.put, self, 0.5)
+        self.driver.drive(self.now_ns, (*route[-1], 0.0), heading, self.told)
+
+    def told(self, end, reason):
+        self.ended.append(end)
+
+    def put(self, request):
+        if isinstance(request, RouteGoal):
+            self.goal = request
+        else:
+            self.blocked += request.blocked
+
+    def pose(self, now_s):
+        return self.at
+
+    def has_scan(self, now_s):
+        return True
+
+    def is_free(self, place, now_s):
+        return self.box is None or math.dist(place, self.box) > 0.4
+
+    def follow(self, goal, poses):
+        assert all(math.dist(a[:2], b[:2]) <= 0.2 for a, b in pairwise(poses))
+        assert math.dist(poses[0][:2], self.at[:2]) < 0.2
+        if not self.nav2.follow(goal, poses, self.now_ns / SECOND, self.controller_id):
+            self.driver.controller.ended(self.now_ns, goal, CallEnd.REJECTED)
+
+    def cancel(self, goal):
+        self.nav2.cancel(goal)
+
+    def held(self):
+        tracker = self.tracker
+        assert tracker.follow(mm(self.at))
+        tracker.extend(min(self.limit, tracker.reached + self.ahead))
+        floor = tuple(self.route[tracker.reached : tracker.offered + 1])
+        phase = RoutePhase.DRIVING if len(floor) > 1 else RoutePhase.WAITING
+        phase = RoutePhase.ARRIVED if tracker.reached == len(self.route) - 1 else phase
+        return HeldPath(self.goal.number, floor * (len(floor) > 1), phase, floor=floor)
+
+    def run(self, seconds, until=lambda: False, located=True):
+        for _ in range(seconds * 10):
+            if until():
+                return
+            self.now_ns += SECOND // 10
+            command = self.nav2.step(self.now_ns / SECOND)
+            wanted = zip(self.velocity, self.wheels and command or (0, 0), (0.1, 0.32), strict=True)
+            self.velocity = tuple(v + max(-most, min(most, to - v)) for v, to, most in wanted)
+            self.at = advance(self.at, self.velocity, 0.1)
+            here = mm(self.at)
+            self.off_m = max(self.off_m, math.dist(here, nearest(here, self.tracker.points)) / 1000)
+            for each in self.nav2.take_results():
+                self.codes += [each.code] * bool(each.code)
+                end = ENDS.get(each.status, CallEnd.ABORTED)
+                self.driver.controller.ended(self.now_ns, each.goal, end, each.code, each.text)
+            self.driver.held = self.held()
+            at = RobotLocation(self.now_ns, *self.at, self.at)
+            self.driver.step(self.now_ns, at if located else 'no pose')
+
+    def under_way(self):
+        self.run(30, lambda: self.at[0] > 2.0)
+        assert self.velocity[0] == 0.5
+        return self
+
+    def arrive(self, within_m=0.05):
+        self.run(90, lambda: self.ended)
+        assert self.ended == [CallEnd.SUCCEEDED]
+        self.run(1)
+        assert math.dist(self.at[:2], self.route[-1]) < within_m
+
+
+ROUTES = {
+    'right angles': [(0, 0), (0.9, 0), (1.8, 0), (1.8, 0.9), (1.8, 1.8), (2.7, 1.8)],
+    'gentle bends': [(0, 0), (0.9, 0), (1.8, 0.9), (2.7, 0.9), (3.6, 0)],
+    'U': [(0, 0), (1.6, 0), (1.6, 0.6), (0, 0.6)],
+    'out and back': [(0, 0), (0.9, 0), (1.8, 0), (0.9, 0), (0, 0)],
+    'loop': [(1.2 * math.sin(n * 0.77), 1.2 - 1.2 * math.cos(n * 0.77)) for n in range(9)],
+    'short last step aside': [(0, 0), (0.9, 0), (1.8, 0), (1.8, 0.15)],
+    'tiny last step back': [(0, 0), (0.9, 0), (1.8, 0), (1.72, 0.03)],
+    'within the tolerance': [(0, 0), (0.1, 0.15)],
+    'only a turn': [(0, 0)],
+}
+
+
+@pytest.mark.parametrize('reached_m', [0.05, 0.25])
+@pytest.mark.parametrize('yaw', [0.0, 0.7, 3.0])
+@pytest.mark.parametrize('name', ROUTES)
+def test_it_keeps_to_the_line_and_ends_on_the_goal_with_its_heading(name, yaw, reached_m):
+    robot = Robot(ROUTES[name], yaw, -2.0, reached_m=reached_m)
+    robot.ahead = 20
+    robot.arrive(0.06)
+    assert robot.off_m < 0.12 and not robot.codes and not robot.blocked
+    assert abs(math.remainder(robot.at[2] + 2.0, math.tau)) <= 0.25
+
+
+def test_a_controller_that_ignores_headings_still_arrives():
+    Robot(ROUTES['right angles'], 3.0, -2.0, reached_rad=3.2).arrive()
+
+
+def test_a_growing_path_is_driven_without_slowing_down():
+    robot = Robot().under_way()
+    robot.run(30, lambda: robot.velocity[0] < 0.5)
+    assert robot.at[0] > 6.5 and not robot.codes
+
+
+def test_it_waits_on_the_end_of_what_it_holds():
+    robot = Robot()
+    for robot.limit in (2, 4):
+        robot.run(60)
+        assert math.dist(robot.at[:2], LINE[robot.limit]) < 0.06
+        assert robot.tracker.reached == robot.limit and robot.driver.waited_ns == robot.now_ns
+    assert not (robot.ended or robot.blocked or robot.codes)
+
+
+def test_it_does_not_overshoot_after_the_goal_tolerance_was_reduced():
+    robot = Robot()
+    robot.limit = 2
+    robot.run(20)
+    robot.limit, robot.nav2 = 4, Nav2Model(robot, reached_m=0.02)
+    robot.run(20, lambda: robot.at[0] > LINE[4][0] + 0.12)
+    assert abs(robot.at[0] - LINE[4][0]) < 0.1
+
+
+def test_it_stops_before_it_turns_to_an_end_that_is_behind_it():
+    robot = Robot().under_way()
+    robot.held = lambda: HeldPath(robot.goal.number, (*LINE[1:3],), RoutePhase.DRIVING)
+    robot.run(15)
+    assert math.dist(robot.at[:2], LINE[2]) < 0.05 and robot.off_m < 0.08
+
+
+@pytest.mark.parametrize('cause', ['stop', 'no pose', 'paused', 'missing'])
+def test_a_long_hold_keeps_the_drive_and_closes_no_edge(cause):
+    robot = Robot().under_way()
+    robot.driver.stopped, robot.driver.controller.available = cause == 'stop', cause != 'missing'
+    if cause == 'paused':
+        robot.nav2.pause()
+    robot.run(60, located=cause != 'no pose')
+    assert robot.at[0] < 2.3 and not (robot.ended or robot.blocked or robot.codes)
+    refusal = robot.driver.refusal(robot.now_ns, True)
+    codes = {'paused': 'nav2_inactive', 'missing': 'nav2_missing'}
+    assert (refusal and refusal.code) == codes.get(cause)
+    robot.driver.stopped, robot.driver.controller.available = False, True
+    robot.nav2.resume()
+    robot.arrive()
+    assert not robot.blocked
+
+
+def test_an_idle_robot_takes_tasks_again_after_a_rejection():
+    robot = Robot()
+    robot.nav2.pause()
+    robot.run(3)
+    robot.driver.cancel()
+    robot.run(1)
+    assert robot.driver.refusal(robot.now_ns, False) is None
+
+
+def test_a_controller_that_restarts_unnoticed_gets_the_path_again():
+    robot = Robot().under_way()
+    robot.nav2 = Nav2Model(robot)
+    robot.arrive()
+    assert not robot.blocked
+
+
+def test_it_gives_way_to_another_caller():
+    robot = Robot().under_way()
+    robot.nav2.follow('other', [robot.at], robot.now_ns / SECOND)
+    robot.driver.controller.taken_over = True
+    robot.run(20)
+    assert robot.ended == [CallEnd.ABORTED] and robot.at[0] < 2.3 and not robot.blocked
+
+
+def test_an_obstacle_is_waited_for_and_then_reported():
+    robot = Robot()
+    for robot.box, seconds, reports in (((2.5, 0.0), 4, 0), ((5.0, 0.0), 40, 4)):
+        robot.codes.clear()
+        robot.run(30, lambda: robot.codes)
+        robot.run(seconds)
+        assert robot.blocked == reports == robot.driver.recoveries and not robot.ended
+        assert robot.now_ns - robot.driver.waited_ns <= 2 * SECOND
+    robot.box = None
+    robot.arrive()
+
+
+def test_a_goal_beside_an_obstacle_is_reached_as_closely_as_the_controller_allows():
+    robot = Robot()
+    robot.box = LINE[-1][0] + 0.4, 0.0
+    robot.arrive(0.3)
+
+
+@pytest.mark.parametrize(('fault', 'code', 'reports'), [('wheels', 105, 2), ('id', 101, 0)])
+def test_a_robot_that_cannot_drive_ends_its_drive(fault, code, reports):
+    robot = Robot()
+    robot.wheels, robot.controller_id = fault != 'wheels', 'other' * (fault == 'id')
+    robot.run(60, lambda: robot.ended)
+    assert robot.ended == [CallEnd.ROBOT_FAULT] and robot.goal.point is None
+    assert (robot.driver.error_code, robot.blocked) == (code, reports)
+
+
+def test_a_cancel_stops_the_robot_and_a_new_goal_replaces_the_old_one():
+    robot = Robot().under_way()
+    robot.driver.cancel()
+    robot.run(1)
+    assert robot.ended == [CallEnd.CANCELLED] and robot.velocity == (0, 0) and not robot.goal.point
+    robot.ended.clear()
+    robot.driver.drive(robot.now_ns, (1.0, 1.0, 0.0), 0.0, lambda *_: pytest.fail('replaced'))
+    robot.driver.drive(robot.now_ns, (*LINE[-1], 0.0), 0.0, robot.told)
+    robot.arrive()
