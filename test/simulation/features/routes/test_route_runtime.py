@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import closing
+from copy import copy
 from dataclasses import replace
 import math
 from pathlib import Path
@@ -38,7 +39,7 @@ from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.robot_settings import settings_of
 
 MAP = Path(__file__).parents[4] / 'worlds/two_rooms/map.yaml'
-SITE = f'{{map: {MAP}, robot_radius: 0.2, margin: 0.3, right_of_way: true}}'
+SITE = f'{{map: {MAP}, robot_radius: 0.2, right_of_way: true}}'
 A, B, C = ROBOTS = 'robot_1', 'robot_2', 'robot_3'
 STARTS = {A: (4.5, 4.0, 0.0), B: (9.5, 4.0, 3.1), C: (4.5, 6.0, 0.0)}
 ACROSS = {A: (10.5, 2.5), B: (3.5, 2.5), C: (10.5, 5.5)}
@@ -131,7 +132,8 @@ def test_robots_cross_during_a_leader_change_and_an_idle_fleet_writes_nothing():
     index = floor.state().index
     floor.outputs.clear()
     floor.run(20)
-    assert floor.state().index == index and not floor.of(messages.HeldPath)
+    assert floor.state().index == index
+    assert {each.phase for each in floor.of(messages.HeldPath)} == {RoutePhase.PARKED}
     assert not any(row.lost for row in floor.rows().values())
 
 
@@ -192,6 +194,21 @@ def test_a_goal_off_the_map_fails_and_a_closed_door_is_waited_for():
     assert floor.ended == {A: CallEnd.ABORTED} and 'closed' in floor.held(C).reason
     assert floor.request(C, ops.ReopenFloor('door')).status is Status.DECIDED
     floor.arrive(C)
+
+
+def test_an_obstacle_closes_its_edge_and_the_robot_drives_around_it():
+    floor = Floor()
+    floor.settle()
+    floor.send(A, goals={A: (1.5, 1.5)})
+    floor.run(30, lambda: len(floor.held(A).points) > 2)
+    # A body that has claimed no floor.
+    box = copy(floor.fleet.robots[A].body)
+    box.at = *floor.held(A).points[-1], 0.0
+    assert math.dist(box.at[:2], (1.5, 1.5)) > 1.0
+    floor.fleet.floor.bodies.append(box)
+    floor.run(30, lambda: floor.state().of(RouteTable).view.closures)
+    floor.arrive(A)
+    floor.run(40, lambda: not floor.state().of(RouteTable).view.closures)
 
 
 def test_a_stop_keeps_an_idle_robot_from_parking():
@@ -285,12 +302,12 @@ def test_routes_are_refused_until_all_robots_have_their_format():
     assert 'is off' in floor.request(C, AREA).reason
 
 
-@pytest.mark.parametrize('margin', ['0.1', '0.3'])
+@pytest.mark.parametrize('margin', ['0.3', '0.5'])
 def test_results_warn_of_a_margin_below_the_localization_error(margin):
-    site = SITE.replace('margin: 0.3', f'margin: {margin}')
+    site = SITE.replace('right_of', f'margin: {margin}, right_of')
     file = parse_swarm(f'{{swarm: a, robots: 1, site: {site}}}', 'a')
     lines = TransportShift(file, settings_of(file)[0].config.of(SiteSettings).site).lines()
-    assert any('site.margin' in line for line in lines) == (margin == '0.1')
+    assert any('site.margin' in line for line in lines) == (margin == '0.3')
 
 
 def test_searches_run_in_a_thread():
