@@ -49,6 +49,8 @@ class RobotMetrics:
         self._labels = labels
         self._build = (package_version(), commit(), str(NEWEST_FORMAT))
         self._stops = 0
+        # When the current wait for right of way began, and the time of the last held path.
+        self._wait: tuple[float | None, float] | None = None
         self._rendering = threading.Lock()
         self._counted = CollectorRegistry()
         ProcessCollector(registry=self._counted)
@@ -71,6 +73,12 @@ class RobotMetrics:
             buckets=_BUCKETS_S,
             registry=self._counted,
         )
+        self._waits = Histogram(
+            f'{PREFIX}route_wait_duration_seconds',
+            'Time of each finished wait for right of way.',
+            buckets=(1.0, 2.5, 5.0, 10.0, 30.0, 60.0, 120.0, 300.0),
+            registry=self._counted,
+        )
         # Every series starts at 0, or rate() would miss its first event.
         self._decisions = {
             (level, status): decisions.labels(level.name.lower(), status.name.lower())
@@ -88,6 +96,14 @@ class RobotMetrics:
     def set_stops(self, count: int) -> None:
         """Store the number of stops that hold."""
         self._stops = count
+
+    def set_waiting(self, waiting: bool | None, now_s: float) -> None:
+        """Store whether the robot waits for right of way; None if that is no longer reported."""
+        since_s, last_s = self._wait or (None, now_s)
+        if since_s is not None and not waiting:
+            self._waits.observe((last_s if waiting is None else now_s) - since_s)
+        began_s = now_s if since_s is None else since_s
+        self._wait = None if waiting is None else (began_s if waiting else None, now_s)
 
     def written(self, duration_s: float) -> None:
         """Count a disk write."""
@@ -129,6 +145,9 @@ class RobotMetrics:
             yield _gauge('status_age_seconds', 'Time since the last status of the loop.', age_s)
         if (sample := vitals.fresh()) is not None:
             yield _gauge('stops', 'Fleet stops that are active on this robot.', self._stops)
+            if (wait := self._wait) is not None:
+                waited_s = 0.0 if wait[0] is None else wait[1] - wait[0]
+                yield _gauge('route_waiting_seconds', 'Current wait for right of way.', waited_s)
             yield from _of_sample(sample)
 
 

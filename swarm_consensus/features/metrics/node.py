@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from http import HTTPStatus
+import time
 import traceback
 from typing import TYPE_CHECKING
 
@@ -28,7 +29,7 @@ from swarm_consensus.features.metrics.listener import (
 from swarm_consensus.features.metrics.server import EndpointServer, Page
 from swarm_consensus.features.metrics.settings import MetricsSettings
 from swarm_consensus.features.metrics.vitals import Vitals
-from swarm_consensus.msg import Decision, StopState
+from swarm_consensus.msg import Decision, HeldPath, StopState
 
 if TYPE_CHECKING:
     from swarm_consensus.features.metrics.collector import RobotMetrics
@@ -65,6 +66,9 @@ class MetricsEndpoint(NodePart):
         context.status_observers.append(self._on_status)
         for topic, take in (('decision', self._on_decision), ('stop_state', self._on_stop_state)):
             context.taps.add(self._node.resolve_topic_name(topic), take, listens=False)
+        if context.values.get('site_right_of_way'):
+            topic = self._node.resolve_topic_name('held_path')
+            context.taps.add(topic, self._on_held_path, listens=False)
         timer = self._node.create_timer(
             TIMER_S,
             self._on_timer,
@@ -84,6 +88,8 @@ class MetricsEndpoint(NodePart):
         """Discard the last status."""
         super().end()
         self._vitals.end()
+        if self._metrics is not None:
+            self._metrics.set_waiting(None, time.monotonic())
 
     def destroy(self) -> None:
         """Free the port."""
@@ -144,6 +150,11 @@ class MetricsEndpoint(NodePart):
     def _on_stop_state(self, _kind: type, state: StopState) -> None:
         assert self._metrics is not None
         self._metrics.set_stops(len(state.stops))
+
+    def _on_held_path(self, _kind: type, path: HeldPath) -> None:
+        assert self._metrics is not None
+        waits = path.phase == HeldPath.WAITING or (bool(path.waits_for) and not path.drive)
+        self._metrics.set_waiting(waits and not path.stopped, time.monotonic())
 
 
 def _check(reason_of: Callable[[], str]) -> Page:

@@ -66,6 +66,7 @@ _GRAPHS = (
     ),
     _Panel('Link loss', '@link_loss_ratio{direction="in"}', '{{peer}} to {{robot}}', 'percentunit'),
     _Panel('Round trip', '@link_round_trip_seconds', '{{robot}} to {{peer}}', 's'),
+    _Panel('Waiting for right of way', '@route_waiting_seconds', unit='s'),
     _Panel('Versions', 'count by (version, revision) (@build_info)', '{{version}} {{revision}}'),
     _Panel(
         'CPU',

@@ -47,6 +47,7 @@ def status() -> RobotStatus:
 def robot(status) -> Watched:
     watched = Watched()
     watched.report(status)
+    watched.metrics.set_waiting(False, 0.0)
     return watched
 
 
@@ -126,6 +127,20 @@ def test_only_answers_with_a_known_latency_enter_the_histogram(robot):
     found = robot.scrape()
     assert found['decisions_total{fused,decided}'] == 2
     assert found['decision_latency_seconds_count{fused}'] == 1
+
+
+def test_waits_for_right_of_way_are_measured_and_end_with_the_node(robot):
+    def after(*reports):
+        for waiting, now_s in reports:
+            robot.metrics.set_waiting(waiting, now_s)
+        found, finished = robot.scrape(), 'route_wait_duration_seconds'
+        names = 'route_waiting_seconds', f'{finished}_count', f'{finished}_sum'
+        return [found.get(name) for name in names]
+
+    assert after((True, 1.0), (True, 4.0)) == [3, 0, 0]
+    assert after((False, 5.0), (False, 6.0)) == [0, 1, 4]
+    assert after((True, 7.0), (True, 8.0), (None, 50.0)) == [None, 2, 5]
+    assert after((True, 60.0), (True, 62.0)) == [2, 2, 5]
 
 
 def test_quorum_loss_counter_counts_crash_but_not_leadership_transfer():
