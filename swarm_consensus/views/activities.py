@@ -5,6 +5,7 @@ from __future__ import annotations
 from enum import Enum
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.views.right_of_way import route_words
 from swarm_consensus.views.values import DutyRow, RobotRow, SwarmView, TaskLine, WorkerDuty
 
 # By the status of a task that a robot holds, most relevant first.
@@ -64,6 +65,8 @@ def activities(view: SwarmView) -> dict[str, RobotActivity]:
                 for robot in line.robots:
                     held.setdefault(robot, line)
     any_open = any(task.status == 'OPEN' for task in view.work.tasks)
+    listing = view.right_of_way
+    routes = {x.robot: route_words(x) for x in listing.routes} if listing else {}
     found = {}
     for row in view.robots:
         duty, task = view.duties.get(row.robot, DutyRow()), held.get(row.robot)
@@ -73,6 +76,8 @@ def activities(view: SwarmView) -> dict[str, RobotActivity]:
             or _refusal(duty)
             or _idle(view, row, duty, any_open)
         )
+        if listing and not listing.problem and (words := routes.get(row.robot)):
+            text = f'{text}; {words}'
         name = task.task if task is not None else duty.task if row.heard else ''
         battery = duty.battery if row.heard else None
         found[row.robot] = RobotActivity(kind, text, reason, name, battery)

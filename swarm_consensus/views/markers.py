@@ -8,6 +8,7 @@ except for labels: robots with the same belief share a colour.
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
 from enum import Enum
 import math
 from types import MappingProxyType
@@ -15,6 +16,7 @@ import zlib
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.views.places import Place, places
+from swarm_consensus.views.right_of_way import RightOfWayView, route_words
 from swarm_consensus.views.text import headline, plain
 from swarm_consensus.views.values import LinkDirection, RobotRow, SubjectView, SwarmView, TaskLine
 
@@ -32,7 +34,7 @@ DASHES = 8
 
 LAYERS = (
     *('headline', 'robots', 'leader', 'names', 'links', 'parts', 'beliefs', 'answers', 'tasks'),
-    'objects',
+    *('objects', 'routes', 'held', 'waits', 'closed'),
 )
 # Statuses in which robots may be working on a task, and final statuses.
 HELD = frozenset({'AWARDED', 'STARTED', 'STOPPING'})
@@ -81,6 +83,7 @@ LABELS = (
 )
 _STATES = {'alive': BLUE, 'suspect': AMBER, 'dead': RED, 'left': GREY, 'unknown': GREY}
 _TASKS = {'OPEN': WHITE, 'AWARDED': AMBER, 'STARTED': BLUE, 'STOPPING': RED}
+_ROUTES = {'waiting': AMBER, 'lost': RED, 'conflict': RED, 'manual': LABELS[4]}
 
 
 @value
@@ -156,6 +159,9 @@ class _Drawing:
         yield from self._answers()
         yield from self._tasks()
         yield from self._objects()
+        if (listing := self._snapshot.right_of_way) is not None:
+            yield from self._routes(listing)
+            yield from self._closed(listing)
 
     def _text(
         self,
@@ -193,10 +199,12 @@ class _Drawing:
         snapshot = self._snapshot
         xs = [x for x, _, _ in self._at.values()] or [0.0]
         x, y = (min(xs) + max(xs)) / 2.0, self._corner()[1] + 4.0 * self._size
-        good = snapshot.has_quorum and not snapshot.alarms
+        listing = snapshot.right_of_way
+        alarms = [*snapshot.alarms, *(listing.warnings if listing else ())]
+        good = snapshot.has_quorum and not alarms
         color = GREEN if good else RED
         yield self._text('headline', ('swarm',), (x, y, 0.0), headline(snapshot), color, 1.4)
-        for number, alarm in enumerate(snapshot.alarms):
+        for number, alarm in enumerate(alarms):
             at = (x, y + self._size * (number + 1.5), 0.0)
             yield self._text('headline', ('alarm', str(number)), at, _words(alarm), RED)
 
@@ -389,6 +397,45 @@ class _Drawing:
                 ways += [each.place_m, (x + along, y + across, z + up)]
         if ways:
             yield self._lines('objects', ('in a second',), ways, WHITE, Shape.LINES)
+
+    # -- right of way ------------------------------------------------------------------------------
+
+    def _routes(self, listing: RightOfWayView) -> Iterator[Marker]:
+        """Yield each route, its held floor and its wait; all are grey if the listing is old."""
+        starts = {each.robot: (each.x[0], each.y[0], self._line) for each in listing.routes}
+        for route in listing.routes:
+            robot, wide = route.robot, route.clearance
+            color = GREY if listing.problem else _ROUTES.get(route.state, BLUE)
+            points = [(x, y, 0.0) for x, y in zip(route.x, route.y, strict=True)]
+            held, pale = points[: route.held + 1], color.faded(0.3)
+            if len(points) > 1:
+                yield self._lines('routes', (robot,), points, color, Shape.STRIP)
+            if len(held) > 1:
+                band = self._lines('held', ('band', robot), held, pale, Shape.STRIP)
+                yield replace(band, size_m=(wide, 0.0, 0.0))
+            for end in {0, route.held}:
+                key, size = ('end', robot, str(end)), (wide, wide, 0.01)
+                yield Marker('held', key, Shape.CYLINDER, held[end], size, pale)
+            others = [starts[each] for each in route.waits_for if each in starts]
+            if dashes := [point for other in others for point in _dashed(starts[robot], other)]:
+                yield self._lines('waits', ('line', robot), dashes, color, Shape.LINES)
+            if words := route_words(route):
+                at = (route.x[0], route.y[0] - wide, self._letter)
+                yield self._text('waits', ('text', robot), at, _words(f'{robot} {words}'), color)
+
+    def _closed(self, listing: RightOfWayView) -> Iterator[Marker]:
+        color = GREY if listing.problem else RED
+        for area in listing.areas:
+            x, y, far_x, far_y = area.corners
+            key, middle = ('area', area.name), ((x + far_x) / 2.0, (y + far_y) / 2.0)
+            if area.edge:
+                ends = (x, y, self._line), (far_x, far_y, self._line)
+                yield self._lines('closed', key, ends, color, Shape.LINES)
+            else:
+                size = (abs(far_x - x), abs(far_y - y), 0.02)
+                yield Marker('closed', key, Shape.CUBE, (*middle, 0.0), size, color.faded(0.4))
+            words = _words(', '.join(filter(None, (f'{area.name}: closed', area.why))))
+            yield self._text('closed', ('text', area.name), (*middle, self._letter), words, color)
 
 
 def _object_color(label: str) -> MarkerColor:

@@ -9,6 +9,7 @@ from enum import Enum
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.features.site.locations import Location
+from swarm_consensus.views.right_of_way import RightOfWayView
 
 
 class LinkDirection(Enum):
@@ -424,6 +425,7 @@ class SwarmView:
     :param link_rows: the links that robots measure, worst first.
     :param legacy: robots that keep the swarm from using direct frames.
     :param duties: by robot; `activities.py` puts them into words.
+    :param right_of_way: the routes and closed areas; None without right of way.
     :param simulated_time: whether /clock is published; stamps and ages may then be simulated time.
     """
 
@@ -450,6 +452,7 @@ class SwarmView:
     findings: tuple[Finding, ...] = ()
     duties: Mapping[str, DutyRow] = field(default_factory=dict)
     simulated_time: bool = False
+    right_of_way: RightOfWayView | None = None
 
     @property
     def to_ask(self) -> str:

@@ -23,11 +23,14 @@ from swarm_consensus.features.missions.node.convert import state_to_message
 from swarm_consensus.features.objects.node.convert import CONFIDENCE
 from swarm_consensus.features.objects.runtime.labels import label_scores, object_name
 from swarm_consensus.features.objects.runtime.sharing import MapSharing
+from swarm_consensus.features.routes.runtime import RouteFeature
+from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.messages import TaskChanged
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.views.console.scene import SimulationScene
 from swarm_consensus.views.picture import Picture
+from swarm_consensus.views.right_of_way import RightOfWayView, view_of_listing
 from swarm_consensus.views.values import (
     DutyRow,
     MissionLine,
@@ -50,6 +53,7 @@ class SimulationSource:
         self._lock = threading.Lock()
         self._picture = Picture()
         self._scene = SimulationScene()
+        self._routes: RightOfWayView | None = None
         self._tasks, self._missions = TaskCopy(), MissionCopy()
         self._task_indexes: dict[str, tuple[int, int]] = {}
         swarm.listen(self._hear)
@@ -59,6 +63,7 @@ class SimulationSource:
     def show(self, scene: SimulationScene) -> None:
         """Take the state of the world, and the changes of tasks and missions since the last."""
         work = work_view(self._swarm.leader, self._tasks, self._missions)
+        self._routes = self._read_routes()
         with self._lock:
             self._scene = scene
             self._picture.tell_work(work)
@@ -72,11 +77,22 @@ class SimulationSource:
             view,
             places={robot: (x, y, 0.0) for robot, (x, y, _) in scene.poses.items()},
             duties=dict.fromkeys(scene.workers, DutyRow(WorkerDuty.ON)),
+            right_of_way=self._routes,
         )
 
     def namespace_of(self, robot: str) -> str:
         """Return '', because the robots have no ROS nodes."""
         return ''
+
+    def _read_routes(self) -> RightOfWayView | None:
+        """Read the runtime directly, because a request would change the run."""
+        world = self._swarm.world
+        for robot in filter(None, (self._swarm.leader, *self._swarm.robots)):
+            runtime = world.runtime(robot)
+            if runtime and world.config(robot).of(SiteSettings).right_of_way:
+                found = runtime.feature(RouteFeature).listing(0, world.now_ns)
+                return None if found.status is Status.REFUSED else view_of_listing(found, robot)
+        return self._routes and replace(self._routes, problem='no robot runs')
 
     def _hear(self, now_ns: int, robot: str, output: Output) -> None:
         if isinstance(output, TaskChanged):

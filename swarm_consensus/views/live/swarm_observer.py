@@ -209,7 +209,8 @@ class SwarmObserver:
             }
         stops = tuple(sorted({stop for each in duties.values() for stop in each.stops}))
         alarms = picture.alarms + hold_alarms({robot: each.hold for robot, each in duties.items()})
-        picture = replace(picture, simulated_time=self._clock.simulated)
+        routes = self._work.routes.view()
+        picture = replace(picture, simulated_time=self._clock.simulated, right_of_way=routes)
         return replace(picture, places=self.places(), stops=stops, alarms=alarms, duties=duties)
 
     def details_of(self, robot: str) -> RobotDetails:
@@ -368,6 +369,8 @@ class SwarmObserver:
                 if seen.swarm == self._swarm and seen.findings is not None:
                     with self._lock:
                         self._picture.tell_findings(seen.robot, seen.findings, self._clock.now_ns())
+            elif each.name.endswith(': station'):
+                self._work.routes.on_station({pair.key: pair.value for pair in each.values})
             elif (stage := stage_status(each)) is not None:
                 with self._lock:
                     self._detectors.add(stage, self._clock.now_s())

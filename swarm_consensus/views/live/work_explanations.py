@@ -37,6 +37,7 @@ class WorkExplanations:
     One robot's explanations and locations; call its methods in the callbacks of a node.
 
     :ivar changed: whether `added_to` would add something new.
+    :ivar has_site: whether the robot has a site; None until it has answered.
     """
 
     def __init__(self) -> None:
@@ -47,6 +48,7 @@ class WorkExplanations:
         self._locations: tuple[Location, ...] = ()
         self._due_s = self._locations_due_s = -math.inf
         self.changed = True
+        self.has_site: bool | None = None
 
     def restarted(self) -> None:
         """Read the locations again, because the robot may have another site now."""
@@ -74,6 +76,7 @@ class WorkExplanations:
         if found.status in (Status.DECIDED, Status.REFUSED):
             self.changed |= found.locations != self._locations
             self._locations, self._locations_due_s = found.locations, math.inf
+            self.has_site = found.status is Status.DECIDED
 
     async def _read(self, client: SwarmClient) -> None:
         async def ask(after: str) -> WorkExplanation:

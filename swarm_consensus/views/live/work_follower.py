@@ -29,6 +29,7 @@ from swarm_consensus.features.missions.client.pages import MissionPages
 from swarm_consensus.features.missions.client.values import report_from
 from swarm_consensus.msg import MissionState
 from swarm_consensus.msg import TaskState as TaskStateMessage
+from swarm_consensus.views.live.route_follower import RouteFollower
 from swarm_consensus.views.live.work_explanations import WorkExplanations
 from swarm_consensus.views.values import MissionLine, TaskLine, WorkView
 from swarm_consensus.views.work import Line, MissionCopy, TaskCopy, WorkCopy, work_view
@@ -118,6 +119,7 @@ class WorkFollower:
 
     :param publish: called with each new snapshot.
     :ivar robot: the followed robot, which `client` asks; '' if there is none.
+    :ivar routes: that robot's routes and closed areas.
     """
 
     def __init__(self, node: Node, publish: Callable[[WorkView], None]) -> None:
@@ -137,6 +139,7 @@ class WorkFollower:
         # The boot in which each robot has caught up; before that, it publishes old changes again.
         self._caught_up: dict[str, int] = {}
         self._view = WorkView()
+        self.routes = RouteFollower()
         self._explanations = WorkExplanations()
 
     def follow(self, robot: str, client: SwarmClient, topics: Mapping[str, str]) -> None:
@@ -199,6 +202,9 @@ class WorkFollower:
             self._tasks.step(self._node, self.client, self.robot, index)
             self._missions.step(self._node, self.client, self.robot, index)
             self._explanations.step(self._node, self.client, self._view)
+            if self.routes.start_read(self._explanations.has_site):
+                assert self._node.executor is not None
+                self._node.executor.create_task(self.routes.read, self.client, self.robot)
         # The view names a robot only when both lists were read, so that "no tasks" is true.
         robot = self._missions.robot and self._tasks.robot
         problems = dict.fromkeys(filter(None, (self._tasks.problem, self._missions.problem)))

@@ -78,7 +78,8 @@ def test_nav_worker_refusals_and_battery_state_are_parsed() -> None:
     duty = Duty(DutySettings())
 
     def seen(now_ns: int = 0) -> tuple[str, float | None]:
-        return activity(replace(ON, refusal=duty.refusal(now_ns))).text, duty.level(now_ns)
+        text = refusal.text if (refusal := duty.refusal(now_ns)) else ''
+        return activity(replace(ON, refusal=text)).text, duty.level(now_ns)
 
     assert seen() == ('idle', None)
     duty.battery(0, 0.1, math.nan, math.nan)

@@ -11,10 +11,12 @@ from rclpy.node import Node
 from swarm_consensus.core.client.refusals import REFUSALS_TOPIC
 from swarm_consensus.core.processes.host_names import HostNames
 from swarm_consensus.core.ros.qos import reliable_qos
+from swarm_consensus.core.transport.keyring import Keyring
+from swarm_consensus.core.transport.rights import RIGHTS, STOP_ROBOTS
 from swarm_consensus.features.access.messages import announcement_label
 from swarm_consensus.features.stations.node.mirrors import RobotMirrors
 from swarm_consensus.features.stations.protocol.caller import SILENT
-from swarm_consensus.features.stations.status_values import ONLY_ROBOTS, REASON
+from swarm_consensus.features.stations.status_values import LACKED_RIGHTS, ONLY_ROBOTS, REASON
 
 PERIOD_S = 1.0
 # Time to hear the robots after the start, before their absence is a problem.
@@ -43,6 +45,7 @@ class StationReport:
     :param link_problems: returns what impairs the link.
     :param peers: the static peers of the link.
     :ivar key_heads: the digest of the last change of keys that each robot has announced.
+    :ivar keyring: the keys as the station knows them; None without keys.
     """
 
     def __init__(
@@ -62,6 +65,7 @@ class StationReport:
         self._refused: dict[str, str] = {}
         self._summary = ''
         self.key_heads: dict[str, bytes] = {}
+        self.keyring: Keyring | None = None
         # When each problem was last seen.
         self._seen: dict[str, float] = {}
 
@@ -112,6 +116,9 @@ class StationReport:
         values |= {REASON + robot: why for robot, why in mirrors.lost.items() if why != SILENT}
         if mirrors.only_robots:
             values[ONLY_ROBOTS] = ' '.join(mirrors.only_robots)
+        if (keyring := self.keyring) and (role := keyring.role(self._name)) in keyring.roles:
+            held = {STOP_ROBOTS, *(each.partition(':')[0] for each in keyring.roles[role])}
+            values[LACKED_RIGHTS] = ' '.join(each for each in RIGHTS if each not in held)
         for robot, head in sorted(self.key_heads.items()):
             label = announcement_label(head)
             values[label] = f'{values.get(label, "")} {robot}'.lstrip()

@@ -92,12 +92,13 @@ class StationNode(ManagedNode):
                 self, swarm.name, name, link.problems, swarm.network.static_peers
             )
             stack.callback(report.destroy)
-            driver = Driver(
-                lambda: _runtime(swarm, name, keys, link),
-                link,
-                self._deliver,
-                self.raise_in_executor,
-            )
+
+            def runtime() -> StationRuntime:
+                made = _runtime(swarm, name, keys, link)
+                report.keyring = made.keyring
+                return made
+
+            driver = Driver(runtime, link, self._deliver, self.raise_in_executor)
             mirrors = self._mirrors = RobotMirrors(
                 self,
                 swarm,

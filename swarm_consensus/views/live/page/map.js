@@ -1,14 +1,15 @@
 // The map: the floor plan with robots, routes, tasks, objects and radio links.
 
-import { mayChange, whyReadOnly } from './api.js';
+import { mayChange, watchAccess, whyReadOnly } from './api.js';
 import { button, make, update } from './elements.js';
 import { counted } from './format.js';
+import { floorButton } from './map_floor_forms.js';
 import { coordinates, legendEntries, sceneTables, stylesOf, unplacedNote } from './map_legend.js';
 import { paintFrame } from './map_painter.js';
 import { buildScene } from './map_scene.js';
 import { isSame, readTheme } from './map_symbols.js';
 import { Viewport, ZOOM_STEP, enclose, steer } from './map_viewport.js';
-import { open, page, selected } from './router.js';
+import { link, open, page, selected } from './router.js';
 import { collection, connected, pause, watch } from './store.js';
 import { addTaskAt } from './work.js';
 
@@ -72,7 +73,10 @@ class MapView {
     const resizes = new ResizeObserver(() => this.#redraw());
     resizes.observe(stage);
     const unwatch = watch('floor', () => this.#loadFloor());
+    // The list has buttons.
+    const unwatchAccess = watchAccess(() => this.#describe());
     signal.onabort = () => {
+      unwatchAccess();
       resizes.disconnect();
       unwatch();
     };
@@ -85,7 +89,8 @@ class MapView {
   }
 
   /** Show collections, each a Map or an object of items by id; `notes` are sentences below the map. */
-  show({ notes = [], ...collections }) {
+  show({ notes = [], warnings = [], ...collections }) {
+    update(this.#parts.warnings, warnings.map((text) => make('p', text, 'notice warn')));
     this.#scene = buildScene(collections);
     this.#notes = notes;
     this.#grow();
@@ -134,6 +139,7 @@ class MapView {
       list: make('div', '', 'map-list stack', { hidden: true, tabindex: 0, role: 'group', 'aria-label': 'The map as a list' }),
       legend: make('ul', '', 'map-legend', { hidden: !WIDE.matches, 'aria-label': 'Legend' }),
       notes: make('ul', '', 'map-notes'),
+      warnings: make('div', '', 'map-warnings'),
     };
     const { canvas, tools, scale, crowd, offer, empty, list, legend, notes } = parts;
     const keys = [make('div', '', 'map-cross'), make('p', KEYS, 'map-keys', { 'aria-hidden': 'true' })];
@@ -144,7 +150,7 @@ class MapView {
       this.#offer(null);
       canvas.focus();
     };
-    element.append(make('div', [parts.stage, list, make('div', [legend, notes], 'map-footer')], 'map'));
+    element.append(make('div', [parts.warnings, parts.stage, list, make('div', [legend, notes], 'map-footer')], 'map'));
     this.#parts = parts;
   }
 
@@ -179,9 +185,9 @@ class MapView {
   }
 
   #grow() {
-    const { robots, objects, locations, tasks } = this.#scene;
+    const { robots, objects, locations, tasks, areas } = this.#scene;
     // A mistyped task far away must not shrink the floor plan to a dot.
-    this.#bounds = enclose(this.#bounds, [...robots, ...objects, ...locations, ...(this.#floor ? corners(this.#floor) : tasks)]);
+    this.#bounds = enclose(this.#bounds, [...robots, ...objects, ...locations, ...(this.#floor ? corners(this.#floor) : [...tasks, ...areas])]);
   }
 
   #fit() {
@@ -218,6 +224,8 @@ class MapView {
     const [x, y] = this.#view.toMap(...at).map((metres) => Math.round(metres * 100) / 100);
     if (mark?.kind === 'location') {
       this.#offer({ x: mark.x, y: mark.y, location: mark.id });
+    } else if (mark?.kind === 'area' || (mark?.kind === 'robot' && floorButton(mark))) {
+      this.#offer({ x: mark.x, y: mark.y, mark });
     } else if (mark) {
       this.#offer(mark.kind === 'object' && mayChange() ? { x: mark.x, y: mark.y, object: mark.id } : null);
       open(mark.kind, mark.id);
@@ -231,14 +239,20 @@ class MapView {
     this.#offered = this.#onAdd ? place : null;
     offer.hidden = !this.#offered;
     if (offer.hidden) return;
-    const add = button(place.object ? 'Add a task at this object' : 'Add a task here', () => {
+    const hide = () => {
       this.#offer(null);
       canvas.focus();
+    };
+    const add = button(place.object ? 'Add a task at this object' : 'Add a task here', () => {
+      hide();
       this.#onAdd(place.object ? { object: place.object } : place);
     }, 'primary');
-    offer.replaceChildren(make('div', place.object ?? place.location ?? coordinates(place)), mayChange() ? add : make('div', whyReadOnly(), 'muted'));
+    const { mark } = place;
+    const about = mark && [mark.kind === 'robot' ? link('robot', mark.id) : mark.id, mark.note && `: ${mark.note}`];
+    const actions = mayChange() ? [!mark && add, floorButton(mark ?? place, hide)] : [make('div', whyReadOnly(), 'muted')];
+    offer.replaceChildren(make('div', about ?? place.object ?? place.location ?? coordinates(place)), ...actions.filter(Boolean));
     this.#placeOffer();
-    if (!place.object) add.focus({ preventScroll: true });
+    if (!place.object) offer.querySelector('button')?.focus({ preventScroll: true });
   }
 
   #placeOffer() {
@@ -328,8 +342,8 @@ export const createMap = (element, onAdd = null) => new MapView(element, onAdd);
 
 page('map', 'Map', (element) => {
   const map = createMap(element, addTaskAt);
-  const names = ['poses', 'routes', 'objects', 'locations', 'links', 'tasks', 'robots', 'activities'];
-  const unwatch = watch([...names, 'map', 'work', 'connection'], () => {
+  const names = ['poses', 'routes', 'objects', 'locations', 'links', 'tasks', 'robots', 'activities', 'ways', 'areas'];
+  const unwatch = watch([...names, 'map', 'work', 'right_of_way', 'connection'], () => {
     const shown = Object.fromEntries(names.map((name) => [name, collection(name)]));
     if (!connected) shown.poses = new Map([...shown.poses].map(([id, pose]) => [id, { ...pose, stale: true }]));
     const { problem, tasks_left_out: leftOut } = collection('work').get('') ?? {};
@@ -338,7 +352,8 @@ page('map', 'Map', (element) => {
       leftOut && `${counted(leftOut, 'more task')} not drawn; the page Tasks has all.`,
       problem && shown.tasks.size && `The tasks may be out of date: ${problem}`,
     ];
-    map.show({ ...shown, notes });
+    const { old, warnings } = collection('right_of_way').get('') ?? {};
+    map.show({ ...shown, notes, warnings, old: old || !connected });
   });
   return () => {
     unwatch();

@@ -1,6 +1,7 @@
 // The text beside the canvas: the legend, and the list that says in words what the map shows.
 
 import { make, row, table } from './elements.js';
+import { floorButton } from './map_floor_forms.js';
 import { LINES, SYMBOLS, drawEllipse, drawLine, drawSymbol, prepare } from './map_symbols.js';
 import { link } from './router.js';
 
@@ -11,8 +12,8 @@ const SWATCH = [32, 18];
 export const coordinates = ({ x, y }) => `x ${x.toFixed(1)} m, y ${y.toFixed(1)} m`;
 
 /** Return the keys of the legend's entries that a scene needs. */
-export function stylesOf({ robots, tasks, objects, locations, lines }) {
-  const styles = new Set([robots, tasks, objects, locations, lines].flat().map(({ style }) => style));
+export function stylesOf({ robots, tasks, objects, locations, areas, lines }) {
+  const styles = new Set([robots, tasks, objects, locations, areas, lines].flat().map(({ style }) => style));
   if (objects.some(({ ellipse }) => ellipse)) styles.add('ellipse');
   return styles;
 }
@@ -53,10 +54,14 @@ function section(title, headings, items, cells) {
   return make('div', [table(`${title} on the map`, headings, rows), more], '', { 'data-key': title });
 }
 
-export function sceneTables({ robots, tasks, objects, locations, lines }) {
+export function sceneTables({ robots, tasks, objects, locations, areas, lines }) {
   const cells = (mark) => [link(mark.kind, mark.id), coordinates(mark), describe(mark)];
   const tables = [
     section('Robots', ['Robot', 'Position', 'State'], robots, cells),
+    section('Routes', ['Robot', 'Route', 'Held floor ends'], robots.filter(({ way }) => way), ({ id, way, ...mark }) => (
+      [id, [way.text || way.state.replace('_', ' '), way.seconds > 0 && ` (${way.seconds} s)`, ' ', floorButton({ id, way, ...mark })], way.place])),
+    section('Closed areas', ['Closed', 'From, to in m', 'Reason'], areas, (mark) => (
+      [mark.id, mark.corners.map((each) => each.toFixed(1)).join(', '), [mark.note, ' ', floorButton(mark)]])),
     section('Tasks', ['Task', 'Position', 'State'], tasks, cells),
     section('Objects', ['Object', 'Position', 'Label'], objects, cells),
     section('Locations', ['Location', 'Position', 'Kind'], locations, (mark) => [mark.id, coordinates(mark), mark.note]),

@@ -16,8 +16,9 @@ const NOTES_MAX = 15;
 // With more open tasks in view than this, their names would only be noise.
 const OPEN_NAMES_MAX = 6;
 const LINE_PX = 15;
-const TEXT_MAX = 28;
-const LABEL_ORDER = ['troubled', 'stale', 'held', 'working', 'idle', 'decided', 'undecided', 'taken', 'charger', 'location', 'open'];
+const TEXT_MAX = 36;
+const LABEL_ORDER = ['adrift', 'manual', 'troubled', 'stale', 'held', 'working', 'idle', 'closed',
+  'decided', 'undecided', 'taken', 'charger', 'location', 'open'];
 
 function paintGrid(pen, theme, view) {
   const step = view.roundLength(GRID_PX) * view.scale;
@@ -122,7 +123,8 @@ export function paint(pen, theme, view, scene, { showsLinks, emphasized, covered
   const [tasks, objects, robots] = [scene.tasks, scene.objects, scene.robots].map(visible);
   const open = tasks.filter(({ mark }) => mark.style === 'open');
   const drawn = thinned(open);
-  const items = [...visible(scene.locations), ...drawn, ...tasks.filter(({ mark }) => mark.style !== 'open'), ...objects, ...robots];
+  const items = [...visible(scene.locations), ...visible(scene.areas), ...drawn,
+    ...tasks.filter(({ mark }) => mark.style !== 'open'), ...objects, ...robots];
   const size = items.length * CROWDED_AREA > view.width * view.height ? 0.65 : 1;
   for (const item of items) item.radius = size * (SYMBOLS[item.mark.style].radius + (item.mark.yaw == null ? 0 : 5));
   const links = showsLinks ? scene.lines.filter(({ ends }) => ends) : [];
@@ -131,8 +133,8 @@ export function paint(pen, theme, view, scene, { showsLinks, emphasized, covered
   const drawnLinks = links.length > LINKS_MAX ? links.filter(matters) : links;
 
   for (const item of objects) paintObjectDetails(pen, theme, view, item);
-  for (const { style, points } of [...drawnLinks, ...scene.lines.filter(({ ends }) => !ends)]) {
-    drawLine(pen, theme, style, points.map((point) => view.toScreen(...point)));
+  for (const { style, points, width } of [...drawnLinks, ...scene.lines.filter(({ ends }) => !ends)]) {
+    drawLine(pen, theme, style, points.map((point) => view.toScreen(...point)), width && width * view.scale);
   }
   for (const { mark, at, radius } of items) {
     drawSymbol(pen, theme, mark.style, at, size, mark.yaw);

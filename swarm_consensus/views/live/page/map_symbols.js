@@ -28,6 +28,9 @@ export const SYMBOLS = {
   troubled: { title: 'Robot with a problem', radius: 11, color: 'warn', filled: true, sign: '!' },
   held: { title: 'Robot told to stop', radius: 11, color: 'bad', filled: true, sign: '‖' },
   stale: { title: 'Last known position', radius: 11, color: 'faint', dash: [3, 3], sign: '?' },
+  adrift: { title: 'Lost robot', radius: 11, color: 'bad', dash: [3, 3], sign: '×' },
+  manual: { title: 'Robot driven by hand', radius: 11, color: 'map-object', filled: true, sign: 'M' },
+  closed: { title: 'Closed floor', radius: 7, color: 'bad', square: true, filled: true, sign: '×' },
   taken: { title: 'Assigned task', radius: 10, color: 'blue', diamond: true, filled: true },
   open: { title: 'Open task', radius: 7, color: 'faint', diamond: true },
   location: { title: 'Location', radius: 4, color: 'ink', square: true },
@@ -38,6 +41,13 @@ export const SYMBOLS = {
 
 export const LINES = {
   plan: { title: 'Planned route', color: 'blue', width: 3 },
+  agreed: { title: 'Route in the log', color: 'blue', width: 1.5 },
+  holds: { title: 'Held floor', color: 'blue', width: 12, alpha: 0.25 },
+  blocks: { title: 'Floor of a lost robot, or in conflict', color: 'bad', width: 12, alpha: 0.3 },
+  waits: { title: 'Waits for', color: 'warn', width: 2, dash: [6, 3], arrow: true },
+  barrier: { title: 'Edge of closed floor', color: 'bad', width: 2.5, dash: [8, 4] },
+  outdated: { title: 'Held floor, may be out of date', color: 'faint', width: 12, alpha: 0.2 },
+  former: { title: 'Route or closed floor, may be out of date', color: 'faint', width: 1.5, dash: [2, 3] },
   straight: { title: 'Straight line to the task', color: 'blue', width: 1.5, dash: [7, 5] },
   transport: { title: 'Transport, from pickup to destination', color: 'faint', width: 1.5, dash: [1, 4] },
   good: { title: 'Good link', color: 'good', width: 1 },
@@ -78,15 +88,24 @@ export function drawSymbol(pen, theme, style, [x, y], size, yaw = null) {
   if (sign) drawSign(pen, theme, sign, [x, y], theme[filled ? 'card' : color]);
 }
 
-export function drawLine(pen, theme, style, points) {
-  const { color, width, dash = [], sign } = LINES[style];
+/** Draw a line; a band of floor has its own `width` in pixels. */
+export function drawLine(pen, theme, style, points, width = LINES[style].width) {
+  const { color, dash = [], sign, alpha = 1, arrow } = LINES[style];
+  const middle = [0, 1].map((axis) => (points[0][axis] + points[1][axis]) / 2);
   pen.beginPath();
   for (const point of points) pen.lineTo(...point);
-  Object.assign(pen, { strokeStyle: theme[color], lineWidth: width });
+  Object.assign(pen, { strokeStyle: theme[color], lineWidth: width, globalAlpha: alpha, lineCap: alpha < 1 ? 'round' : 'butt' });
   pen.setLineDash(dash);
   pen.stroke();
+  Object.assign(pen, { globalAlpha: 1, lineCap: 'butt' });
+  if (arrow) {
+    const angle = Math.atan2(points[1][1] - points[0][1], points[1][0] - points[0][0]);
+    pen.beginPath();
+    for (const turn of [0, 2.4, -2.4]) pen.lineTo(middle[0] + 8 * Math.cos(angle + turn), middle[1] + 8 * Math.sin(angle + turn));
+    pen.fillStyle = theme[color];
+    pen.fill();
+  }
   if (!sign) return;
-  const middle = [0, 1].map((axis) => (points[0][axis] + points[1][axis]) / 2);
   pen.fillStyle = theme.card;
   pen.fillRect(middle[0] - 6, middle[1] - 6, 12, 12);
   drawSign(pen, theme, sign, middle, theme[color]);

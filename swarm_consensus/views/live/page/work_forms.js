@@ -6,7 +6,7 @@ import { open } from './router.js';
 import { collection } from './store.js';
 
 // crypto.randomUUID is missing on a page without TLS.
-const randomHex = (bytes) => [...crypto.getRandomValues(new Uint8Array(bytes))]
+export const randomHex = (bytes) => [...crypto.getRandomValues(new Uint8Array(bytes))]
   .map((byte) => byte.toString(16).padStart(2, '0')).join('');
 
 export function field(label, name, attributes = {}) {
@@ -72,6 +72,35 @@ export function actionForm({ path, title, fields, submit: [text, className], mor
   return { element: form, offer: (shown) => { controls.hidden = !shown; }, close };
 }
 
+/** Show an `actionForm` in a dialog, which closes once the swarm has applied the request. */
+export function formDialog(title, { onDone, ...settings }) {
+  const form = actionForm({
+    done: 'Done.',
+    ...settings,
+    more: button(settings.dismiss ?? 'Cancel', () => dialog.close()),
+    onDone(request) {
+      dialog.close();
+      onDone?.(request);
+    },
+  });
+  const dialog = make('dialog', [make('h2', title), form.element], 'work-dialog', { 'aria-label': title });
+  dialog.onclose = () => {
+    form.close();
+    dialog.remove();
+  };
+  dialog.onkeydown = (event) => {
+    if (event.key !== 'Escape') return;
+    event.preventDefault();
+    dialog.close();
+  };
+  document.querySelector('.work-dialog')?.close();
+  form.offer(true);
+  document.body.append(dialog);
+  // A modal dialog would make the stop button unreachable.
+  dialog.show();
+  dialog.querySelector('input').select();
+}
+
 /** Return the place in a text: [x, y] for "3, 4", or else the name of a location. */
 function placeOf(text) {
   const numbers = text.split(',').map((each) => (each.trim() ? Number(each) : NaN));
@@ -94,7 +123,7 @@ export function addTaskAt({ x, y, object, location } = {}) {
     const from = Array.isArray(at) ? { x: at[0], y: at[1] } : { location: at };
     return values.to.trim() ? { ...from, to: values.to.trim() } : from;
   };
-  const form = actionForm({
+  formDialog('Add a task', {
     path: '/api/task/add',
     fields: [
       field('Name', 'task', { required: true, value: `task_${randomHex(3)}` }),
@@ -105,35 +134,15 @@ export function addTaskAt({ x, y, object, location } = {}) {
       field('Required capabilities, separated by commas (optional)', 'capabilities'),
     ],
     submit: ['Add task', 'primary'],
-    more: button('Close', () => dialog.close()),
+    dismiss: 'Close',
     body: (values) => ({
       task: values.task,
       ...(object ? { object } : places(values)),
       work: Number(values.work),
       capabilities: values.capabilities.split(',').map((name) => name.trim()).filter(Boolean),
     }),
-    done: 'The task is added.',
-    onDone({ task }) {
-      dialog.close();
-      open('task', task);
-    },
+    onDone: ({ task }) => open('task', task),
   });
-  const dialog = make('dialog', [make('h2', 'Add a task'), form.element], 'work-dialog', { 'aria-label': 'Add a task' });
-  dialog.onclose = () => {
-    form.close();
-    dialog.remove();
-  };
-  dialog.onkeydown = (event) => {
-    if (event.key !== 'Escape') return;
-    event.preventDefault();
-    dialog.close();
-  };
-  document.querySelector('.work-dialog')?.close();
-  form.offer(true);
-  document.body.append(dialog);
-  // A modal dialog would make the stop button unreachable.
-  dialog.show();
-  dialog.querySelector('input').select();
 }
 
 export const addTaskButton = () => button('Add a task', () => addTaskAt(), 'primary');

@@ -1,0 +1,59 @@
+// The buttons and dialogs that close and reopen an area, and clear a lost robot.
+
+import { mayChange } from './api.js';
+import { button, make } from './elements.js';
+import { collection } from './store.js';
+import { field, formDialog, randomHex } from './work_forms.js';
+
+const CORNERS = ['From x in m', 'From y in m', 'To x in m', 'To y in m'];
+
+function may(right) {
+  const summary = collection('right_of_way').get('');
+  return Boolean(summary) && mayChange() && !summary.denied.includes(right);
+}
+
+function closeArea({ x, y }) {
+  const corner = (value, at) => field(CORNERS[at], `c${at}`, { type: 'number', step: 'any', required: true, value: value.toFixed(1) });
+  formDialog('Close an area', {
+    path: '/api/area/close',
+    fields: [
+      field('Name', 'area', { required: true, value: `area_${randomHex(2)}` }),
+      make('div', [x - 1, y - 1, x + 1, y + 1].map(corner), 'work-pair'),
+      field('Reason (optional)', 'why'),
+      make('p', 'Robots may still drive on floor that they hold. Stop them before people enter.', 'notice warn'),
+    ],
+    submit: ['Close the area', 'primary'],
+    body: (values) => ({ area: values.area, why: values.why, corners: CORNERS.map((_, at) => Number(values[`c${at}`])) }),
+  });
+}
+
+const confirmation = (text) => make('label', [make('input', '', '', { type: 'checkbox', required: true }), ` ${text}`]);
+
+const reopenArea = ({ id, note }) => formDialog(`Reopen ${id}`, {
+  path: '/api/area/reopen',
+  fields: [note && make('p', `Closed because of: ${note}`), confirmation('Robots may drive there again.')],
+  submit: ['Reopen the area', 'primary'],
+  body: () => ({ area: id }),
+});
+
+const clearRobot = ({ id, way }) => formDialog(`Clear ${id}`, {
+  path: '/api/robot/clear',
+  fields: [
+    make('p', `Other robots will drive on the floor that ${id} holds, which ends ${way.place}.`, 'notice warn'),
+    confirmation(`I have seen that ${id} is switched off and no longer there.`),
+  ],
+  submit: ['Clear the robot', 'primary'],
+  body: () => ({ robot: id, removed: true }),
+});
+
+/** Return the button for a mark or an {x, y}, or null if the user can change nothing there. */
+export function floorButton(mark, onClick = null) {
+  const [text, right, show] = {
+    area: [`Reopen ${mark.id}`, 'close_area', reopenArea],
+    robot: mark.way?.state === 'lost' ? [`Clear ${mark.id}`, 'clear_robot', clearRobot] : [],
+  }[mark.kind] ?? ['Close an area here', 'close_area', closeArea];
+  return text && may(right) ? button(text, () => {
+    onClick?.();
+    show(mark);
+  }) : null;
+}
