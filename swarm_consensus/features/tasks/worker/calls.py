@@ -113,6 +113,8 @@ class ActionCall(WorkCall):
 
     def _answered(self, future: Any) -> None:
         self._accepted = future.result().accepted
+        if self._client.destroyed:
+            return
         if not self._accepted:
             self._end(CallEnd.REJECTED, '')
             return

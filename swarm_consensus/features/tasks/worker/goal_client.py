@@ -20,6 +20,8 @@ class GoalClient:
 
     def __init__(self, node: Node, kind: Any, name: str, group: CallbackGroup) -> None:
         self._node, self._types = node, kind.Impl
+        # The callback of a response may still run after `destroy`.
+        self.destroyed = False
         prefix = f'{node.resolve_topic_name(name)}/_action'
         self._send, self._result, self._cancel = self._clients = [
             node.create_client(service, f'{prefix}/{part}', callback_group=group)
@@ -61,6 +63,7 @@ class GoalClient:
 
     def destroy(self) -> None:
         """Destroy the clients and the subscription."""
+        self.destroyed = True
         self._node._subscriptions.append(self._feedback)
         self._node.destroy_subscription(self._feedback)
         for client in self._clients:

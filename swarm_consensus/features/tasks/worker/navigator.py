@@ -156,12 +156,14 @@ class Navigator:
         self._polls[-1].add_done_callback(self._on_state)
 
     def _on_state(self, future: Any) -> None:
+        if self._client.destroyed:
+            return
         self._active = future.result().current_state.id == State.PRIMARY_STATE_ACTIVE
         self._silent_polls = 0
         self._observe()
 
     def _take_feedback(self) -> None:
-        if (message := self._client.take_feedback()) is None:
+        if self._client.destroyed or (message := self._client.take_feedback()) is None:
             return
         self._silent_polls = 0
         for goal, call in self._calls.items():

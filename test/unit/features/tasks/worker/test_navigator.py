@@ -16,6 +16,7 @@ class Nav2:
         self.now_s, self.listed, self.state = 100.0, True, State.PRIMARY_STATE_ACTIVE
         self.feedback = None
         self.action = Mock(server_is_ready=lambda: self.listed, take_feedback=lambda: self.feedback)
+        self.action.destroyed = False
         self.service = Mock(service_is_ready=lambda: self.listed, call_async=self._get_state)
         monkeypatch.setattr(calls, 'time', SimpleNamespace(monotonic=lambda: self.now_s))
         monkeypatch.setattr(navigator, 'GoalClient', lambda *_: self.action)
@@ -69,3 +70,12 @@ def test_navigator_that_shuts_down_never_counts_as_available(nav2):
     # Its successor has no lifecycle.
     nav2.listed, nav2.service.service_is_ready = True, lambda: False
     assert nav2.refusals(10) == [None]
+
+
+def test_response_that_arrives_after_destroy_is_ignored(nav2):
+    answer, nav2.state = Mock(), None
+    nav2.service.call_async = lambda request: answer
+    nav2.navigator.look()
+    nav2.action.destroyed, nav2.action.server_is_ready = True, None
+    answer.add_done_callback.call_args.args[0](answer)
+    assert nav2.navigator.driver.available
