@@ -27,6 +27,7 @@ EXECUTABLES = (
     'inference_node',
     'agent_node',
     'nav_worker',
+    'route_driver',
     'sim_node',
     'gazebo_node',
     'swarm',

@@ -1,4 +1,9 @@
-"""Driving helper for the example missions, based on the Nav2 action."""
+"""
+Driving helper for the example missions.
+
+Their activity `drive` is a NavigateToPose action:
+`navigate_on_route` with `site.right_of_way`, and Nav2's `navigate_to_pose` without it.
+"""
 
 from __future__ import annotations
 

@@ -4,11 +4,12 @@ Example mission: gather robots around a point and keep them there.
     swarm up FILE            # with, for all robots, and `worker: nav2`:
         consensus:
           missions: ['swarm_consensus.examples.patterns.gather:gather']
-          activities: ['drive=action:navigate_to_pose:nav2_msgs/action/NavigateToPose']
+          activities: ['drive=action:navigate_on_route:nav2_msgs/action/NavigateToPose']
     swarm missions begin meeting gather '{"at": [5, 5], "robots": 3, "radius": 1}' --robot robot_1
     swarm missions signal meeting dismiss --robot robot_2
 
 If a robot is lost on its way or while it waits, another one takes its place.
+Without `site.right_of_way`, write `navigate_to_pose` for `navigate_on_route`.
 """
 
 from __future__ import annotations

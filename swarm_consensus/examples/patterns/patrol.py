@@ -5,12 +5,13 @@ Example mission: patrol a route, and relieve the robot before its battery runs o
         consensus:
           missions: ['swarm_consensus.examples.patterns.patrol:patrol']
           activities:
-            - 'drive=action:navigate_to_pose:nav2_msgs/action/NavigateToPose'
+            - 'drive=action:navigate_on_route:nav2_msgs/action/NavigateToPose'
             - 'my_robots.battery:charge_left'       # yours: returns 0 to 1
             - 'my_robots.battery:recharge'          # yours: drives to the dock and charges
     swarm missions begin night patrol '{"route": [[0, 0], [20, 0]], "legs": 500}' --robot robot_1
 
 A robot leaves to charge only after its replacement has arrived.
+Without `site.right_of_way`, write `navigate_to_pose` for `navigate_on_route`.
 """
 
 from __future__ import annotations

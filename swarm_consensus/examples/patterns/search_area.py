@@ -5,11 +5,12 @@ Example mission: search an area with all available robots.
         consensus:
           missions: ['swarm_consensus.examples.patterns.search_area:search']
           activities:
-            - 'drive=action:navigate_to_pose:nav2_msgs/action/NavigateToPose'
+            - 'drive=action:navigate_on_route:nav2_msgs/action/NavigateToPose'
             - 'my_robots.camera:look'       # yours: returns a list of what the robot sees
     swarm missions begin hall search '{"x": [0, 20], "y": [0, 10], "width": 2}' --robot robot_1
 
 Each robot takes a lane. If a robot is lost, another one continues from its position.
+Without `site.right_of_way`, write `navigate_to_pose` for `navigate_on_route`.
 """
 
 from __future__ import annotations

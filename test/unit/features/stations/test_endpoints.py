@@ -35,6 +35,7 @@ def test_every_ros_name_declares_station_access():
 def test_actuation_and_inter_robot_topics_are_not_exposed_to_stations():
     offered = {each.action or each.key for each in endpoints([], {}).values()}
     local = {'cmd_vel', 'cmd_vel_in', 'navigate_to_pose', 'report_task', 'stop_button', 'tf'}
+    local |= {'navigate_on_route', 'route_goal_pose', 'follow_path', 'park', 'keep_place'}
     assert not offered & (local | {name.key for name in NAMES if name.shared})
 
 
