@@ -185,6 +185,8 @@ topics:
   #route_goal_pose: route_goal_pose
   # Topic. The pose uncertainty.
   #amcl_pose: amcl_pose
+  # Topic. Nav2's map, to compare with the site.
+  #map: map
   # Topic. Whether the worker keeps the robot in place.
   #keep_place: keep_place
   # Topic. Why the robot stands.

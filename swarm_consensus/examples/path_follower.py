@@ -35,9 +35,8 @@ async def drive(robot: str, at: Point, goal: Point) -> bool:
         async def watch() -> None:
             nonlocal held
             async for newest in swarm.routes.held_paths():
-                if (text := newest.waiting or newest.reason) and text != (
-                    held.waiting or held.reason
-                ):
+                text = newest.waiting or newest.reason
+                if text not in ('', held.waiting, held.reason):
                     print(text, flush=True)
                 held = newest
 

@@ -36,7 +36,7 @@ COMPOSED = {'swarm.lock', 'swarm.election', 'swarm.log.consume', 'shared.consume
 ELSEWHERE = {'swarm.tasks.serve', 'swarm.tasks.resolve', 'swarm.keys.commit'}
 # These need a site.
 ELSEWHERE |= {'swarm.routes.close', 'swarm.routes.reopen', 'swarm.routes.clear'}
-ELSEWHERE |= {'swarm.routes.set_manual'}
+ELSEWHERE |= {f'swarm.routes.{x}' for x in ('set_manual', 'report_pose', 'set_goal', 'held_paths')}
 
 
 def changes(swarm, leases=(0, 0), steps=''):

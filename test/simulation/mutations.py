@@ -144,7 +144,7 @@ def heartbeat_commits_what_may_not_match(patch: pytest.MonkeyPatch) -> None:
     """Let a follower adopt the leader's commit index even if their logs do not match."""
 
     def follow_commit(follower: LogFollower) -> None:
-        index = min(follower._leader_commit, follower._log.last_index)
+        index = min(follower.leader_commit, follower._log.last_index)
         if index > follower._log.commit:
             follower._state.commit_to(index)
 

@@ -24,7 +24,7 @@ class LogFollower:
     This robot's progress in following the current leader.
 
     :ivar matched: index up to which the log is known to match the leader's.
-    :ivar _leader_commit: commit index reported by the current leader.
+    :ivar leader_commit: commit index reported by the current leader.
     :ivar _ack: an acknowledgement of `matched` is due.
     :ivar _pong: heartbeat round to answer; 0 if there is none.
     :ivar _unacked: appends since the last acknowledgement.
@@ -40,13 +40,13 @@ class LogFollower:
 
     def on_role_ending(self) -> None:
         """Forget the leader's progress and the responses that are due."""
-        self.matched = self._leader_commit = self._pong = self._gap_at = 0
+        self.matched = self.leader_commit = self._pong = self._gap_at = 0
         self._ack = False
 
     @property
     def confirmed(self) -> int:
         """Last matching index that the current leader has reported as committed."""
-        return min(self._leader_commit, self.matched)
+        return min(self.leader_commit, self.matched)
 
     def flush(self) -> None:
         """Send the leader one response for everything received."""
@@ -166,8 +166,8 @@ class LogFollower:
             self._ack = True
         if index > self.matched:
             self.matched = index
-        if message.commit > self._leader_commit:
-            self._leader_commit = message.commit
+        if message.commit > self.leader_commit:
+            self.leader_commit = message.commit
         self._follow_commit()
 
     def _merge_memberships(self, first: int, memberships: dict[int, Membership]) -> None:
@@ -193,15 +193,15 @@ class LogFollower:
     def reach(self, index: int) -> None:
         """Commit up to `index`, which is known to match the leader's log, and acknowledge it."""
         self.matched = max(self.matched, index, self._log.commit)
-        self._leader_commit = max(self._leader_commit, index)
+        self.leader_commit = max(self.leader_commit, index)
         self._follow_commit()
         self._ack = True
 
     def _follow_commit(self) -> None:
         """Advance the commit index to the leader's, as far as the logs are known to match."""
         commit = self._log.commit
-        if self._leader_commit > commit and self.matched > commit:
-            self._state.commit_to(min(self._leader_commit, self.matched))
+        if self.leader_commit > commit and self.matched > commit:
+            self._state.commit_to(min(self.leader_commit, self.matched))
 
     def on_heartbeat(self, message: Heartbeat) -> None:
         """Adopt the leader's commit index and schedule a response."""
@@ -217,6 +217,6 @@ class LogFollower:
         if message.round > self._pong:
             self._pong = message.round
             state.dirty = True
-        if message.commit > self._leader_commit:
-            self._leader_commit = message.commit
+        if message.commit > self.leader_commit:
+            self.leader_commit = message.commit
             self._follow_commit()

@@ -456,6 +456,11 @@ class Raft:
         return self._state.log.commit
 
     @property
+    def leader_commit(self) -> int:
+        """Highest commit index heard of; this robot's log may not have reached it."""
+        return max(self.commit_index, self._follower.leader_commit)
+
+    @property
     def last_index(self) -> int:
         """Index of the last log entry; 0 if there is none."""
         return self._state.log.last_index

@@ -165,7 +165,11 @@ class RouteMethods(ClientMethods):
 
         Drive along `points`, and stand still if there are none. That is also the case while
         consensus_node is silent, so a value comes at least every 2 s.
+
+        :raises ValueError: the client has several robots.
         """
+        if self._connection.robots.several:
+            raise ValueError('held paths need a client for a single robot')
         return self._connection.stream(self._watch_paths, newest_only=True)
 
     def _watch_paths(self, push: Callable[[HeldPath], None], group: CallbackGroup) -> Watch:

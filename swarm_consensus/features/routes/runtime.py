@@ -73,6 +73,8 @@ class RouteFeature(Feature):
         self._pose_ns = self._repeat_ns = self._resume_ns = 0
         # When this robot's copy of the log was last known to be current.
         self._current_ns = core.now_ns
+        # A commit index of the leader that is not applied yet, and when it was heard.
+        self._awaited: tuple[int, int] | None = None
         # The view of the agent's last step; None if it has had an input since.
         self._seen: RouteView | None = None
         self._search: PlanWanted | None = None
@@ -148,6 +150,10 @@ class RouteFeature(Feature):
         if self._settings.right_of_way:
             closed_off = self._held is not None and self._held.reason == NoRouteReason.CLOSED.value
             yield from self._monitor.findings(self.view, self.refusal(), closed_off, now_ns)
+            # A person may drive a robot off the map.
+            fresh = now_ns < self._pose_ns + POSE_NS
+            manual = self._core.config.robot in self.view.manual
+            yield from self._monitor.fitness(self._pose if fresh and not manual else None, now_ns)
 
     def needs_time(self) -> bool:
         """Return whether a route's estimates or a closure's end depend on committed time."""
@@ -209,8 +215,11 @@ class RouteFeature(Feature):
             self._resume_ns = now_ns + RESUME_NS
         # Tested before the update, since a process that was stalled still believes in its quorum.
         cut_off = now_ns - self._current_ns > CURRENT_NS
-        if core.raft.has_quorum and not core.log_held():
-            self._current_ns = now_ns
+        heard = (core.raft.leader_commit, now_ns) if core.raft.has_quorum else None
+        for mark in (self._awaited, heard):
+            if mark and core.state.index >= mark[0]:
+                self._current_ns, self._awaited = mark[1], None
+        self._awaited = self._awaited or heard
         age, leeway = float((now_ns - self._current_ns) // SECOND), self._settings.margin / 2
         held = messages.HeldPath(self._goal.number, leeway=leeway, age=age, stopped=stopped)
         if refusal := self.refusal():

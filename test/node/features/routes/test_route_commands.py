@@ -15,18 +15,13 @@ from swarm_consensus.client import SwarmClient
 from swarm_consensus.core.processes.domains import reserve_domain_id
 
 ROBOT = ('--robot', 'robot_1', '--timeout', str(WAIT_S))
-# A real robot has no source of poses. This one sends them until it has claimed floor.
-POSES = """
-from swarm_consensus.features.routes import messages, runtime
-step = runtime.RouteFeature.step
-def with_pose(self, ticked, now_ns, outputs):
-    if not self.view.version:
-        self.handle(messages.RoutePose((2.5, 2.0)), now_ns, outputs)
-    elif self._agent:
-        self._agent = self._pose = None
-    step(self, ticked, now_ns, outputs)
-runtime.RouteFeature.step = with_pose
-"""
+
+
+async def claim_floor():
+    async with SwarmClient.connect('robot_1', timeout=WAIT_S) as client, asyncio.timeout(WAIT_S):
+        while not (await client.routes.list()).routes:
+            await client.routes.report_pose(2.5, 2.0)
+            await asyncio.sleep(0.1)
 
 
 async def close_twice_when_lost():
@@ -44,10 +39,12 @@ async def close_twice_when_lost():
 def test_operator_closes_reopens_and_clears(processes, tmp_path, repository, monkeypatch):
     fleet, floor = Fleet(processes, tmp_path), repository / 'worlds' / 'two_rooms' / 'map.yaml'
     site = f'site: {{map: {floor}, right_of_way: true, locations: {{west: [2.5, 2]}}}}\n'
+    site += 'route_driver: {enabled: false}\n'
     network = f'link: private, domain_id: {os.environ["ROS_DOMAIN_ID"]}'
     fleet.write(1, site + write_keys_section(tmp_path, 'ward', ['robot_1']), network)
-    fleet.start(1, patch=POSES)
+    fleet.start(1)
     fleet.wait()
+    asyncio.run(claim_floor())
     with reserve_domain_id() as domain:
         command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'station', str(fleet.file)]
         station = processes.start(
@@ -63,12 +60,17 @@ def test_operator_closes_reopens_and_clears(processes, tmp_path, repository, mon
         assert area.startswith('spill') and area.endswith('(5.0, -2.0) to (6.0, 1.0); oil')
         assert swarm('routes', 'reopen', 'spill', *ROBOT)[0] == 0
 
+        assert 'no such robot' in swarm('routes', 'manual', 'robot_9', *ROBOT)[2]
+        assert swarm('routes', 'manual', 'robot_1', *ROBOT)[0] == 0
+        assert 'position unknown; all robots wait' in swarm('routes', *ROBOT)[1]
+        assert 'position is unknown' in swarm('routes', 'auto', 'robot_1', *ROBOT)[2]
+
         assert '--yes' in swarm('routes', 'clear', 'robot_1', *ROBOT)[2]
         monkeypatch.setattr(sys.stdin, 'isatty', lambda: True)
         for answer, code in (('no\n', 2), ('yes\n', 0)):
             monkeypatch.setattr(sys.stdin, 'readline', lambda answer=answer: answer)
             assert swarm('routes', 'clear', 'robot_1', *ROBOT)[0] == code
-        assert swarm('routes', *ROBOT)[1].startswith('No robot holds floor. Real robots do not')
+        assert swarm('routes', *ROBOT)[1] == 'No robot holds floor.\n'
         # Audit records are written in the background.
         records, deadline = [], time.monotonic() + WAIT_S
         while all('station' in each for each in records) and time.monotonic() < deadline:

@@ -139,7 +139,7 @@ def leader_counts_itself_before_sync(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def heartbeat_commits_what_may_not_match(monkeypatch: pytest.MonkeyPatch) -> None:
     def follow_commit(follower: LogFollower) -> None:
-        index = min(follower._leader_commit, follower._log.last_index)
+        index = min(follower.leader_commit, follower._log.last_index)
         if index > follower._log.commit:
             follower._state.commit_to(index)
 

@@ -36,6 +36,7 @@ def put(key, value=b''):
         ('stop', {}, 'stop_robots:'),
         ('stop', {'stop': False}, 'read_status:'),
         ('clear_robot', {'robot': 'r1'}, 'clear_robot:'),
+        ('set_manual', {'robot': 'r1'}, 'drive_by_hand:'),
         ('release_stop', {}, 'release_stop:'),
         ('release_stop', {'alone': True}, 'release_alone:'),
         ('add_task_with_data', {'task': Task(task='sweep/1')}, 'add_task:sweep/1'),

@@ -1,0 +1,129 @@
+"""The topics of a driver, through the Python client and its example, against real robots."""
+
+import asyncio
+from contextlib import aclosing
+from itertools import product
+import math
+import sys
+
+import pytest
+from swarm_testing.doctor_fleet import Fleet
+from swarm_testing.node_probe import NodeProbe
+from swarm_testing.patience import WAIT_S
+from swarm_testing.released import THIRD_RELEASE, sources_of
+
+from swarm_consensus import msg
+from swarm_consensus.client import HeldPath, RoutePhase, SwarmClient
+from swarm_consensus.features.routes import wire
+
+AT, GOAL = (2.5, 2.0), (3.5, 3.0)
+ODD = math.nan, math.inf, -1e300, 1e6, -1.0, 0.0
+
+
+def fleet_of(robots, processes, tmp_path, repository):
+    fleet, floor = Fleet(processes, tmp_path), repository / 'worlds' / 'two_rooms' / 'map.yaml'
+    site = f'site: {{map: {floor}, right_of_way: true}}\nroute_driver: {{enabled: false}}\n'
+    fleet.write(robots, site, 'link: shared')
+    return fleet
+
+
+async def until(client, holds):
+    """Report a robot at rest until its held path meets a condition, and return that path."""
+
+    async def report():
+        while True:
+            await client.routes.report_pose(*AT)
+            await asyncio.sleep(0.1)
+
+    async with asyncio.timeout(WAIT_S), asyncio.TaskGroup() as tasks:
+        reporter = tasks.create_task(report())
+        async with aclosing(client.routes.held_paths()) as paths:
+            async for held in paths:
+                if holds(held):
+                    reporter.cancel()
+                    return held
+
+
+def run_example(processes):
+    command = [sys.executable, '-m', 'swarm_consensus.examples.path_follower', 'robot_1']
+    example = processes.start([*command, '--at', *map(str, AT), '--goal', *map(str, GOAL)], 'drive')
+    assert example.wait() == 0 and 'arrived at (3.' in example.output
+
+
+def send_invalid_values():
+    with NodeProbe('/robot_1') as probe:
+        node, goals = probe.node, []
+        node.create_subscription(msg.HeldPath, 'held_path', lambda x: goals.append(x.goal), 10)
+        pose = node.create_publisher(msg.RoutePose, 'route_pose', 1000)
+        goal = node.create_publisher(msg.RouteGoal, 'route_goal', 1000)
+        probe.wait_for(lambda: pose.get_subscription_count() and goal.get_subscription_count())
+        for field, value in product(('x', 'y', 'yaw', 'uncertainty', 'age', 'work', 'speed'), ODD):
+            for publisher in (pose, goal):
+                message = publisher.msg_type()
+                if hasattr(message, field):
+                    setattr(message, field, value)
+                    publisher.publish(message)
+                    probe.turn(0.005)
+        last = msg.RouteGoal(number=2**64 - 1, x=math.nan)
+        probe.wait_for(lambda: last.number in goals or goal.publish(last))
+
+
+def test_a_driver_survives_invalid_values_and_restarts(processes, tmp_path, repository):
+    fleet = fleet_of(1, processes, tmp_path, repository)
+    fleet.start(1)
+    fleet.wait()
+    send_invalid_values()
+
+    async def drive():
+        async with SwarmClient.connect('robot_1', timeout=WAIT_S) as client:
+            await until(client, lambda held: held.phase is RoutePhase.UNREACHABLE)
+            with pytest.raises(ValueError, match='invalid pose'):
+                await client.routes.report_pose(math.nan, 0)
+            number = await client.routes.set_goal(GOAL)
+
+            def drives(held):
+                return held.goal == number and held.points and held.remaining
+
+            await until(client, drives)
+            fleet.nodes['robot_1/consensus_node'].kill()
+            assert not (await until(client, lambda held: 'sends no path' in held.reason)).points
+            fleet.start(1)
+            await until(client, drives)
+
+    asyncio.run(drive())
+    run_example(processes)
+
+
+def test_no_path_is_held_until_an_old_robot_is_updated(processes, tmp_path, repository):
+    fleet = fleet_of(2, processes, tmp_path, repository)
+    fleet.start(1)
+    fleet.start(2, environment=sources_of(THIRD_RELEASE, repository, tmp_path / 'old'))
+    fleet.wait()
+    fleet.put()
+
+    async def wait_for_update():
+        async with SwarmClient.connect('robot_1', timeout=WAIT_S) as client:
+            number = await client.routes.set_goal(GOAL)
+            held = await until(client, lambda held: held.goal == number)
+            assert (held.phase, held.floor) == (None, ()) and 'need format' in held.reason
+            assert (
+                'need format' in (await client.routes.set_manual('robot_1', timeout=WAIT_S)).reason
+            )
+            fleet.nodes['robot_2/consensus_node'].kill()
+            fleet.start(2)
+            await until(client, lambda held: held.points)
+
+    asyncio.run(wait_for_update())
+    run_example(processes)
+
+
+@pytest.mark.parametrize('phase', [None, *RoutePhase])
+def test_a_held_path_keeps_its_values_in_a_message(phase):
+    points = (AT, GOAL) if phase is RoutePhase.DRIVING else ()
+    held = HeldPath(7, points, phase, ('r2',), 'why', (AT, GOAL), 0.25, 3.0, 1.0, True, 'door')
+    message = wire.path_message(held)
+    assert message.phase == getattr(message, 'INACTIVE' if phase is None else phase.name)
+    assert wire.path_of(message) == held
+    message.x[0] = math.nan
+    with pytest.raises(ValueError, match='finite'):
+        wire.path_of(message)
