@@ -227,6 +227,7 @@ def test_watches_miss_no_events_when_the_client_fails_over(swarm: SwarmProcesses
             assert (await client.cancel_mission('m0', timeout=WAIT_S)).done
             await until(lambda: len(tasks) == len(keys) == 4 and ('robot_1', False) in members)
             await until(lambda: missions['m0'][-1] is MissionStatus.CANCELLED)
+            await until(lambda: all(tasks[f'f{n}'][-1] is TaskStatus.CANCELLED for n in (1, 2, 3)))
             assert (await client.status()).robot in ('robot_2', 'robot_3')
             for each in following:
                 each.cancel()

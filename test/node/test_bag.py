@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
+import io
 import sys
 from typing import Any
 
@@ -26,10 +27,10 @@ def read(path: Any) -> dict[str, list[Any]]:
     return found
 
 
-def topics_in(path: Any) -> set[str]:
-    """Return the topics with messages in a file that may still be growing."""
-    with open(path, 'rb') as file:
-        return {channel.topic for _, channel, _ in make_reader(file).iter_messages()}
+def topics_in(path: Any, text: bytes = b'') -> set[str]:
+    """Return the topics with a message that contains `text`, in a file that may still grow."""
+    messages = make_reader(io.BytesIO(path.read_bytes())).iter_messages()
+    return {channel.topic for _, channel, message in messages if text in message.data}
 
 
 def robots_in(array: Any) -> int:
@@ -57,9 +58,21 @@ def test_recording_contains_decisions_beliefs_statuses_and_frames(processes, tmp
             return all(probe.published(robot, 'animal') for robot in swarm.names)
 
         probe.wait_for(decided)
+
+        def is_recorded(topic: str, text: bytes = b'') -> bool:
+            # The unfinished file is readable, as it must be after a kill or power loss.
+            probe.turn(0.2)
+            return {topic.format(robot) for robot in swarm.names} <= topics_in(path, text)
+
+        def beliefs_recorded() -> bool:
+            for robot in swarm.names:
+                probe.believe(robot, 'dog', probability=0.8)
+            return is_recorded('/{}/belief')
+
         # The recorder may have discovered the publishers later than the robots did.
-        for robot in swarm.names:
-            probe.keep_believing(robot, 'dog', listeners=3, repeats=5, probability=0.8)
+        probe.wait_for(lambda: path.stat().st_size)
+        probe.wait_for(beliefs_recorded)
+        probe.wait_for(lambda: is_recorded('/swarm/frames/control/to/{}'))
         probe.proposed(probe.propose('robot_2', 'goal', 'dock'))
         probe.wait_for_decision('goal')
         leader = probe.leader()
@@ -67,8 +80,8 @@ def test_recording_contains_decisions_beliefs_statuses_and_frames(processes, tmp
         probe.wait_for(lambda: drawn and robots_in(drawn[-1]) == 3)
         probe.forget(swarm.names)
         probe.wait_for(lambda: len(probe.statuses) == 3)
-        # The unfinished file is readable, as it must be after a kill or power loss.
-        probe.wait_for(lambda: '/robot_1/decision' in topics_in(path))
+        probe.wait_for(lambda: is_recorded('/{}/decision', b'dock'))
+        probe.wait_for(lambda: is_recorded('/{}/swarm_status'))
     assert recorder.interrupt() == 0
     assert 'messages on' in recorder.output
     found = read(path)

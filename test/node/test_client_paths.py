@@ -20,7 +20,6 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import SWARM
 from swarm_testing.seeds import BASE, TIMES
-from swarm_testing.swarm_processes import IN_CONTACT
 
 from fuzz.examples import examples
 from swarm_consensus.client import AsyncioSwarmClient, LoadResolution, Status, SwarmClient
@@ -64,7 +63,8 @@ def start_robot(processes: ProcessGroup, directory) -> Any:
         'storage_folder': str(directory),
     }
     robot = MissionRobots(processes, 1, parameters).start('robot_1')
-    robot.wait_for_output(IN_CONTACT)
+    # Transactions and tasks with data are refused until then.
+    robot.wait_for_output('all robots support format')
     return robot
 
 
@@ -163,6 +163,9 @@ def comparable(result: Any) -> Any:
         # The committed time of a mission's event may still be 0.
         if 'number' in result:
             result.pop('time', None)
+        # Committed time, which may be 0, or a log index.
+        if 'since' in result:
+            result['since'] = type(result['since'])
         return {k: bool(v) if k in VARYING else comparable(v) for k, v in result.items()}
     if isinstance(result, tuple):
         return tuple(map(comparable, result))

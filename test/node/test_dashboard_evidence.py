@@ -90,7 +90,7 @@ def test_opening_a_decision_shows_its_original_evidence(processes):
         probe.wait_for(lambda: answers(BELIEFS) == ['cat', 'cat', 'cat'])
         changed = dict.fromkeys(swarm.names, ('fox', 0.99))
         probe.wait_for(lambda: answers(changed) == ['cat', 'cat', 'fox'])
-        page.click('.evidence-answers tr[data-key=animal] a:text("beliefs")')
+        page.press('.evidence-answers tr[data-key=animal] a:text("beliefs")', 'Enter')
         probe.wait_for(
             lambda: answers(changed) and texts(page, '.evidence-said') == 3 * ['fox 99 %']
         )

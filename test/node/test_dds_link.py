@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 import re
+import select
 import signal
 import threading
 import time
@@ -129,16 +130,22 @@ def test_a_relay_that_dies_or_hangs_is_reported_and_replaced(join, monkeypatch):
 
 def test_urgent_frames_come_first_and_a_simulated_radio_applies(join):
     a, b = join('a'), join('b', reaches=lambda sender: sender != 'far')
-    deliver(a, frame('', b'first'), b)
-    time.sleep(0.3)
+    for kind in (TrafficClass.LOG, TrafficClass.BELIEF, TrafficClass.BULK):
+        # Each class has its own topic. Repetitions of the first frame arrive before the last one.
+        deliver(a, frame('', b'first', kind), b)
+        a.send([frame('', b'last', kind)])
+        until(lambda: b'last' in [each.batch for each in b.take(1000)])
+    a.send([frame('', b'forgotten')])
+    b.wait(WAIT_S)
     b.forget()
 
     a.send([frame('', b'bulk', TrafficClass.BULK), frame('', b'belief', TrafficClass.BELIEF)])
-    a.send([frame('', b'lost', sender='far'), frame('', b'log')])
+    a.send([frame('', b'log'), frame('', b'lost', sender='far')])
+    until(lambda: select.select(b._queues, (), (), 0)[0] == b._queues)
     b.wait(WAIT_S)
-    time.sleep(0.5)
-    b.wait(WAIT_S)
-    *arrived, lost = b.take(10)
+    arrived = b.take(10)
+    until(lambda: arrived.extend(b.take(10)) or len(arrived) >= 4)
+    lost = arrived.pop()
     assert [each.batch for each in arrived] == [b'log', b'belief', b'bulk']
     assert lost == FramesOutOfReach(1)
 

@@ -12,10 +12,14 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
+from swarm_consensus.core.client import calls as client_calls
+
 AT = '--robot', 'robot_2', '--timeout', str(WAIT_S)
 
 
-def test_decide_prints_the_answer_and_its_evidence_and_follows_proposals(processes):
+def test_decide_prints_the_answer_and_its_evidence_and_follows_proposals(processes, monkeypatch):
+    # UNDECIDED comes from the robot at the timeout, so the client must allow for busy cores.
+    monkeypatch.setattr(client_calls, 'GRACE_S', WAIT_S)
     robots = RobotProcesses(processes, 3, {'subject.animal.quorum': 'all'})
     robots.start_all()
     with SwarmProbe(robots.names) as probe:

@@ -157,9 +157,12 @@ def test_image_yields_a_belief_with_correct_log_likelihoods(processes, probe, mo
     assert belief.labels_hash == labels_hash(LABELS)
     assert belief.model_hash == hash_file(model)
     assert 0.0 < belief.latency <= time.time() - before
-    second = sensor.answer(image(solid(0, 0, 255)[..., ::-1], 'bgr8'))
+    # If the first image was sent more than once, late beliefs for it may still arrive.
+    blue = image(solid(0, 0, 255)[..., ::-1], 'bgr8')
+    probe.wait_for(lambda: sensor.answer(blue).header.stamp == blue.header.stamp)
+    second = sensor.beliefs[-1]
     assert int(np.argmax(second.log_likelihood)) == LABELS.index('blue')
-    assert second.sequence == belief.sequence + 1
+    assert [each.sequence for each in sensor.beliefs] == [*range(1, len(sensor.beliefs) + 1)]
 
 
 def test_compressed_image_is_classified_with_labels_from_a_file(processes, probe, model, tmp_path):
@@ -263,19 +266,20 @@ def test_frame_burst_keeps_only_the_newest_frame(processes, probe, model):
     sensor = Sensor(probe, Image)
     sensor.ready()
     sensor.answer(image(solid(0, 0, 0)))
-    known = len(sensor.beliefs)
-    begun = time.monotonic()
-    for number in range(1, 61):
-        sensor.send(image(solid(number, 0, 0), stamp=(1000, number)))
+    begun, last = time.monotonic(), 0
+    # DDS drops the frames that a stalled node does not take, so the burst has no fixed length.
+    while int(counters(sensor.diagnostics).get('superseded', 0)) < 20 or last < 60:
+        assert time.monotonic() < begun + WAIT_S
+        last += 1
+        sensor.send(image(solid(1, 0, 0), stamp=(1000, last)))
         probe.turn(0.005)
-    stamps = lambda: [b.header.stamp.nanosec for b in sensor.beliefs[known:]]
-    probe.wait_for(lambda: 60 in stamps())
+    stamps = lambda: [b.header.stamp.nanosec for b in sensor.beliefs if b.header.stamp.sec == 1000]
+    probe.wait_for(lambda: last in stamps())
     probe.turn(1.2)
-    assert stamps()[-1] == 60
+    assert stamps()[-1] == last
     assert stamps() == sorted(stamps())
     # The rate stays at two per second: the frames in between were superseded, not queued.
     assert len(stamps()) <= 2 + 2 * (time.monotonic() - begun)
-    sensor.wait_for_counter('superseded', 20)
 
     def settled() -> bool:
         # The newest diagnostics may predate the last belief.
@@ -293,9 +297,11 @@ def test_inference_rate_is_limited_by_the_byte_budget(processes, probe, model):
     flow = probe.publisher(FlowControl, 'flow', latched)
     probe.wait_for_subscriber(flow)
 
-    def rate(seconds: float) -> float:
+    def rate(seconds: float, renewed: FlowControl | None = None) -> float:
         known, begun = len(sensor.beliefs), time.time()
         while time.time() < begun + seconds:
+            if renewed is not None:
+                flow.publish(renewed)
             now = probe.node.get_clock().now().to_msg()
             sensor.send(image(solid(1, 2, 3), stamp=(now.sec, now.nanosec)))
             probe.turn(0.01)
@@ -310,10 +316,11 @@ def test_inference_rate_is_limited_by_the_byte_budget(processes, probe, model):
     # A limit for another robot and a NaN limit are both ignored.
     flow.publish(FlowControl(robot='robot_2', belief_rate_max=1.0))
     flow.publish(FlowControl(robot='robot_1', belief_rate_max=math.nan))
-    flow.publish(FlowControl(robot='robot_1', belief_rate_max=2.0))
+    limit = FlowControl(robot='robot_1', belief_rate_max=2.0)
+    flow.publish(limit)
     said = sensor.wait_for_counter('rate_max_of_budget_hz', 2)
     assert said['rate_max_hz'] == '20'
-    assert rate(3.0) <= 2.5
+    assert rate(3.0, renewed=limit) <= 2.5
     # A limit above the node's own `rate_max` has no effect.
     flow.publish(FlowControl(robot='robot_1', belief_rate_max=50.0))
     probe.wait_for(lambda: rate(1.0) > 4.0)

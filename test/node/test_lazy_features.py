@@ -6,6 +6,7 @@ import asyncio
 import json
 
 from swarm_testing import listing_node
+from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
@@ -13,6 +14,7 @@ from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.client import Status, SwarmClient
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
+from swarm_consensus.msg import TaskState
 
 # Loaded by the first request to each feature.
 ON_REQUEST = (
@@ -99,7 +101,14 @@ def test_feature_is_loaded_on_first_request_only_where_needed(processes):
             assert (await one.missions(timeout=WAIT_S)).status is Status.DECIDED
             assert (await one.log.list(timeout=WAIT_S)).status is Status.DECIDED
 
-    asyncio.run(use())
+    with NodeProbe('/robot_3') as probe:
+        events = probe.collect(TaskState, 'task_events')
+        probe.wait_for(lambda: probe.node.count_publishers('/robot_3/task_events'))
+        # A response proves that the robot has discovered the probe too.
+        probe.get_parameter('consensus_node', 'robot')
+        asyncio.run(use())
+        # The task is committed without the third robot, which may lag.
+        probe.wait_for(lambda: events)
     assert set(ON_REQUEST) <= set(loaded_by(swarm, 'robot_1'))
     # No request reached the third robot, but it still publishes the task.
     third = loaded_by(swarm, 'robot_3')

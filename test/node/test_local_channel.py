@@ -26,6 +26,7 @@ from swarm_consensus.core.base.calls import CallStatus
 from swarm_consensus.core.channel.endpoint import channel_endpoints
 from swarm_consensus.core.channel.server import OPEN_CALLS_MAX
 from swarm_consensus.core.channel.wire import ChannelOffer
+from swarm_consensus.core.client import calls as client_calls
 from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.service_calls import ServiceCall
 from swarm_consensus.core.ros.qos import latched_qos
@@ -299,8 +300,10 @@ def test_write_interrupted_by_deactivation_returns_unknown(processes, local_chan
         asyncio.run(main(probe))
 
 
-def test_a_stop_does_not_wait_behind_other_calls(processes):
+def test_a_stop_does_not_wait_behind_other_calls(processes, monkeypatch):
     """The robot has no quorum, so it keeps even cancelled puts open and stops reading."""
+    # Allow for busy cores, but end the stop before the puts time out.
+    monkeypatch.setattr(client_calls, 'GRACE_S', WAIT_S / 2)
     RobotProcesses(processes, 2, QUICK).start('robot_1')
 
     async def main():

@@ -12,6 +12,7 @@ import re
 import shutil
 import subprocess
 import sys
+import time
 
 import pytest
 from swarm_testing.patience import WAIT_S
@@ -120,7 +121,12 @@ def test_new_feature_verb_and_client_work_on_real_robots(
     up = [sys.executable, *SWARM, 'up', str(file), '--stop-timeout', str(WAIT_S)]
     swarm = processes.start(up, 'swarm up', environment)
     swarm.wait_for_output('ready after')
-    swarm.wait_for_output('all robots support format')
+    # A follower refuses the new command until it has applied the format itself.
+    deadline = time.monotonic() + WAIT_S
+    for robot in ('alpha', 'beta', 'gamma'):
+        while not re.search(f'{robot}/.*all robots support format {FORMAT}', swarm.output):
+            assert swarm.alive and time.monotonic() < deadline, swarm.output
+            time.sleep(0.1)
 
     def tally(amount: int, robot: str, code: int = 0) -> str:
         words = ('tally', str(amount), '--robot', robot, '--timeout', str(WAIT_S))

@@ -9,9 +9,9 @@ import re
 
 import pytest
 from rclpy.utilities import get_rmw_implementation_identifier
+from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.client import Reading, RobotNotFoundError, Status, SwarmClient
-from swarm_consensus.core.client.in_force import PATIENCE_S
 
 pytest.importorskip('cyclonedds')
 pytestmark = pytest.mark.skipif(
@@ -91,11 +91,17 @@ def test_request_timeout_names_the_middleware_mismatch(service) -> None:
 
 
 def test_decision_watch_warns_once_about_middleware_mismatch(service, capfd) -> None:
-    async def main() -> None:
+    said = f'robot_9 cannot be queried for its current decisions: {WHY}'
+
+    async def main() -> str:
         async with SwarmClient.connect(robot='robot_9') as client:
             client.decisions()
-            await asyncio.sleep(PATIENCE_S + 1.0)
+            errors = ''
+            async with asyncio.timeout(WAIT_S):
+                while not re.search(said, errors):
+                    await asyncio.sleep(0.1)
+                    errors += capfd.readouterr().err
+            await asyncio.sleep(1.0)
+        return errors + capfd.readouterr().err
 
-    asyncio.run(main())
-    said = f'robot_9 cannot be queried for its current decisions: {WHY}'
-    assert len(re.findall(said, capfd.readouterr().err)) == 1
+    assert len(re.findall(said, asyncio.run(main()))) == 1

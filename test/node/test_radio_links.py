@@ -57,8 +57,9 @@ def test_robot_behind_a_wall_is_partitioned_until_back_in_range(processes: Proce
         def drive_until(links_are: dict[str, list[str]], speed_mps: float) -> None:
             # The exact distance does not matter: there is over a metre of margin in both
             # directions.
-            drive.publish(Twist(linear=Vector3(x=speed_mps)))
-            probe.wait_for(lambda: hears() == links_are)
+            # The command is repeated, because the world may not have matched this publisher yet.
+            command = Twist(linear=Vector3(x=speed_mps))
+            probe.wait_for(lambda: drive.publish(command) or hears() == links_are)
             drive.publish(Twist())
 
         assert probe.proposed(probe.propose(away, 'map', 'before')).status == DECIDED

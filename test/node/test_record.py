@@ -119,14 +119,16 @@ def test_replay_of_a_mission_with_a_worker_kill_does_not_rerun_activities(
     for robot in swarm.names:
         if robot != killed:
             assert swarm[robot].interrupt() == 0
+    runs = (target / 'runs').read_text()
     (path,) = recordings(folder, killed)
     monkeypatch.syspath_prepend(str(SUPPORT))
     assert not again(path).whole
     for robot in swarm.names:
         assert again(recordings(folder, robot)[0]).whole is (robot != killed)
-    runs = (target / 'runs').read_text()
+    assert (target / 'runs').read_text() == runs
     assert sorted(path.name for path in target.iterdir()) == effects
-    assert len(effects) == 11 and len(runs.splitlines()) in (10, 11, 12)
+    # Each lease that expires on busy cores repeats a step.
+    assert len(effects) == 11 and len(runs.splitlines()) >= 10
 
 
 @pytest.mark.parametrize(

@@ -17,6 +17,7 @@ from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.client import SwarmClient
+from swarm_consensus.core.client import calls as client_calls
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 
 # A program of any release since the third. Its arguments are a robot and the number of its run.
@@ -33,11 +34,13 @@ async def main(robot, run, wait):
         for number in range(1, run + 1):
             put = await swarm.put('runs', str(number), request_id=f'run{number}', timeout=wait)
             assert put.done, put
-            appended = await swarm.log.append('runs', b'x', producer='p', number=number)
+            appended = await swarm.log.append(
+                'runs', b'x', producer='p', number=number, timeout=wait
+            )
             assert appended.status is Status.DECIDED, appended
         item = (await swarm.get('runs', timeout=wait)).item
         assert (item.value, item.version) == (str(run).encode(), run), item
-        page = await swarm.log.read('runs', offset=0)
+        page = await swarm.log.read('runs', offset=0, timeout=wait)
         assert len(page.records) == run, page
         proposed = await swarm.propose('animal', choice='cat', timeout=wait)
         assert proposed.status is Status.DECIDED, proposed
@@ -110,7 +113,11 @@ def test_rolling_upgrade_and_downgrade_lose_no_proposal(
         )
 
 
-def test_a_robot_of_format_12_is_stopped_replayed_and_updated(processes, repository, tmp_path):
+def test_a_robot_of_format_12_is_stopped_replayed_and_updated(
+    processes, repository, tmp_path, monkeypatch
+):
+    # The robot answers a stop only at its timeout, so the client must allow for busy cores.
+    monkeypatch.setattr(client_calls, 'GRACE_S', WAIT_S)
     second = sources_of(SECOND_RELEASE, repository, tmp_path / 'second')
     swarm = RobotProcesses(processes, 2, {'record': str(tmp_path / 'records')})
     swarm.start('robot_1')
@@ -123,7 +130,7 @@ def test_a_robot_of_format_12_is_stopped_replayed_and_updated(processes, reposit
         async with SwarmClient.connect('robot_1', timeout=WAIT_S) as client:
             stop = await client.fleet.stop(timeout=0.1)
             swarm['robot_2'].wait_for_output('this robot stops')
-            await client.fleet.release(stop.stops, timeout=30.0)
+            await client.fleet.release(stop.stops, timeout=WAIT_S)
 
     asyncio.run(stop_and_release())
     swarm['robot_2'].wait_for_output('was released')

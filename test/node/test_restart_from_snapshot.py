@@ -45,6 +45,7 @@ def test_decisions_restored_from_a_snapshot_are_readable_but_emit_no_events(proc
     assert 'mode' not in asyncio.run(asyncio.wait_for(decide_and_read_stream(), WAIT_S))
     with Listener() as listener:
         eventually(lambda: len(listener.look().subjects) == 3)
+        eventually(lambda: listener.look().decisions)
         seen = listener.look()
     assert [each.answer.choice for each in seen.subjects] == ['dock', 'a', 'night']
     assert [line.subject for line in seen.decisions] == ['goal']
