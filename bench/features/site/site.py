@@ -23,13 +23,14 @@ from bench.features.site.maps import RADIUS_M, diagonal_aisles, given_floors, la
 from bench.rows import row
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid
+from swarm_consensus.features.site.settings import MARGIN_M
 
 GOALS, STARTS, SAMPLES = 8, 60, 1000
 
 
 def quality(name: str, floor: FloorGrid) -> list[dict[str, Any]]:
     """Compare the graph with the 8-connected grid of the places where the robot fits."""
-    roadmap = load_roadmap(floor, RADIUS_M)
+    roadmap = load_roadmap(floor, RADIUS_M, margin=MARGIN_M)
     split = max(1, round(floor.resolution / 0.05))
     step = floor.resolution / split
     free = np.pad(~floor.blocked.repeat(split, 0).repeat(split, 1), 1)
@@ -70,7 +71,7 @@ def load_large(cache: Path) -> tuple[float, float]:
     """Return the CPU seconds to get the large roadmap, and the peak memory of the process in MB."""
     floor = large_warehouse()
     begun = time.process_time()
-    load_roadmap(floor, RADIUS_M, cache=cache)
+    load_roadmap(floor, RADIUS_M, margin=MARGIN_M, cache=cache)
     seconds = time.process_time() - begun
     peak = re.findall(r'VmHWM:\s*(\d+)', Path('/proc/self/status').read_text())[0]
     return seconds, int(peak) * 1024 / 1e6
