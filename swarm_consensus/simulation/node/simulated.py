@@ -12,6 +12,7 @@ from swarm_consensus.core.settings.compose import compose, swarm_node
 from swarm_consensus.core.settings.schema import ParameterTable, Section, YamlSchema
 from swarm_consensus.core.settings.swarm import ListedNode, Robot, Swarm
 from swarm_consensus.core.settings.swarm_paths import resolve
+from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
 from swarm_consensus.features.site.checks import site_parameters
 from swarm_consensus.features.stop.manifest import VELOCITY_GATE
 from swarm_consensus.simulation.manifest import SIM_NODE
@@ -59,9 +60,12 @@ def simulated(
     :param twist: whether the simulated wheels are known to accept `Twist`.
     """
     everybody = (*swarm.robots, *swarm.guests)
-    # Robots with a worker need localisation in a map frame.
+    specs = compose(swarm, use_sim_time=True)
+    # Robots with a worker or a route driver need localisation in a map frame.
+    drivers = [robot.worker for robot in everybody if robot.worker is not None]
     frames = [
-        str(robot.worker.get('map_frame', 'map')) for robot in everybody if robot.worker is not None
+        str(each.get('map_frame', 'map'))
+        for each in (*drivers, *(x.parameters for x in specs if x.executable == ROUTE_DRIVER))
     ]
     driven: dict[str, Value] = {}
     if frames:
@@ -78,7 +82,7 @@ def simulated(
         **(changes or {}),
     }
     world = swarm_node(swarm, SIM_NODE, parameters)
-    return [world, *(_in_world(spec, twist) for spec in compose(swarm, use_sim_time=True))]
+    return [world, *(_in_world(spec, twist) for spec in specs)]
 
 
 def with_tasks_at_objects(swarm: Swarm) -> Swarm:

@@ -111,3 +111,24 @@ def test_robot_drives_through_the_door(tmp_path, black):
             physics.run(0.1)
         assert nav2.take_results()[0].code == 0 and not nav2.recoveries
         assert math.dist(physics.pose('a')[:2], (5.5, 1.0)) < 0.3
+
+
+@pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there')
+@pytest.mark.parametrize(('y_m', 'code'), [(4.0, 0), (4.35, 104)], ids=['door', 'door frame'])
+def test_follow_path_ends_before_what_the_lidar_sees(y_m, code):
+    arena = world(simulation=f'starts: [8.5, {y_m}, 3.1]')
+    with Physics(arena) as physics:
+        chassis = ArenaChassis(Map(arena), 'a')
+        chassis.bodies, nav2 = physics, Nav2Model(chassis)
+        nav2.follow('goal', [(8.5 - 0.1 * step, y_m, math.pi) for step in range(26)], 0.0)
+        while nav2.goal is not None:
+            physics.drive('a', *nav2.step(physics.time_s))
+            physics.run(0.1)
+        assert nav2.take_results()[0].code == code
+        assert physics.pose('a')[0] == pytest.approx(7.7 if code else 6.25, abs=0.1)
+
+
+def test_route_driver_gets_a_navigator_and_a_map_frame_without_a_worker():
+    text = 'swarm: team\nrobots: 1\nsite: {map: map.yaml, right_of_way: true}\n'
+    parameters = simulated(parse_swarm(text, str(ROOMS / 'swarm.yaml')))[0].parameters
+    assert (parameters['map_frame'], parameters['navigator']) == ('map', 'cmd_vel')
