@@ -1,0 +1,153 @@
+"""
+A swarm in a Gazebo whose time advances only while all its nodes respond.
+
+Gazebo's drives keep their last command. In a free-running world, a stall of the bridge, the
+navigator or a gate would therefore make robots collide, whatever they hold.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from dataclasses import replace
+from functools import partial
+from itertools import count, takewhile
+import math
+import os
+import subprocess
+import sys
+import threading
+import time
+
+from lifecycle_msgs.srv import GetState
+from nav_msgs.msg import Odometry
+
+from swarm_consensus.core.node.simulated_radio import LINKS_QOS
+from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.processes.supervisor import Supervisor
+from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.msg import RadioLinks, RadioReach
+from swarm_consensus.simulation.gazebo.installation import network_environment
+from swarm_consensus.simulation.gazebo.plan import GazeboOptions, prepare
+from swarm_consensus.simulation.manifest import GAZEBO_BRIDGE
+from swarm_consensus.simulation.node.settings import ARENA_FILE, read_arena
+from swarm_testing import gazebo, gazebo_steps
+from swarm_testing.node_probe import NodeProbe
+
+STEP_S = gazebo_steps.STEPS * 0.01
+# The true poses may lag behind the world by this much.
+LAG_S = STEP_S + 0.06
+# The nodes that do not drive the wheels must respond only every so many steps.
+OTHERS_STEPS = 5
+# The value of `consensus.radio` with which `cut_off` works.
+RADIO = '/test_links'
+
+
+class SteppedGazebo:
+    """
+    Runs the processes of `swarm sim FILE --gazebo`, at most in real time.
+
+    :ivar tracks: the true (x, y, yaw) of each robot by the time in ms.
+    :ivar now_s: the time up to which all tracks are known.
+    """
+
+    def __init__(self, file, directory):
+        swarm, self._gazebo = load_swarm(file), gazebo.require()
+        plan = prepare(swarm, self._gazebo, GazeboOptions(), directory)
+        (server,) = plan.programs
+        paused = replace(server, arguments=tuple(x for x in server.arguments if x != '-r'))
+        self._commands = [*node_commands(plan.nodes, directory), paused]
+        self._nodes = [x.label for x in plan.nodes if x.executable != GAZEBO_BRIDGE]
+        self._killed, self._killing = set(), threading.Lock()
+        self._network = network_environment(swarm.network)
+        self.arena = read_arena(directory / ARENA_FILE)
+        self.tracks = {robot.name: {} for robot in swarm.robots}
+        self.now_s, self.lines, self._ending = 0.0, [], False
+
+    def __enter__(self):
+        with ExitStack() as stack:
+            self._processes = stack.enter_context(Supervisor(self._commands, on_line=self._on_line))
+            self._processes.start()
+            self._probe = stack.enter_context(NodeProbe('/', 'pacer'))
+            self._radio = self._probe.publisher(RadioLinks, RADIO, LINKS_QOS)
+            self.cut_off(None)
+            pool = stack.enter_context(ThreadPoolExecutor(1))
+            self._stepper = stack.enter_context(
+                subprocess.Popen(
+                    [sys.executable, gazebo_steps.__file__],
+                    env=os.environ | self._network | self._gazebo.bindings_environment,
+                    stdin=subprocess.PIPE,
+                    stdout=subprocess.PIPE,
+                    bufsize=0,
+                )
+            )
+            stack.callback(self._stepper.kill)
+            self._pacing = pool.submit(self._pace)
+            self._stack = stack.pop_all()
+        return self
+
+    def __exit__(self, *_):
+        self._ending = True
+        self._stack.close()
+
+    def kill(self, label):
+        """Kill a node with SIGKILL."""
+        with self._killing:
+            self._killed.add(label)
+        self._processes.kill([label])
+
+    def restart(self, label):
+        """Start a killed node; time stands still until it responds."""
+        self._processes.start([label])
+        self._killed.remove(label)
+
+    def cut_off(self, robot):
+        """Cut one robot's radio links, or restore all with None."""
+        hears = {x: [y for y in self.tracks if robot not in (x, y)] for x in self.tracks}
+        reaches = [RadioReach(robot=name, hears=each) for name, each in hears.items()]
+        self._radio.publish(RadioLinks(robots=reaches))
+
+    async def run(self, duration_s):
+        """Wait for a simulated time."""
+        end_s = self.now_s + duration_s
+        while self.now_s < end_s:
+            if self._pacing.done():
+                self._pacing.result()
+            await asyncio.sleep(0.05)
+
+    def _on_line(self, label, line):
+        self.lines.append(line)
+        print(f'{self.now_s:6.1f} {label} | {line}')
+
+    def _on_truth(self, robot, message):
+        stamp, pose = message.header.stamp, message.pose.pose
+        at = (
+            pose.position.x,
+            pose.position.y,
+            2 * math.atan2(pose.orientation.z, pose.orientation.w),
+        )
+        self.tracks[robot][stamp.sec * 1000 + round(stamp.nanosec / 1e6)] = at
+        self.now_s = min(next(reversed(each), 0) for each in self.tracks.values()) / 1000
+
+    def _pace(self):
+        probe, node, world_s, due_s = self._probe, self._probe.node, 0.0, 0.0
+        for robot in self.tracks:
+            on_truth = partial(self._on_truth, robot)
+            node.create_subscription(Odometry, f'/{robot}/ground_truth', on_truth, 100)
+        clients = {x: node.create_client(GetState, f'/{x}/get_state') for x in self._nodes}
+        topics = [f'/{robot}/ground_truth' for robot in self.tracks]
+        probe.wait_for(lambda: self._ending or all(map(node.count_publishers, topics)))
+        for step in takewhile(lambda _: not self._ending, count()):
+            for label, client in clients.items():
+                if step % OTHERS_STEPS == 0 or label.endswith(('gazebo_node', 'velocity_gate')):
+                    with self._killing:
+                        if label not in self._killed:
+                            probe.insist(partial(client.call_async, GetState.Request()))
+            probe.turn(due_s - time.monotonic())
+            due_s = time.monotonic() + STEP_S
+            self._stepper.stdin.write(b'\n')
+            assert self._stepper.stdout.readline()
+            # The first poses are lost until the bridge has connected.
+            world_s = max(world_s, self.now_s) + STEP_S if self.now_s else 0.0
+            probe.wait_for(lambda least_s=world_s - LAG_S: self._ending or self.now_s >= least_s)
