@@ -59,7 +59,7 @@ MANIFEST = Manifest(
             'node.velocity_gate',
             validator='settings:validate_gate',
             publishes=('gate_state', 'gate_hold', 'cmd_vel'),
-            subscribes=('stop_state', 'cmd_vel_in', 'hold_motion'),
+            subscribes=('stop_state', 'cmd_vel_in', 'hold_motion', 'held_path', 'route_pose'),
         ),
     ),
     names=(

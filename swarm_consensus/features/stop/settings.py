@@ -40,6 +40,12 @@ class VelocityGateSettings(SettingsGroup):
     """Speed below which a robot is at rest, by both the twist and the pose of its odometry."""
     angular_at_rest: Annotated[float, Option(0.0, 1.0, 'rad/s')] = 0.02
     """Turn rate below which a robot is at rest."""
+    deceleration: Annotated[float, Option(0.05, 20.0, 'm/s^2')] = 1.0
+    """With right of way: the deceleration that the base achieves at least, also when loaded."""
+    latency: Annotated[float, Option(0.05, 2.0, 's')] = 0.2
+    """With right of way: the delay of the localization, plus that of the base, plus 0.05 s."""
+    right_of_way: bool = False
+    """Keep the robot on the floor that it holds. In swarm.yaml, `site.right_of_way` sets it."""
 
 
 VELOCITY_GATE_PARAMETERS = VelocityGateSettings.parameters()

@@ -4,7 +4,8 @@ velocity_gate: forwards controller velocities to the base, or holds the robot at
 It holds the robot from startup until consensus_node reports that no stop is active, and whenever
 that node is silent. It also holds on an invalid velocity, a second publisher that bypasses the
 gate, a message type it cannot match, or on request (`hold_motion`), and reports these holds on
-`gate_hold`. It sends a zero if the controller falls silent in motion.
+`gate_hold`. It sends a zero if the controller falls silent in motion. With right of way, it also
+keeps the robot on the floor that it holds.
 """
 
 from __future__ import annotations
@@ -27,11 +28,14 @@ from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
+from swarm_consensus.core.ros.simulated_time import SimulatedClock
+from swarm_consensus.features.stop.node.floor_guard import FloorGuard
 from swarm_consensus.features.stop.node.velocity_topics import VelocityTopics, twist_of
+from swarm_consensus.features.stop.protocol.floor_limit import FloorLimit
 from swarm_consensus.features.stop.protocol.gate import GateOrder, VelocityGate
 from swarm_consensus.features.stop.protocol.messages import Motion
 from swarm_consensus.features.stop.settings import VELOCITY_GATE_PARAMETERS, validate_gate
-from swarm_consensus.msg import GateState, StopState
+from swarm_consensus.msg import GateState, HeldPath, RoutePose, StopState
 
 # Period of zero velocities while the gate is closed; consensus_node gets a report every second
 # period.
@@ -57,6 +61,7 @@ class VelocityGateNode(ManagedNode):
         self._settings.warn_of_unknown()
         self.autostart = bool(values['autostart'])
         self._entities: list[Callable[[], object]] = []
+        self._floor: FloorGuard | None = None
         self._active = False
         self._ticks = 0
         self._order_reason = ''
@@ -91,6 +96,16 @@ class VelocityGateNode(ManagedNode):
         self._subscribe(Odometry, 'odom', self._on_odometry, newest)
         self._subscribe(StopState, 'stop_state', self._on_order, latched)
         self._subscribe(String, 'hold_motion', self._on_hold, reliable)
+        if values['right_of_way']:
+            limit = FloorLimit(values['deceleration'], values['latency'])
+            # Poses and braking distances follow the time in which the robot moves.
+            simulated = self.get_parameter('use_sim_time').value
+            now_ns = SimulatedClock(self.get_clock()).now_ns if simulated else time.monotonic_ns
+            self._floor = FloorGuard(
+                limit, lambda: now_ns() // 1_000_000, self.get_logger().warning
+            )
+            self._subscribe(HeldPath, 'held_path', self._floor.on_path, reliable)
+            self._subscribe(RoutePose, 'route_pose', self._floor.on_pose, newest)
         # Use the steady clock: the robot must stop even while simulated time is paused.
         clock = Clock(clock_type=ClockType.STEADY_TIME)
         timer = self.create_timer(PERIOD_S, self._tick, clock=clock)
@@ -122,7 +137,7 @@ class VelocityGateNode(ManagedNode):
     def release(self) -> None:
         while self._entities:
             self._entities.pop()()
-        self._gate = None
+        self._gate = self._floor = None
 
     # -- input -------------------------------------------------------------------------------------
 
@@ -132,6 +147,8 @@ class VelocityGateNode(ManagedNode):
         if self._reason():
             self._look()
         elif self._active:
+            if self._floor:
+                self._floor.limit(twist_of(message))
             self._velocities.send(message)
 
     def _on_odometry(self, message: Odometry) -> None:
@@ -140,6 +157,8 @@ class VelocityGateNode(ManagedNode):
         pose = at.x, at.y, at.z, turn.x, turn.y, turn.z, turn.w
         stamp_ms = message.header.stamp.sec * 1000 + message.header.stamp.nanosec // 1_000_000
         self._gate.measure(*_speeds(message.twist.twist), _now_ms(), pose, stamp_ms)
+        if self._floor:
+            self._floor.on_odometry(message.twist.twist)
 
     def _on_hold(self, message: String) -> None:
         assert self._gate is not None
@@ -161,7 +180,8 @@ class VelocityGateNode(ManagedNode):
     def _fault(self) -> str:
         """Return the fault for which the gate closed itself, or '' if there is none."""
         assert self._gate is not None
-        return self._bypass or self._velocities.broken or self._gate.fault(_now_ms())
+        fault = self._bypass or self._velocities.broken or self._gate.fault(_now_ms())
+        return fault or (self._floor.fault() if self._floor else '')
 
     def _reason(self) -> str:
         """Return why the gate is closed, or '' if it is open."""
@@ -182,6 +202,8 @@ class VelocityGateNode(ManagedNode):
                 self.get_logger().info('the robot may move')
 
     def _halt(self) -> None:
+        if self._floor:
+            self._floor.limit(Twist())
         if self._active:
             self._velocities.send(Twist())
 
@@ -192,6 +214,8 @@ class VelocityGateNode(ManagedNode):
             self._follow_types()
         if self._gate is not None and self._gate.input_ended(_now_ms()):
             self._halt()
+        if self._floor and not self._reason() and (slower := self._floor.recheck()) is not None:
+            self._velocities.send(slower)
         self._ticks += 1
         if self._ticks % 2:
             self._bypass = self._velocities.bypass()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+import time
 
 from geometry_msgs.msg import Twist, TwistStamped
 from nav_msgs.msg import Odometry
@@ -15,7 +16,7 @@ from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.features.stop.node.velocity_topics import twist_of
-from swarm_consensus.msg import GateState, RobotMotion, StopState, WorkerState
+from swarm_consensus.msg import GateState, HeldPath, RobotMotion, RoutePose, StopState, WorkerState
 from swarm_consensus.srv import ReleaseStop
 from swarm_consensus.views.live.listener import Listener
 
@@ -68,6 +69,48 @@ def test_gate_brakes_when_its_input_ends_and_holds_on_request(processes, robot):
         robot.wait_for(lambda: not base[-1].linear.x)
         robot.wait_for(lambda: hold.publish(String(data='x')) or String(data='x') in faults[-1:])
         robot.wait_for(lambda: hold.publish(String()) or not faults[-1].data)
+
+
+def test_gate_stops_a_runaway_on_its_held_floor_and_fails_closed(processes, robot):
+    start_gate(processes, '-p', 'silence:=0.0', '-p', 'right_of_way:=true', '-p', 'latency:=0.5')
+    stops = robot.publisher(StopState, 'stop_state', LATCHED)
+    stops.publish(StopState(incarnation=1))
+    base, faults = robot.collect(Twist, 'cmd_vel', 1), robot.collect(String, 'gate_hold')
+    held = HeldPath(phase=HeldPath.DRIVING, x=[0.0, 1.0], y=[0.0, 0.0], leeway=0.25)
+    pose, command, sent_s = RoutePose(x=0.7), Twist(), 0.0
+    # The base ignores the turn rate; it tells a limited command from the zeros of a closed gate.
+    command.linear.x, command.angular.z = 0.5, 0.001
+    topics = {'held_path': held, 'route_pose': pose, 'cmd_vel_in': command}
+    publishers = {name: robot.publisher(type(each), name) for name, each in topics.items()}
+
+    def drive_until(condition, silent=''):
+        def step():
+            nonlocal sent_s
+            if time.monotonic() < sent_s + 0.05:
+                return False
+            sent_s, output = time.monotonic(), base[-1] if base else None
+            base.clear()
+            # The base moves only on a new output, so a stalled process cannot make it overshoot.
+            pose.x += 0.05 * output.linear.x if output else 0.0
+            assert pose.x <= 1.25 or held.phase == HeldPath.MANUAL
+            for name in topics.keys() - {silent}:
+                publishers[name].publish(topics[name])
+            return output is not None and faults and condition(output, faults[-1].data)
+
+        robot.wait_for(step)
+
+    def is_held(text, silent=''):
+        drive_until(lambda output, fault: output == Twist() and text in fault, silent)
+
+    drive_until(lambda output, _: pose.x > 1.1 and output.angular.z and not output.linear.x)
+    is_held('no valid pose', silent='route_pose')
+    is_held('no held path', silent='held_path')
+    held.phase = HeldPath.CUT_OFF
+    is_held('route state is too old')
+    held.phase = HeldPath.MANUAL
+    drive_until(lambda output, fault: pose.x > 1.5 and not fault, silent='route_pose')
+    stops.publish(StopState(incarnation=1, hold=1, held=True))
+    drive_until(lambda output, fault: output == Twist() and not fault)
 
 
 def test_gate_reads_the_pose_and_reports_unknown_motion_when_bypassed(processes, robot):

@@ -7,6 +7,7 @@ import pytest
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.features.stop.checks import SCHEMA
 from swarm_consensus.simulation.node.simulated import simulated
 
 
@@ -35,3 +36,18 @@ def test_gate_uses_twist_messages_in_simulation() -> None:
     specs = simulated(parse_swarm(text, '/somewhere/swarm.yaml'))
     [gate] = [dict(s.parameters) for s in specs if s.executable == 'velocity_gate']
     assert gate['message'] == 'twist'
+
+
+def test_right_of_way_reaches_each_gate_and_warns_of_robots_without_one() -> None:
+    site = 'site: {map: map.yaml, right_of_way: true}\n'
+    text = 'robots: [a, {name: b, velocity_gate: {enabled: true, deceleration: 0.5}}]\n'
+    assert gates(site + text) == {'/b/velocity_gate': {'deceleration': 0.5, 'right_of_way': True}}
+    for given, warnings in (
+        (site + text, 1),
+        (text, 0),
+        (site + 'robots: 2\nvelocity_gate: {enabled: true}\n', 0),
+    ):
+        lines = list(SCHEMA.summary(parse_swarm(f'swarm: team\n{given}', '/somewhere/swarm.yaml')))
+        assert ['nothing stops a from' in each for each in lines] == [True] * warnings
+    with pytest.raises(SwarmFileError, match='site.right_of_way'):
+        gates('robots: 2\nvelocity_gate: {enabled: true, right_of_way: false}\n')
