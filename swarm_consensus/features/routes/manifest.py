@@ -30,6 +30,7 @@ _DRIVER_NAMES: tuple[tuple[Any, str, str, str], ...] = (
     (service, 'park', 'std_srvs/srv/Trigger', 'Let this robot leave its last goal, and park.'),
     (topic, 'route_goal_pose', 'geometry_msgs/msg/PoseStamped', 'A goal from RViz.'),
     (topic, 'amcl_pose', 'geometry_msgs/msg/PoseWithCovarianceStamped', 'The pose uncertainty.'),
+    (topic, 'map', 'nav_msgs/msg/OccupancyGrid', "Nav2's map, to compare with the site."),
     (topic, 'keep_place', 'std_msgs/msg/Float64', 'Whether the worker keeps the robot in place.'),
     (topic, 'drive_status', 'diagnostic_msgs/msg/DiagnosticStatus', 'Why the robot stands.'),
 )
@@ -67,7 +68,7 @@ MANIFEST = Manifest(
             publishes=('route_pose', 'route_goal', 'drive_status', 'diagnostics'),
             subscribes=(
                 *('held_path', 'stop_state', 'keep_place', 'route_goal_pose', 'amcl_pose'),
-                *('tf', 'tf_static'),
+                *('tf', 'tf_static', 'map'),
             ),
             services=('navigate_on_route', 'follow_path', 'park'),
         ),

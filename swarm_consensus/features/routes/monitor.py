@@ -11,14 +11,16 @@ from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import and_more, first_seen
 from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.features.routes.fitness import pose_findings
 from swarm_consensus.features.routes.listing import ClosedArea, RouteListResponse, RouteState
+from swarm_consensus.features.routes.messages import RoutePose
 from swarm_consensus.features.routes.protocol.parking import owners_near, wanted_steps
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 from swarm_consensus.features.site.settings import SiteSettings
 
 NEAR_M = 5.0
 # How long a cause must last until it is reported.
-CONFLICT_S, CLOSED_OFF_S, INACTIVE_S = 4, 10, 30
+CONFLICT_S, CLOSED_OFF_S, INACTIVE_S, UNFIT_S = 4, 10, 30, 4
 _TIMED = ('waiting', 'lost', 'conflict')
 
 
@@ -29,6 +31,7 @@ class RouteMonitor:
         self._core = core
         self._locations = core.config.of(SiteSettings).named()
         self._since_ns: dict[tuple[object, ...], int] = {}
+        self._unfit_ns: dict[str, int] = {}
         self._waited_ns: Counter[str] = Counter()
         self._observed_ns = core.now_ns
 
@@ -88,6 +91,13 @@ class RouteMonitor:
             )
             fix = 'neither drives; check their localization, or move one away by hand'
             yield Finding('floor-conflict', text, fix, Severity.ERROR, shared=True)
+
+    def fitness(self, pose: RoutePose | None, now_ns: int) -> list[Finding]:
+        """Return the lasting findings about this robot's pose."""
+        site = self._core.config.of(SiteSettings).site
+        found = list(pose_findings(site, pose)) if site and pose else []
+        self._unfit_ns = first_seen(self._unfit_ns, [each.code for each in found], now_ns)
+        return [each for each in found if now_ns - self._unfit_ns[each.code] >= UNFIT_S * SECOND]
 
     def _lost(
         self, view: RouteView, lost: list[_Observed], observed: list[_Observed], now_ns: int

@@ -34,6 +34,7 @@ from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
 from swarm_consensus.features.routes import wire
 from swarm_consensus.features.routes.driver_node.follower import PathFollower
 from swarm_consensus.features.routes.driver_node.goals import ClientGoals, GoalEnded
+from swarm_consensus.features.routes.driver_node.health import DriverHealth
 from swarm_consensus.features.routes.driver_node.server import RouteActionServer
 from swarm_consensus.features.routes.driver_node.settings import ROUTE_DRIVER_PARAMETERS
 from swarm_consensus.features.routes.driving.driver import RouteDriver
@@ -82,6 +83,8 @@ class RouteDriverNode(ManagedNode):
         own(self._locator.destroy)
         self._follower = PathFollower(self, group, self._now_ns, values)
         own(self._follower.destroy)
+        nav2 = self._follower.driver
+        own(DriverHealth(self, group, values['robot'], site.floor, lambda: nav2.available).destroy)
         # A random first number tells this boot's goals from those that the runtime still has.
         first = random.getrandbits(62) + 1
         self._driver = RouteDriver(self._put, self._follower, values['speed'], first)

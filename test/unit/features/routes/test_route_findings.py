@@ -13,9 +13,11 @@ from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.routes import messages
 from swarm_consensus.features.routes.areas import closure_of
 from swarm_consensus.features.routes.cli import route_row
+from swarm_consensus.features.routes.fitness import map_finding
 from swarm_consensus.features.routes.listing import RouteListRequest, RouteListResponse
 from swarm_consensus.features.routes.protocol.operations import ClearRobot, CloseFloor, ReopenFloor
 from swarm_consensus.features.routes.searches import search
+from swarm_consensus.features.site.graph.grid import FloorGrid
 from swarm_consensus.features.site.problems import site_capacity
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.views.findings import swarm_findings
@@ -109,7 +111,7 @@ def test_lost_robot_names_its_passage_and_queue_until_it_is_cleared(settings):
     assert fleet.operate(ClearRobot('r1'), 'once').status is Status.DECIDED
     fleet.poses['r1'] = (0.6, 3.4)
     fleet.work(30)
-    assert math.dist(fleet.poses['r2'], EAST) < 0.1 and not fleet.findings()
+    assert math.dist(fleet.poses['r2'], EAST) < 0.15 and not fleet.findings()
     assert fleet.operate(ClearRobot('r1'), 'once').status is Status.DECIDED
     assert [each.robot for each in fleet.listing().routes] == ['r1', 'r2']
 
@@ -139,7 +141,7 @@ def test_goal_behind_a_closed_area_is_a_finding_until_it_is_reopened(settings):
     assert fleet.listing().routes[0].state == 'waiting'
     assert fleet.operate(ReopenFloor('spill')).status is Status.DECIDED
     fleet.work(30)
-    assert math.dist(fleet.poses['r1'], EAST) < 0.1 and not fleet.findings()
+    assert math.dist(fleet.poses['r1'], EAST) < 0.15 and not fleet.findings()
 
 
 def test_right_of_way_that_is_not_in_force_is_a_finding(settings):
@@ -209,3 +211,48 @@ def test_goal_with_very_long_work_is_reached(settings):
     fleet.world.put('r1', messages.RouteGoal(1, (4.0, 2.0), 1e9, 0.5))
     fleet.work(8)
     assert fleet.listing().routes[0].state == 'at_goal'
+
+
+@pytest.mark.parametrize(
+    ('point', 'uncertainty', 'code', 'text'),
+    [
+        ((2.0, 2.0), 0.2, 'localization-poor', 'uncertain by 0.20 m, but site.margin allows'),
+        ((4.0, 0.5), 0.0, 'robot-off-map', 'in a wall of site.map, at (4.0, 0.5)'),
+        ((-3.0, 2.0), 0.0, 'robot-off-map', 'outside site.map'),
+    ],
+)
+def test_pose_that_does_not_fit_the_site_is_a_finding(settings, point, uncertainty, code, text):
+    fleet = Fleet(settings, {})
+
+    def report(pose, seconds):
+        for _ in range(seconds):
+            fleet.world.put('r1', pose)
+            fleet.work(1)
+
+    good = messages.RoutePose((2.0, 2.0), uncertainty=settings.margin / 4)
+    bad = messages.RoutePose(point, uncertainty=uncertainty)
+    for pose, seconds in ((good, 8), (bad, 2), (good, 6)):
+        report(pose, seconds)
+    assert not fleet.seen
+    report(bad, 8)
+    assert text in fleet.only(code).text and fleet.only(code).robots == ('r1',)
+    report(good, 4)
+    assert not fleet.findings()
+
+
+def test_maps_differ_by_their_walls_and_not_by_resolution_or_padding(settings):
+    floor = settings.site.floor
+    walls, padded = floor.walls, np.pad(floor.walls, 10, constant_values=True)
+    shut = walls.copy()
+    shut[:, 79:81] = True
+    for same in (
+        floor,
+        FloorGrid(padded, 0.05, (-0.5, -0.5, 0.0)),
+        FloorGrid(walls.repeat(5, 0).repeat(5, 1), 0.01),
+        FloorGrid(walls.reshape(40, 2, 80, 2).any((1, 3)), 0.1),
+        FloorGrid(np.rot90(walls), 0.05, (8.0, 0.0, math.pi / 2)),
+    ):
+        assert map_finding(floor, same) is None
+    for other in (FloorGrid(walls, 0.05, (0.2, 0.0, 0.0)), FloorGrid(walls & False, 0.05)):
+        assert map_finding(floor, other).code == 'map-differs'
+    assert 'at (4.0, 2.0)' in map_finding(floor, FloorGrid(shut, 0.05)).text

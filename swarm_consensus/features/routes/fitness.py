@@ -1,0 +1,63 @@
+"""Findings about whether a robot's localization and map fit the site."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import product
+import math
+from typing import TYPE_CHECKING
+
+from swarm_consensus.core.health.finding import Finding, Severity
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.routes.messages import RoutePose
+    from swarm_consensus.features.site.graph.grid import FloorGrid
+    from swarm_consensus.features.site.site import Site
+
+# Two maps differ if this many metres of wall edge are in only one of them.
+WALL_M = 0.5
+
+
+def pose_findings(site: Site, pose: RoutePose) -> Iterator[Finding]:
+    """Yield what is wrong with a pose. velocity_gate holds a robot at the same uncertainty."""
+    if pose.uncertainty > site.margin / 4:
+        text = (
+            f'the pose is uncertain by {pose.uncertainty:.2f} m, '
+            f'but site.margin allows {site.margin / 4:g} m'
+        )
+        fix = 'localize the robot again, improve its localization, or raise site.margin'
+        yield Finding('localization-poor', text, fix, Severity.ERROR)
+    inside = site.floor.contains(pose.point)
+    if not inside or site.floor.walls[site.floor.cell(pose.point)]:
+        where = 'in a wall of' if inside else 'outside'
+        text = 'the robot is {} site.map, at ({:.1f}, {:.1f})'.format(where, *pose.point)
+        fix = 'localize the robot again, and check that it uses the map of the site'
+        yield Finding('robot-off-map', text, fix, Severity.ERROR)
+
+
+def map_finding(site: FloorGrid, own: FloorGrid) -> Finding | None:
+    """Return a finding if two maps have different walls. Resolution and padding may differ."""
+    length_m, (x, y) = max(_unmatched(site, own), _unmatched(own, site))
+    if length_m < WALL_M:
+        return None
+    text = f"the walls of the robot's map differ from site.map, such as at ({x:.1f}, {y:.1f})"
+    return Finding('map-differs', text, "give Nav2's map_server the file of site.map")
+
+
+def _unmatched(one: FloorGrid, other: FloorGrid) -> tuple[float, tuple[float, float]]:
+    """Return the length of one map's wall edges that the other lacks, and a point of them."""
+    import numpy as np
+
+    free = np.pad(~one.walls, 1)
+    edges = one.walls & (free[2:, 1:-1] | free[:-2, 1:-1] | free[1:-1, 2:] | free[1:-1, :-2])
+    rows, columns = np.nonzero(edges)
+    # `point` and `local` are plain arithmetic, so they also take arrays.
+    x, y = other.local(one.point(rows, columns))  # type: ignore[arg-type]
+    reach = min(8, math.ceil(one.resolution / other.resolution))
+    height, width = other.walls.shape
+    for dx, dy in product(range(-reach, reach + 1), repeat=2):
+        inside = (x + dx >= 0) & (x + dx < width) & (y + dy >= 0) & (y + dy < height)
+        at = np.clip(y + dy, 0, height - 1).astype(int), np.clip(x + dx, 0, width - 1).astype(int)
+        edges[rows, columns] &= ~(inside & other.walls[at])
+    left = np.argwhere(edges)
+    return len(left) * one.resolution, one.point(*left[len(left) // 2]) if len(left) else (0, 0)
