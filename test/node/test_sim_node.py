@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from importlib.util import find_spec
 from pathlib import Path
+import time
 from typing import Any
 
 from diagnostic_msgs.msg import DiagnosticArray
@@ -18,6 +19,7 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, qos_profile_sensor_data
 from rosgraph_msgs.msg import Clock
 from sensor_msgs.msg import CameraInfo, Image, LaserScan
 from swarm_testing.node_probe import NodeProbe
+from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.sim_world import start_world
 from tf2_msgs.msg import TFMessage
