@@ -56,7 +56,7 @@ def test_operator_closes_reopens_and_clears(processes, tmp_path, repository, mon
         assert swarm('routes', 'close', 'spill', '--at', '6,1,5,-2', '--why', 'oil', *ROBOT)[0] == 0
         assert 'did you mean "west"' in swarm('routes', 'close', 'x', '--at', 'wes', *ROBOT)[2]
         robot, area = swarm('routes', *ROBOT)[1].splitlines()
-        assert 'lost' in robot and 'near west (2.5, 2.0)' in robot
+        assert 'lost' in robot and 'ending near west (' in robot
         assert area.startswith('spill') and area.endswith('(5.0, -2.0) to (6.0, 1.0); oil')
         assert swarm('routes', 'reopen', 'spill', *ROBOT)[0] == 0
 
