@@ -102,6 +102,8 @@ class Nav2Server:
                     self._actions.pop().destroy()
                 self._node.destroy_publisher(self._events)
                 for service in self._services:
+                    # The executor may have taken a request that it has not answered yet.
+                    service.send_response = lambda *_: None
                     self._node.destroy_service(service)
             if self._state is not before and self._state in _STATES:
                 start, goal = _STATES.get(before, State()), _STATES[self._state]

@@ -6,15 +6,15 @@ from functools import partial
 from itertools import pairwise
 import math
 import os
-from unittest.mock import Mock
 
 from action_msgs.msg import GoalStatus
-from diagnostic_msgs.msg import DiagnosticArray, KeyValue
+from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 from geometry_msgs.msg import PoseStamped, PoseWithCovarianceStamped, TransformStamped
 from nav2_msgs.action import NavigateToPose
 import numpy as np
 import pytest
 from rclpy.action import ActionClient
+from rclpy.node import Node
 from rclpy.parameter import Parameter
 from std_srvs.srv import Trigger
 from swarm_testing.node_probe import NodeProbe
@@ -50,9 +50,9 @@ class Base:
 
     def __init__(self, probe):
         self.at, self.now_s, self.velocity = (*WEST, 0.0), 0.0, REST
-        self.node, self.nav2 = probe.node, Nav2Model(self)
-        self.server = Nav2Server(probe.node, '', self.nav2)
-        self.has_scan = self.is_free = Mock(return_value=True)
+        self.probe, self.node = probe, probe.node
+        self.has_scan = self.is_free = lambda *_: True
+        self.start_nav2()
         self.tf = probe.publisher(TFMessage, '/tf')
         probe.node.create_timer(0.05, self.tick)
 
@@ -61,7 +61,7 @@ class Base:
 
     def tick(self):
         self.now_s += 0.1
-        self.velocity = self.server.step(self.now_s) or REST
+        self.velocity = (self.alive and self.server.step(self.now_s)) or REST
         self.at = advance(self.at, self.velocity, 0.1)
         found = TransformStamped(child_frame_id='base_link')
         found.header.frame_id, found.header.stamp = 'map', self.node.get_clock().now().to_msg()
@@ -69,10 +69,19 @@ class Base:
         found.transform.rotation = stamped_pose('', (0, 0, 0), yaw).pose.orientation
         self.tf.publish(TFMessage(transforms=[found]))
 
-    def restart_nav2(self):
-        self.nav2.start(self.now_s, 0.0)
-        self.nav2.resume()
-        self.server.sync()
+    def start_nav2(self):
+        self.host = Node('controller', namespace='/robot_1', context=self.probe.context)
+        self.server, self.alive = Nav2Server(self.host, '', Nav2Model(self)), True
+        self.probe.add(self.host)
+
+    def kill_nav2(self):
+        """Stop answering; discovery still lists a killed server."""
+        self.alive = False
+        self.probe.remove(self.host)
+
+    def destroy_nav2(self):
+        self.server.destroy()
+        self.host.destroy_node()
 
 
 @pytest.fixture
@@ -164,6 +173,8 @@ def test_action_behaves_like_nav2(ros_environment, floor_plan):
         assert not send('map', *EAST).accepted
         driver.end()
         driver.destroy_node()
+        base.kill_nav2()
+        base.destroy_nav2()
 
 
 def distance(point, floor):
@@ -179,6 +190,7 @@ def test_robot_rests_on_held_floor_and_continues_after_each_kill(processes, floo
     running = {name: processes.start(each.arguments, name) for name, each in commands.items()}
     with NodeProbe('/robot_1') as probe:
         base, paths = Base(probe), probe.collect(HeldPath, 'held_path', 1000)
+        states = probe.collect(DiagnosticStatus, 'drive_status', LATCHED)
 
         def call(kind, name, request, until):
             while not until(answer := probe.call(kind, name, request, again=True)):
@@ -196,20 +208,21 @@ def test_robot_rests_on_held_floor_and_continues_after_each_kill(processes, floo
             since = len(paths)
             add = AddTask.Request(task=Task(task=task, x=x, y=y), request_id=task, attempts_max=100)
             call(AddTask, 'add_task', add, lambda answer: answer.status == Status.DECIDED)
-            for victim in ('nav2', 'consensus_node', 'route_driver', 'nav_worker'):
+            probe.wait_for(partial(moves_or_is_at, (x, y)))
+            base.kill_nav2()
+            probe.wait_for(lambda: states and states[-1].name == 'nav2_missing')
+            base.destroy_nav2()
+            base.start_nav2()
+            for victim in ('consensus_node', 'route_driver', 'nav_worker'):
                 probe.wait_for(partial(moves_or_is_at, (x, y)))
-                if victim == 'nav2':
-                    base.server.destroy()
-                else:
-                    running[victim].kill()
-                probe.wait_for(lambda: base.nav2.goal is None and base.velocity == REST)
+                running[victim].kill()
+                probe.wait_for(lambda: base.server.model.goal is None and base.velocity == REST)
                 probe.wait_for(partial(on_held_floor, since))
-                if victim == 'nav2':
-                    base.restart_nav2()
-                else:
-                    running[victim] = processes.start(commands[victim].arguments, victim)
+                running[victim] = processes.start(commands[victim].arguments, victim)
             read = ListTasks.Request(task=task)
             answer = call(
                 ListTasks, 'list_tasks', read, lambda x: x.tasks[0].status >= TaskState.DONE
             )
             assert answer.tasks[0].status == TaskState.DONE
+        base.kill_nav2()
+        base.destroy_nav2()
