@@ -64,7 +64,8 @@ def test_images_arrive_after_shared_memory_cleanup_and_a_later_crash(processes, 
     memory = Path(f'/proc/{robot.pid}/root/dev/shm')
     assert memory.stat().st_dev != Path('/dev/shm').stat().st_dev
     for segment in memory.iterdir():
-        segment.unlink()
+        # A process that exits or restarts meanwhile removes its own files.
+        segment.unlink(missing_ok=True)
     robot.wait_for_output('shared memory of DDS in /dev/shm was deleted')
     channel.write_text('1')
     camera.wait_for_output('seen 1')

@@ -114,6 +114,8 @@ def test_robot_restarts_despite_forged_frames_in_its_name(processes, repository,
         before = probe.statuses['robot_2'].incarnation
         robots.start('robot_2')
         probe.wait_for(lambda: probe.statuses['robot_2'].incarnation > before)
+        # The new process may not have matched the probe's clients yet.
+        probe.wait_until_ready()
         decides(probe, robots, 1)
         # The restarted robot has counted forged frames, and the forger is still running.
         probe.wait_for(lambda: probe.statuses['robot_2'].frames.forged > 0)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from importlib.util import find_spec
-import time
 
 import pytest
 from swarm_testing.processes import ProcessGroup
@@ -36,6 +35,8 @@ def test_robots_follow_sim_time_and_hold_no_election_while_it_is_paused(
         world_time = WorldTime(probe)
         probe.wait_until_ready()
         assert probe.proposed(probe.propose('robot_1', 'map', 'm1')).status == DECIDED
+        # A follower may learn of the commit only with the next heartbeat, which needs time to run.
+        probe.wait_for_decision('map')
 
         # Kill the leader while time is paused: no robot notices until time resumes.
         world_time.stop()
@@ -60,10 +61,11 @@ def test_robots_follow_sim_time_and_hold_no_election_while_it_is_paused(
         # Deadlines also use simulated time.
         robots.kill([left[1]])
         probe.wait_for(lambda: without_quorum(probe, left[0]))
-        begun_s, wall_s = world_time.now_s, time.monotonic()
-        proposal = probe.propose(left[0], 'map', 'm3', timeout=6.0)
-        probe.wait_for(proposal.done)
-        assert proposal.result().decision.status == NO_QUORUM
-        passed_s, waited_s = world_time.now_s - begun_s, time.monotonic() - wall_s
-        # A wall-clock timeout would have taken 6 s of wall time and 18 s of simulated time.
-        assert 5.5 < passed_s < 6.0 * FACTOR - 3.0, (passed_s, waited_s)
+        world_time.stop()
+        # Once it has answered, the robot has also caught up with /clock.
+        probe.insist_on_reading(left[0], linearizable=False)
+        proposal = probe.propose(left[0], 'map', 'm3', timeout=3.0)
+        probe.turn(4.0)
+        assert not proposal.done()
+        world_time.go_on()
+        assert probe.proposed(proposal).status == NO_QUORUM

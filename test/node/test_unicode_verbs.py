@@ -18,6 +18,7 @@ import re
 import signal
 
 import pytest
+from swarm_testing.patience import WAIT_S
 from swarm_testing.seeds import BASE, TIMES
 from swarm_testing.unicode_robot import ROBOT, STREAM, unicode_robot
 from swarm_testing.unicode_texts import blank_texts, invalid_texts, mixed_text
@@ -164,7 +165,7 @@ def swarm(*words: str) -> tuple[int, str, str]:
 
 def ask(*words: str) -> str:
     """Run a command that must succeed."""
-    code, out, errors = swarm(*words, '--robot', ROBOT)
+    code, out, errors = swarm(*words, '--robot', ROBOT, '--timeout', str(WAIT_S))
     assert code == 0, errors
     return out
 

@@ -104,7 +104,7 @@ def test_zenoh_groups_reconnect_after_a_partition(processes, figure):
         seconds_until(lambda: all(hears(*pair) for pair in pairs))
         hosts.cut_off([2, 3])
         time.sleep(CUT_S)
-        assert not hears(members[0], members[2].name)
+        seconds_until(lambda: not hears(members[0], members[2].name))
         hosts.heal()
         took = seconds_until(lambda: all(hears(*pair) for pair in pairs))
     figure(f'Zenoh, two groups: all hear each other {took:.1f} s after a cut of {CUT_S} s')

@@ -21,6 +21,8 @@ STEADY: Mapping[str, Any] = {
     'subject.animal.evidence_age_max': 3600.0,
     'subject.animal.deadline': 30.0,
 }
+# A robot keeps its tasks even if it or its worker stalls.
+LONG_DUTY: Mapping[str, Any] = {'tasks_duty': 600.0, 'tasks_silence': 600.0}
 
 
 def names(count: int) -> list[str]:

@@ -130,9 +130,12 @@ def test_terminal_approver_handles_requests_from_several_assistants(terminal: Te
             # An approval counts only once.
             terminal.type('yes 2')
             await asyncio.to_thread(reading, 'question 2 is not pending')
-            # An unanswered question times out.
-            assert 'NOT CONFIRMED, and nothing has changed' in await propose(hasty, 'day')
+            withdrawn = asyncio.create_task(propose(one, 'dusk'))
+            await asyncio.to_thread(reading, 'choice: "dusk"')
+            withdrawn.cancel()
             await asyncio.to_thread(reading, '3: no longer pending')
+            # An unanswered question times out, possibly before the terminal has read it.
+            assert 'NOT CONFIRMED, and nothing has changed' in await propose(hasty, 'day')
             assert await mode(swarm) == 'night'
             # A change that is granted outright needs no approval.
             await hasty.call_tool('propose', {'subject': 'gait', 'choice': 'trot'})

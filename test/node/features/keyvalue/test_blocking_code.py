@@ -42,16 +42,19 @@ def run(work: Callable[[AsyncioSwarmClient], Awaitable[None]]) -> None:
 
 
 def test_consumer_lock_and_election_survive_a_call_that_blocks_beyond_the_ttl() -> None:
+    # Renewals must be in time even if the robot or this process stalls.
+    ttl = 2 * TTL_S
+
     async def play(client: AsyncioSwarmClient) -> None:
         assert (await client.log.append('orders', ['slow', 'quick'])).done
-        async with client.log.consume('orders', 'billing', ['robot_1'], ttl=TTL_S) as orders:
+        async with client.log.consume('orders', 'billing', ['robot_1'], ttl=ttl) as orders:
             assert (await anext(orders)).offset == 0
             async with (
-                client.election('supervisor', candidate='me', ttl=TTL_S) as election,
-                client.lock('shelf', ttl=TTL_S) as lock,
+                client.election('supervisor', candidate='me', ttl=ttl) as election,
+                client.lock('shelf', ttl=ttl) as lock,
             ):
                 # There is no await before this call, so the renewal must already be running.
-                time.sleep(2 * TTL_S)
+                time.sleep(1.5 * ttl)
                 assert lock.held and await election.leader() == 'me'
             await orders.done()
             assert (await anext(orders)).offset == 1

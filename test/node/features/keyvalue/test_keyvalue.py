@@ -176,9 +176,7 @@ def test_kv_service_and_cli_report_errors_and_run_valid_requests(swarm, probe, c
     probe.wait_for(client.service_is_ready)
 
     def refused(**fields):
-        asked = client.call_async(KeyValue.Request(**fields))
-        probe.wait_for(asked.done)
-        answer = asked.result()
+        answer = probe.insist(lambda: client.call_async(KeyValue.Request(**fields)))
         assert (answer.status, answer.result) == (Status.REFUSED, KeyValue.Response.NOT_ASKED)
         return answer.reason
 

@@ -35,8 +35,5 @@ def test_reads_and_watches_refuse_a_key_that_is_too_long(processes):
     asyncio.run(ask())
     with SwarmProbe(robots.names) as probe:
         for kind, name in ((Range, 'range'), (SharedRead, 'shared_read')):
-            service = probe.node.create_client(kind, f'/robot_1/{name}')
-            probe.wait_for(service.service_is_ready)
-            call = service.call_async(kind.Request(key=TOO_LONG))
-            probe.wait_for(call.done)
-            assert 'has 257 characters' in call.result().reason
+            answer = probe.call(kind, f'/robot_1/{name}', kind.Request(key=TOO_LONG), again=True)
+            assert 'has 257 characters' in answer.reason

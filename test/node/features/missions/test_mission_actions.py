@@ -22,7 +22,8 @@ class Works:
 
     def __init__(self, processes, folder):
         self.processes, self.folder = processes, folder
-        self.robots = MissionRobots(processes, 1, PARAMETERS)
+        # A lease that expires during a stall would restart the activities.
+        self.robots = MissionRobots(processes, 1, {**PARAMETERS, 'mission_lease': 60.0})
         self.robots.start_all()
         self.serve()
 

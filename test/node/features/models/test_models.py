@@ -162,6 +162,9 @@ def test_all_robots_adopt_the_decided_model_without_dropping_frames(fleet: Fleet
     odd = fleet.contribute('robot_2', TRUTH[:7])
     assert not odd.accepted and 'has shape [7, 4]' in odd.reason
     # -- the version is decided while every robot receives frames ----------------------------------
+    # A stalled node may still have frames of `ready`; a new report shows that it runs again.
+    for robot in ROBOTS:
+        fleet.counters(robot)
     probe.turn(0.5)
     for robot in ROBOTS:
         fleet.beliefs[robot].clear()

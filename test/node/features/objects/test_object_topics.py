@@ -107,9 +107,15 @@ def test_object_seen_by_one_robot_appears_in_all_maps(
             f"REFUSED: there is no 'object_99' in the map of objects, but {cup.id}\n"
         )
         assert main([*add, cup.id]) == 0
-        listing = SwarmClient(probe.node, robot='robot_2').tasks.list()
-        probe.wait_for(listing.done)
-        (fetch,) = listing.result().tasks
+        other = SwarmClient(probe.node, robot='robot_2')
+
+        def listed() -> Any:
+            listing = other.tasks.list()
+            probe.wait_for(listing.done)
+            return listing.result().tasks
+
+        # robot_2 may apply the task later than robot_3.
+        (fetch,) = probe.wait_for(listed)
         assert abs(fetch.x - 3.0) < 0.3
 
         probe.wait_for(lambda: all_have('cup', 'jug'))

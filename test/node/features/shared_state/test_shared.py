@@ -120,11 +120,9 @@ def test_state_commands_read_write_and_reject_invalid_input(swarm, probe, capfd)
         code = main(['state', *words, '--timeout', str(WAIT_S)])
         return (code, *capfd.readouterr())
 
-    client = probe.node.create_client(SharedChange, '/robot_1/shared_change')
-    probe.wait_for(client.service_is_ready)
-    asked = client.call_async(SharedChange.Request(operation=0, key='k'))
-    probe.wait_for(asked.done)
-    assert asked.result().reason == '0 is not an operation of the shared state'
+    request = SharedChange.Request(operation=0, key='k')
+    answer = probe.call(SharedChange, '/robot_1/shared_change', request, again=True)
+    assert answer.reason == '0 is not an operation of the shared state'
     assert state('put', 'a', 'text', '--robot', 'robot_1') == (0, '', '')
     assert state('put', 'a', 'more', '--all', '--robot', 'robot_1') == (0, '', '')
     assert state('add', 'b', 'x', '--robot', 'robot_1') == (0, '', '')

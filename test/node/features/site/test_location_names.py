@@ -15,6 +15,7 @@ from swarm_testing.client_paths import SERVICES, only_path
 from swarm_testing.dashboard import Served
 from swarm_testing.mission_robots import MissionRobots, begun, ended
 from swarm_testing.patience import WAIT_S
+from swarm_testing.robot_processes import LONG_DUTY
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.client import LoadResolution, Status, SwarmClient, TaskPlace
@@ -68,6 +69,7 @@ def test_names_work_wherever_coordinates_do(processes, tmp_path, capsys):
     parameters = {
         'site_map': str(tmp_path / 'floor.yaml'),
         'site_locations': [each.text() for each in SITE],
+        **LONG_DUTY,
         'memory': True,
         'missions': ['swarm_testing.mission_code:locate'],
     }

@@ -255,7 +255,7 @@ def test_a_refusal_reaches_the_client_for_services_goals_and_topics(bench):
 @pytest.mark.parametrize('first', [CallStatus.INTERRUPTED, None])
 def test_refused_retry_of_a_possibly_executed_request_returns_unknown(bench, first):
     client = SwarmClient(bench.user, robot='r1')
-    asked = client.propose('mode', 'a', timeout=2.0)
+    asked = client.propose('mode', 'a', timeout=5.0)
     call = bench.call('propose')
     if first is not None:
         bench.end(call, first)

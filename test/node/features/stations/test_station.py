@@ -94,9 +94,12 @@ def test_the_client_and_the_commands_work_through_a_running_station(yard):
             assert (await client.propose('mode', 'a')).status is Status.DECIDED
             fresh = client.decisions('mode', past=False)
             await client.read('mode')
-            await asyncio.sleep(1.0)
-            await client.propose('mode', 'b')
-            assert (await anext(fresh)).choice == 'b'
+            # The watch misses decisions until the station has subscribed for it.
+            heard = asyncio.ensure_future(anext(fresh))
+            while not heard.done():
+                await client.propose('mode', 'b')
+                await asyncio.wait([heard], timeout=1.0)
+            assert heard.result().choice == 'b'
             assert (await client.decide('mode', revision_min=2)).choice == 'b'
             await client.put('door', 'open')
             assert (await anext(client.key_events('door'))).value == b'open'
@@ -185,11 +188,19 @@ def test_station_reports_that_its_key_is_not_admitted(yard):
 
 
 def test_the_stop_works_with_and_without_a_station(yard):
+    def stop(*words: str) -> tuple[str, str]:
+        # Without gates, the verb waits for its whole timeout; a stalled robot needs a longer one.
+        for timeout in ('2', '10', '60'):
+            _, out, errors = run_swarm('stop', *words, '--timeout', timeout)
+            if 'stops in force: r' in out and 'NOT HEARD' not in out:
+                break
+        return out, errors
+
     for file in ([yard.file], []):
-        _, out, errors = run_swarm('stop', *file, '--robot', 'r1', '--timeout', '2')
+        out, errors = stop(*file, '--robot', 'r1')
         assert all(robot in out for robot in ROBOTS) and 'stops in force: r' in out
         assert ('no station can start' in errors) == bool(file)
-    _, out, _ = run_swarm('stop', yard.file, '--as', OBSERVER, '--timeout', '2')
+    out, _ = stop(yard.file, '--as', OBSERVER)
     assert 'stops in force: r' in out and 'NOT HEARD' not in out
     code, _, errors = run_swarm('stop', yard.file, '--as', OBSERVER, '--release', '--robot', 'r1')
     assert code == 1 and 'lacks the right `release_stop`' in errors

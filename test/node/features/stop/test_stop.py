@@ -143,7 +143,6 @@ class Base:
 
 def test_velocity_gate_blocks_commands_during_a_stop(processes):
     robots = RobotProcesses(processes, 1)
-    robots.start_all()
     command = [
         sys.executable,
         '-m',
@@ -169,7 +168,9 @@ def test_velocity_gate_blocks_commands_during_a_stop(processes):
                 base.run_until(answer.done)
                 return answer.result()
 
+        # The gate holds only until the robot runs.
         base.run_until(lambda: base.speed == 0.0)
+        robots.start_all()
         base.run_until(lambda: base.speed == 0.5)
         robots['robot_1'].wait_for_output(f'all robots support format {NEWEST_FORMAT}')
         stopped = asked(stop=True)
@@ -178,8 +179,7 @@ def test_velocity_gate_blocks_commands_during_a_stop(processes):
         base.run_until(lambda: base.speed == 0.5)
 
         base.wanted = math.nan
-        base.run_until(lambda: base.speed == 0.0)
-        gate.wait_for_output('velocity that is not finite')
+        base.run_until(lambda: base.speed == 0.0 and 'velocity that is not finite' in gate.output)
         base.wanted = 0.5
         base.run_until(lambda: base.speed == 0.5)
 

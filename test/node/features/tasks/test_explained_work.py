@@ -9,10 +9,11 @@ from swarm_testing.browser import console_page, keep_screenshot
 from swarm_testing.dashboard import Served
 from swarm_testing.patience import WAIT_S
 from swarm_testing.released import THIRD_RELEASE, sources_of
-from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.robot_processes import LONG_DUTY, RobotProcesses
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.client import DutyReason, Status, SwarmClient
+from swarm_consensus.core.client import service_calls
 from swarm_consensus.features.agents.assistant.tools import SwarmTools
 from swarm_consensus.views.live.listener import Listener
 from swarm_consensus.views.top.pages import PAGES
@@ -37,8 +38,10 @@ def see_page(url, texts):
 
 
 @pytest.mark.usefixtures('each_path')
-def test_verbs_tools_and_views_explain_tasks_and_a_python_worker(processes, capsys):
-    RobotProcesses(processes, 1).start_all()
+def test_verbs_tools_and_views_explain_tasks_and_a_python_worker(processes, capsys, monkeypatch):
+    # This robot offers explanations, however late they are discovered.
+    monkeypatch.setattr(service_calls, 'OPTIONAL_S', WAIT_S)
+    RobotProcesses(processes, 1, LONG_DUTY).start_all()
     served, pauses = Served(processes, None), []
 
     async def run(swarm, listener):

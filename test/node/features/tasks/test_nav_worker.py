@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 import math
+import time
 from typing import Any
 
 from action_msgs.msg import GoalStatus, GoalStatusArray
@@ -44,9 +45,9 @@ STUCK_S, PATIENT_S = 10.0, 120.0
 class Scene:
     """A robot with its worker."""
 
-    def __init__(self, probe: NodeProbe, stuck_s: float) -> None:
+    def __init__(self, probe: NodeProbe, stuck_s: float, pose_s: float) -> None:
         self.probe = probe
-        self.parameters = {**PARAMETERS, 'stuck_timeout': stuck_s}
+        self.parameters = {**PARAMETERS, 'stuck_timeout': stuck_s, 'localization_timeout': pose_s}
         self.body = Body(probe.node, 'robot_1')
         self.navigator = FaultyNavigator(probe.node, self.body)
         self.orders = Orders(probe.node, self.body)
@@ -84,8 +85,10 @@ class Scene:
 @pytest.fixture
 def scene(ros_environment: dict[str, str], request: pytest.FixtureRequest) -> Iterator[Scene]:
     hangs = 'hangs' in request.node.name
+    # After a stall, the worker may check the age of the pose before the body has published again.
+    pose_s = 2.0 if 'localized' in request.node.name else 60.0
     with NodeProbe('/robot_1') as probe:
-        scene = Scene(probe, STUCK_S if hangs else PATIENT_S)
+        scene = Scene(probe, STUCK_S if hangs else PATIENT_S, pose_s)
         yield scene
         probe.wait_for(scene.worker.leave())
         scene.worker.end()
@@ -130,12 +133,12 @@ def test_worker_follows_a_moving_task_and_works_at_its_final_position(scene: Sce
 def test_topic_step_publishes_task_data_and_waits_for_the_work_duration(scene: Scene) -> None:
     said = scene.probe.collect(String, 'said')
     scene.probe.wait_for(lambda: scene.orders.on_duty)
-    scene.orders.give('order_7', 1.0, capabilities=['say'], work=1.0)
+    given_s = time.monotonic()
+    scene.orders.give('order_7', 1.0, capabilities=['say'], work=3.0)
     scene.probe.wait_for(lambda: said)
     assert said[0].data == '1.0: order_7'
-    scene.probe.turn(0.5)
-    assert not scene.orders.free
     scene.probe.wait_for(lambda: scene.orders.free)
+    assert time.monotonic() - given_s >= 3.0
     assert scene.orders.reports == [('order_7', DONE, '')]
 
 

@@ -7,7 +7,7 @@ from std_msgs.msg import String
 from swarm_testing.nav_robot import Body, FaultyNavigator
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.released import THIRD_RELEASE, sources_of
-from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.robot_processes import LONG_DUTY, RobotProcesses
 
 from swarm_consensus.client import Status
 from swarm_consensus.features.tasks.worker.nav_worker import NavWorker
@@ -42,14 +42,14 @@ def decided(answer):
 
 
 def test_nav_worker_works_at_both_ends_of_a_transport(processes):
-    RobotProcesses(processes, 1).start_all()
+    RobotProcesses(processes, 1, LONG_DUTY).start_all()
     works = ['lift=topic:lift:std_msgs/msg/String {data: "$step at $location"}']
     with NodeProbe('/robot_1') as probe:
         body, lifts, orders = Body(probe.node, 'robot_1'), [], []
         FaultyNavigator(probe.node, body)
         probe.node.create_subscription(String, 'lift', lambda x: lifts.append(x.data), 10)
         probe.node.create_subscription(TaskOrder, 'task_order', orders.append, 10)
-        overrides = [Parameter('works', value=works)]
+        overrides = [Parameter('works', value=works), Parameter('localization_timeout', value=60.0)]
         worker = NavWorker(
             namespace='/robot_1', context=probe.context, parameter_overrides=overrides
         )

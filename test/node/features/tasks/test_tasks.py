@@ -12,8 +12,10 @@ import rclpy
 from rclpy.context import Context
 from rclpy.executors import SingleThreadedExecutor
 from rclpy.qos import QoSProfile, ReliabilityPolicy
+from rclpy.task import Future
+from swarm_testing.node_probe import AGAIN_S
 from swarm_testing.patience import WAIT_S
-from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.robot_processes import LONG_DUTY, RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.client import Status, SwarmClient, TaskStatus
@@ -34,7 +36,7 @@ class Crew:
         self.work_s = work_s
         self.silent = set(silent)
         self._begun: dict[tuple[str, int], float] = {}
-        self._reported: set[tuple[str, int]] = set()
+        self._reported: dict[tuple[str, int], tuple[Future, float]] = {}
         self._lock = threading.Lock()
         self._context = Context()
         rclpy.init(context=self._context)
@@ -86,13 +88,15 @@ class Crew:
                     publisher.publish(place)
             for _, robot, kind, task, award in self.orders:
                 late = now - self._begun.get((robot, award), now) > self.work_s
-                if (robot, award) in self._reported or not (late or kind == TaskOrder.STOP):
+                # A report is lost if the service of a starting robot has not been matched yet.
+                sent, sent_at = self._reported.get((robot, award), (None, 0.0))
+                if sent is not None and (sent.done() or now - sent_at < AGAIN_S):
                     continue
-                self._reported.add((robot, award))
+                if not (late or kind == TaskOrder.STOP):
+                    continue
                 report = ReportTask.Request.DONE if late else ReportTask.Request.STOPPED
-                self._reports[robot].call_async(
-                    ReportTask.Request(task=task, award=award, kind=report)
-                )
+                request = ReportTask.Request(task=task, award=award, kind=report)
+                self._reported[robot, award] = self._reports[robot].call_async(request), now
 
     def begun(self, task: str) -> list[str]:
         with self._lock:
@@ -126,6 +130,7 @@ async def until(client, tasks, status=TaskStatus.DONE):
         await asyncio.sleep(0.2)
 
 
+@pytest.mark.parametrize('swarm', [LONG_DUTY], indirect=True, ids=['long'])
 def test_burst_of_seven_tasks_runs_each_task_once(swarm, probe):
     with Crew(swarm.names, work_s=0.5) as crew:
         names = [f't{number}' for number in range(7)]
@@ -173,7 +178,10 @@ def test_task_of_a_killed_robot_is_reassigned(swarm, probe):
 
 # The robot's duty period is far longer than the test's timeouts.
 @pytest.mark.parametrize(
-    'swarm', [{'tasks_duty': 10 * WAIT_S, 'tasks_leave_time': 60.0}], indirect=True, ids=['long']
+    'swarm',
+    [{**LONG_DUTY, 'tasks_duty': 10 * WAIT_S, 'tasks_leave_time': 60.0}],
+    indirect=True,
+    ids=['long'],
 )
 def test_robot_returns_its_task_before_graceful_shutdown(swarm, probe):
     with Crew(swarm.names, work_s=3600.0) as crew:
@@ -266,6 +274,7 @@ def test_all_tasks_finish_after_a_swarm_reboot_during_allocation(swarm, probe):
         assert all(crew.begun(name) for name in names)
 
 
+@pytest.mark.parametrize('swarm', [LONG_DUTY], indirect=True, ids=['long'])
 def test_late_bid_does_not_reassign_an_awarded_task(swarm, probe):
     """A task stays with its holder when a closer robot goes on duty later."""
     with Crew(swarm.names, work_s=3600.0, silent=['robot_3']) as crew:
