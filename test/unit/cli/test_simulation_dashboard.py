@@ -121,3 +121,18 @@ def test_wall_time_triggers_a_survey_only_on_request(options: Any, surveys: int)
     with watched_simulation(swarm, 0, 1e6, lambda: calls.append(1) or SimulationScene(), **options):
         swarm.run(0.2)
     assert len(calls) == surveys
+
+
+def test_simulation_dashboard_has_the_routes_only_with_right_of_way(repository: Path) -> None:
+    site = f'site: {{map: {repository}/worlds/two_rooms/map.yaml, right_of_way: true}}'
+    for text, problems in ((FILE, [None, None]), (FILE + site, ['', 'robot_3 has no quorum'])):
+        swarm = InProcessSwarm(settings_of(parse_swarm(text, 'swarm.yaml')))
+        source = SimulationSource(swarm)
+        swarm.run_until_led()
+        for crashed, problem in zip(((), ('robot_1', 'robot_2')), problems, strict=True):
+            for robot in crashed:
+                swarm.crash(robot)
+            swarm.run(6.0)
+            source.show(SimulationScene())
+            listing = source.look().right_of_way
+            assert (listing and listing.problem) == problem

@@ -220,7 +220,9 @@ class MapView {
   }
 
   #pick(at) {
-    const mark = this.#markAt(at);
+    const painted = this.#markAt(at);
+    // A painted mark has only its kind, id and position.
+    const mark = [...this.#scene.robots, ...this.#scene.areas].find((each) => isSame(each, painted)) ?? painted;
     const [x, y] = this.#view.toMap(...at).map((metres) => Math.round(metres * 100) / 100);
     if (mark?.kind === 'location') {
       this.#offer({ x: mark.x, y: mark.y, location: mark.id });
