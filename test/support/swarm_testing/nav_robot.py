@@ -39,12 +39,13 @@ class Body:
 
     :param period_s: time between steps. The speed is unchanged on a busy machine, where steps are
         late.
+    :ivar push_m: how far each step moves it along x, whatever its target.
     """
 
     def __init__(self, node: Node, robot: str, period_s: float = PERIOD_S) -> None:
         self.period_s = period_s
         self._stepped_s = time.monotonic()
-        self.x_m = self.y_m = self.yaw = 0.0
+        self.x_m = self.y_m = self.yaw = self.push_m = 0.0
         self.aim: tuple[float, float] | None = None
         self.located = True
         self._node = node
@@ -59,6 +60,7 @@ class Body:
     def _tick(self) -> None:
         now_s = time.monotonic()
         passed_s, self._stepped_s = min(now_s - self._stepped_s, LATE_MAX * self.period_s), now_s
+        self.x_m += self.push_m
         if self.aim is not None:
             dx, dy = self.aim[0] - self.x_m, self.aim[1] - self.y_m
             share = min(1.0, SPEED_MPS * passed_s / max(math.hypot(dx, dy), 1e-9))

@@ -293,16 +293,12 @@ def test_robot_fault_returns_the_task_once_the_robot_is_stationary(scene: Scene)
     scene.probe.wait_for(lambda: scene.orders.on_duty)
     scene.orders.give('t', 4000.0)
     scene.probe.wait_for(lambda: navigator.driver.recovered_ns)
-
-    def push() -> None:
-        scene.body.x_m += 0.2
-
-    pushing = scene.probe.node.create_timer(scene.body.period_s, push)
+    scene.body.push_m = 0.2
     scene.probe.wait_for(lambda: scene.body.x_m > 2.0)
     scene.navigator.give_up = True
-    scene.probe.wait_for(lambda: any('still moves' in str(each) for each in diagnostics))
+    scene.probe.wait_for(lambda: diagnostics and 'still moves' in str(diagnostics.pop(0)))
     assert not scene.orders.free
-    pushing.cancel()
+    scene.body.push_m = 0.0
     scene.probe.wait_for(lambda: scene.orders.free)
     ((_, kind, reason),) = scene.orders.reports
     assert kind == STOPPED and 'START_OCCUPIED' in reason
