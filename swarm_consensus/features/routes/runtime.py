@@ -72,7 +72,7 @@ class RouteFeature(Feature):
         self._pose: messages.RoutePose | None = None
         self._pose_ns = self._repeat_ns = self._resume_ns = 0
         # When this robot's copy of the log was last known to be current.
-        self._current_ns = core.now_ns
+        self._current_ns = self._started_ns = core.now_ns
         # A commit index of the leader that is not applied yet, and when it was heard.
         self._awaited: tuple[int, int] | None = None
         # The view of the agent's last step; None if it has had an input since.
@@ -215,6 +215,8 @@ class RouteFeature(Feature):
             self._resume_ns = now_ns + RESUME_NS
         # Tested before the update, since a process that was stalled still believes in its quorum.
         cut_off = now_ns - self._current_ns > CURRENT_NS
+        # Manual mode lifts the gate's limit, and may have ended while this robot was down.
+        cut_off |= self._current_ns == self._started_ns and core.config.robot in view.manual
         heard = (core.raft.leader_commit, now_ns) if core.raft.has_quorum else None
         for mark in (self._awaited, heard):
             if mark and core.state.index >= mark[0]:

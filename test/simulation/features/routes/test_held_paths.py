@@ -246,3 +246,32 @@ def test_all_wait_while_the_position_of_a_manual_robot_is_unknown(robot, cleared
     else:
         floor.blind.clear()
     floor.reach('r1', Phase.ARRIVED)
+
+
+def test_a_restarted_robot_does_not_trust_a_stored_manual_mode():
+    floor = Floor(r1=WEST, r2=EAST)
+    floor.operate(SetManual('r2', True))
+    # The claims fill the log, so the mode gets into a snapshot.
+    list(floor.push('r2', (8.0, 4.0)))
+    floor.world.network.split([['r2'], ['r1', 'r3']])
+    floor.work(12)
+    assert floor.operate(ClearRobot('r2')).status is Status.DECIDED and not floor.view.manual
+    floor.restart('r2')
+    for _ in range(60):
+        floor.work(0.1)
+        assert floor.held['r2'].phase is not Phase.MANUAL
+    floor.world.network.heal()
+    floor.reach('r2', Phase.PARKED)
+
+
+def test_a_robot_that_is_cut_off_can_be_pushed_back_while_all_wait():
+    floor = Floor(r1=WEST, r2=EAST)
+    floor.world.network.split([['r2'], ['r1', 'r3']])
+    floor.work(12)
+    assert floor.operate(SetManual('r2', True)).status is Status.DECIDED
+    floor.go('r1', (3.0, 2.0))
+    for _ in floor.push('r2', (11.0, 6.0)):
+        assert floor.held['r1'].waits_for == ('r2',) and floor.held['r2'].phase is Phase.CUT_OFF
+    floor.world.network.heal()
+    floor.reach('r2', Phase.MANUAL)
+    floor.reach('r1', Phase.ARRIVED)
