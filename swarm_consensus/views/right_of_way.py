@@ -32,7 +32,7 @@ class RightOfWayView:
     def warnings(self) -> list[str]:
         """Return the sentences about what a drawing of the listing cannot show."""
         found = [f'Routes and closed areas may be out of date: {self.problem}'] * bool(self.problem)
-        placed = {each.robot for each in self.routes}
+        placed = {each.robot for each in self.routes if each.state != 'lost'}
         if unplaced := ', '.join(each for each in self.manual if each not in placed):
             found.append(f'Driven by hand, position unknown: {unplaced}')
         return found

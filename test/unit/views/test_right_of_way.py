@@ -99,11 +99,11 @@ def test_markers_and_activities_show_the_listing_and_its_age(view):
     assert found['waits', 'text', 'r1'].text == 'r1 waits for r2 at door'
     assert activities(view)['r1'].text.endswith('; waits for r2 at door')
 
-    old = replace(view, right_of_way=replace(LISTING, problem='no quorum', manual=('r3',)))
+    old = replace(view, right_of_way=replace(LISTING, problem='no quorum', manual=('r2', 'r3')))
     found = drawn(old)
     assert found['routes', 'r2'].color == found['closed', 'area', 'e'].color == GREY
     assert 'out of date: no quorum' in found['headline', 'alarm', '0'].text
-    assert found['headline', 'alarm', '1'].text == 'Driven by hand, position unknown: r3'
+    assert found['headline', 'alarm', '1'].text == 'Driven by hand, position unknown: r2, r3'
     assert 'waits' not in activities(old)['r1'].text
 
 
