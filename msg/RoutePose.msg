@@ -6,4 +6,3 @@ float64 yaw                 # rad
 float64 uncertainty         # m, standard deviation of the position; 0 if unknown
 float64 age                 # s between the measurement and this message
 bool blocked                # set once to close the edge ahead for a while, and plan again
-string problem              # why the driver cannot drive at present; empty if it can

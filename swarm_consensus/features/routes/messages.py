@@ -32,7 +32,6 @@ class RoutePose(FeatureInput):
     blocked: bool = False
     yaw: float = 0.0
     uncertainty: float = 0.0
-    problem: str = ''
     age: float = 0.0
 
 

@@ -18,7 +18,8 @@ _FAR_M = COORDINATE_MAX / 1000
 
 def pose_message(pose: RoutePose) -> msg.RoutePose:
     """Return the message of a pose."""
-    return to_message(msg.RoutePose(), pose, x=float(pose.point[0]), y=float(pose.point[1]))
+    (x, y), rest = map(float, pose.point), {'uncertainty': pose.uncertainty, 'age': pose.age}
+    return msg.RoutePose(x=x, y=y, yaw=pose.yaw, blocked=pose.blocked, **rest)
 
 
 def pose_of(message: msg.RoutePose) -> RoutePose:
@@ -26,7 +27,7 @@ def pose_of(message: msg.RoutePose) -> RoutePose:
     x, y, yaw, spread, age = message.x, message.y, message.yaw, message.uncertainty, message.age
     if not (all(abs(each) <= _FAR_M for each in (x, y, yaw, age)) and spread >= 0 <= age):
         raise ValueError(f'invalid pose ({x}, {y}, {yaw}), uncertainty ({spread}) or age ({age})')
-    return RoutePose((x, y), message.blocked, yaw, spread, message.problem[:256], age)
+    return RoutePose((x, y), message.blocked, yaw, spread, age)
 
 
 def goal_message(goal: RouteGoal) -> msg.RouteGoal:

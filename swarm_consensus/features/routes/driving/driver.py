@@ -126,8 +126,7 @@ class RouteDriver:
             or math.dist(here, self._sent) > POSE_M
         ):
             self._sent, self._sent_ns = here, now_ns
-            problem = '' if self.available else MISSING
-            self._put(RoutePose(here, blocked, at.yaw, uncertainty_m, problem, age_s))
+            self._put(RoutePose(here, blocked, at.yaw, uncertainty_m, age_s))
 
     def _drive(self, now_ns: int, here: Point, yaw: float) -> bool:
         """Steer, and return whether the path is blocked."""
