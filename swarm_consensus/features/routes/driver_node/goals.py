@@ -72,8 +72,7 @@ class ClientGoals:
         if self._ended is not None:
             self._park_ns = now_ns + self._stay_ns
         stays = self._stays and now_ns <= self._park_ns
-        manual = driver.held.phase is RoutePhase.MANUAL
-        driver.stopped = self.gate_held or manual
+        driver.stopped = self.gate_held or driver.held.phase is RoutePhase.MANUAL
         driver.occupy(stays or self.work_s >= 0, max(self.work_s, 0.0))
         driver.step(now_ns, located, uncertainty_m, age_s)
 
@@ -86,6 +85,8 @@ class ClientGoals:
             return refusal.code, refusal.text
         if driver.held.phase is RoutePhase.NO_POSE:
             return 'not_localized', driver.held.reason or 'its pose is stale or too uncertain'
+        if self.gate_held or driver.held.stopped:
+            return 'stop', 'it must not move: a stop or its gate holds it'
         if driver.has_goal and driver.waiting:
             return WAITING, driver.held.waiting or 'waits for a free path'
         return '', ''

@@ -111,7 +111,7 @@ class NavWorker(ManagedNode):
         self._refusal: TaskRefusal | None = STARTING
         self._active_s = math.inf
         self._holding = False
-        self._waits = ''
+        self._waits, self._unhindered_ns = '', 0
 
     # -- lifecycle --------------------------------------------------------------------------------
 
@@ -299,7 +299,8 @@ class NavWorker(ManagedNode):
         if level == DiagnosticStatus.WARN and refusal and refusal.code == 'not_localized':
             values.append(findings_value([missing_transform(text)]))
         # Views read a warning of the worker as a refusal, so these findings have their own status.
-        found = worker_findings(core, self._now_ns())
+        waited_s = (self._now_ns() - self._unhindered_ns) // SECOND
+        found = worker_findings(core, self._now_ns(), self._waits, waited_s)
         message = DiagnosticArray(
             status=[
                 DiagnosticStatus(level=level, name=f'{name}: worker', message=text, values=values),
@@ -357,6 +358,8 @@ class NavWorker(ManagedNode):
 
     def _step(self) -> None:
         assert self._navigator is not None
+        if not self._waits:
+            self._unhindered_ns = self._now_ns()
         self._waits = self._navigator.tick()
         self._core.locate(self._now_ns(), self._localization.find())
         result = self._core.step(self._now_ns())

@@ -25,6 +25,7 @@ from swarm_consensus.core.processes.node_commands import node_commands
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.routes.driver_node.node import RouteDriverNode
+from swarm_consensus.features.tasks.worker import findings
 from swarm_consensus.features.tasks.worker.nav_worker import NavWorker
 from swarm_consensus.features.tasks.worker.navigator import LATCHED, stamped_pose
 from swarm_consensus.msg import HeldPath, RouteGoal, RoutePose, Task, TaskState
@@ -89,7 +90,8 @@ def floor_plan(repository):
     return repository / 'worlds' / 'two_rooms' / 'map.yaml'
 
 
-def test_action_behaves_like_nav2(ros_environment, floor_plan):
+def test_action_behaves_like_nav2(ros_environment, floor_plan, monkeypatch):
+    monkeypatch.setattr(findings, 'LONG_WAIT_S', 0)
     values = {'site_map': str(floor_plan), 'site_right_of_way': True}
     overrides = [Parameter(name, value=each) for name, each in values.items()]
     with NodeProbe('/robot_1') as probe:
@@ -155,6 +157,7 @@ def test_action_behaves_like_nav2(ros_environment, floor_plan):
         clicks = probe.node.create_timer(0.5, click)
         waits = KeyValue(key='waits', value='waits for robot_3 at door_1')
         probe.wait_for(lambda: any(waits in each.status[0].values for each in diagnostics))
+        probe.wait_for(lambda: any('long-wait' in str(x.status[-1].values) for x in diagnostics))
         probe.wait_for(lambda: goals[-1].x == 5.0)
         clicks.cancel()
         probe.wait_for(worker.leave())

@@ -100,7 +100,7 @@ def test_robot_stops_keeps_its_goal_and_continues(cause):
         robot.goals.gate_held = cause == 'gate'
         phase = None if cause == 'silence' else RoutePhase.DRIVING
         code, _ = robot.run(100, phase, LINE, stopped=cause == 'stop')
-        assert code == ('no_right_of_way' if cause == 'silence' else 'waiting')
+        assert code == ('no_right_of_way' if cause == 'silence' else 'stop')
         assert robot.port.cancel.call_count == count and robot.goal == goal and not robot.ends
         robot.goals.gate_held = False
 
