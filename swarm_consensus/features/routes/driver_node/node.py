@@ -109,9 +109,12 @@ class RouteDriverNode(ManagedNode):
             own(partial(self.destroy_subscription, subscription))
         park = self.create_service(Trigger, 'park', self._on_park, callback_group=group)
         own(partial(self.destroy_service, park))
-        steady = Clock(clock_type=ClockType.STEADY_TIME)
+        # A timer on simulated time can stop for minutes: EventsExecutor calls it once for each
+        # queued /clock message, and each call postpones the next by a period.
+        steady, self._stepped = Clock(clock_type=ClockType.STEADY_TIME), (0, 0.0)
+        step = (STEP_S / 4, self._step_if_due) if simulated else (STEP_S, self._step)
         for timer in (
-            self.create_timer(STEP_S, self._step, group, self.get_clock() if simulated else steady),
+            self.create_timer(*step, group, steady),
             self.create_timer(LOOK_S, self._follower.look, group, steady),
         ):
             own(partial(self.destroy_timer, timer))
@@ -180,6 +183,13 @@ class RouteDriverNode(ManagedNode):
             self._requests.publish(wire.goal_message(request))
         else:
             self._poses.publish(wire.pose_message(request))
+
+    def _step_if_due(self) -> None:
+        """Step on simulated time, and also while the simulation is slow or paused."""
+        period, now_s = self._now_ns() // round(STEP_S * SECOND), time.monotonic()
+        if period != self._stepped[0] or now_s - self._stepped[1] >= LOOK_S:
+            self._stepped = period, now_s
+            self._step()
 
     def _step(self) -> None:
         if not self._server.active:

@@ -12,8 +12,8 @@ from nav2_msgs.action import NavigateToPose
 from rclpy.action import ActionServer, CancelResponse, GoalResponse
 from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
-from rclpy.task import Future
 
+from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.features.routes.driver_node.goals import GoalEnded
 from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
 from swarm_consensus.features.tasks.protocol.execution.nav2_driver import ROUTE_ACTION, error_text
@@ -55,7 +55,8 @@ class RouteActionServer:
         self._client.send(uuid.uuid4().bytes, NavigateToPose.Goal(pose=pose))
 
     def _accepted(self, handle: Any) -> None:
-        future: Any = Future(executor=self._node.executor)
+        # Awaiting a plain future of rclpy would keep the executor busy during the whole drive.
+        future: Any = YieldingFuture(executor=self._node.executor)
         self.open += 1
         handle.execute(partial(self._conclude, future))
         if self._begin(handle.request, partial(self._ended, handle, future)):
