@@ -65,8 +65,11 @@ class Nav2Server:
             if results := self.model.take_results():
                 self._later(self._finish, results)
             elif handle is not None and velocity is not None and self.model.following:
-                left_m, speed = float(self.model.left_m), float(velocity[0])
-                handle.publish_feedback(FollowPath.Feedback(distance_to_goal=left_m, speed=speed))
+                # Lyrical has moved these fields into `tracking_feedback`, which stays empty.
+                if hasattr(report := FollowPath.Feedback(), 'speed'):
+                    report.distance_to_goal = float(self.model.left_m)
+                    report.speed = float(velocity[0])
+                handle.publish_feedback(report)
             up = self.model.state is not Nav2State.DOWN
             if up:
                 self._up_s = now_s
