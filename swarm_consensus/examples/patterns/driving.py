@@ -1,9 +1,4 @@
-"""
-Driving helper for the example missions.
-
-Their activity `drive` is a NavigateToPose action:
-`navigate_on_route` with `site.right_of_way`, and Nav2's `navigate_to_pose` without it.
-"""
+"""Driving helper for the example missions, whose activity `drive` is a NavigateToPose action."""
 
 from __future__ import annotations
 
