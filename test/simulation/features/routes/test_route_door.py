@@ -1,15 +1,18 @@
 """A short run of the benchmark `door`: MuJoCo bodies on real runtimes, behind the gate's limit."""
 
+from importlib import import_module
+from pathlib import Path
+
 import pytest
 
-from bench.features.routes.door import DoorShift
 from swarm_consensus.simulation.embedded import physics
 
 
-def test_ten_bodies_share_one_door_without_contact():
+def test_ten_bodies_share_one_door_without_contact(monkeypatch):
     if missing := physics.missing(render=False):
         pytest.skip(missing)
-    shift = DoorShift(right_of_way=True)
+    monkeypatch.syspath_prepend(Path(__file__).parents[4])
+    shift = import_module('bench.features.routes.door').DoorShift(right_of_way=True)
     with shift.physics:
         shift.swarm.run(60)
     assert shift.crossings >= 3 and not shift.failed
