@@ -1,4 +1,4 @@
-"""Advances a paused Gazebo world by STEPS for each line of input, and answers with a line."""
+"""Pauses a Gazebo world and advances it by STEPS for each line of input; answers each line."""
 
 from importlib import import_module
 import sys

@@ -10,7 +10,6 @@ from __future__ import annotations
 import asyncio
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
-from dataclasses import replace
 from functools import partial
 from itertools import count, takewhile
 import math
@@ -22,6 +21,8 @@ import time
 
 from lifecycle_msgs.srv import GetState
 from nav_msgs.msg import Odometry
+from rclpy.qos import qos_profile_sensor_data
+from sensor_msgs.msg import LaserScan
 
 from swarm_consensus.core.node.simulated_radio import LINKS_QOS
 from swarm_consensus.core.processes.node_commands import node_commands
@@ -55,10 +56,9 @@ class SteppedGazebo:
     def __init__(self, file, directory):
         swarm, self._gazebo = load_swarm(file), gazebo.require()
         plan = prepare(swarm, self._gazebo, GazeboOptions(), directory)
-        (server,) = plan.programs
-        paused = replace(server, arguments=tuple(x for x in server.arguments if x != '-r'))
-        self._commands = [*node_commands(plan.nodes, directory), paused]
+        self._commands = [*node_commands(plan.nodes, directory), *plan.programs]
         self._nodes = [x.label for x in plan.nodes if x.executable != GAZEBO_BRIDGE]
+        self._paused = threading.Event()
         self._killed, self._killing = set(), threading.Lock()
         self._network = network_environment(swarm.network)
         self.arena = read_arena(directory / ARENA_FILE)
@@ -83,12 +83,14 @@ class SteppedGazebo:
                 )
             )
             stack.callback(self._stepper.kill)
+            stack.callback(setattr, self, '_ending', True)
             self._pacing = pool.submit(self._pace)
+            while not self._paused.wait(0.1):
+                assert not self._pacing.done(), self._pacing.result()
             self._stack = stack.pop_all()
         return self
 
     def __exit__(self, *_):
-        self._ending = True
         self._stack.close()
 
     def kill(self, label):
@@ -130,14 +132,22 @@ class SteppedGazebo:
         self.tracks[robot][stamp.sec * 1000 + round(stamp.nanosec / 1e6)] = at
         self.now_s = min(next(reversed(each), 0) for each in self.tracks.values()) / 1000
 
+    def _step(self):
+        """Pause the world, and let it advance by STEP_S."""
+        self._stepper.stdin.write(b'\n')
+        assert self._stepper.stdout.readline()
+
     def _pace(self):
         probe, node, world_s, due_s = self._probe, self._probe.node, 0.0, 0.0
         for robot in self.tracks:
             on_truth = partial(self._on_truth, robot)
             node.create_subscription(Odometry, f'/{robot}/ground_truth', on_truth, 100)
         clients = {x: node.create_client(GetState, f'/{x}/get_state') for x in self._nodes}
-        topics = [f'/{robot}/ground_truth' for robot in self.tracks]
-        probe.wait_for(lambda: self._ending or all(map(node.count_publishers, topics)))
+        # Gazebo can deadlock if it is stepped before it has rendered, so it runs freely until then.
+        scans = probe.collect(LaserScan, f'/{robot}/scan', qos_profile_sensor_data)
+        probe.wait_for(lambda: self._ending or (scans and self.now_s))
+        self._step()
+        self._paused.set()
         for step in takewhile(lambda _: not self._ending, count()):
             for label, client in clients.items():
                 if step % OTHERS_STEPS == 0 or label.endswith(('gazebo_node', 'velocity_gate')):
@@ -146,8 +156,6 @@ class SteppedGazebo:
                             probe.insist(partial(client.call_async, GetState.Request()))
             probe.turn(due_s - time.monotonic())
             due_s = time.monotonic() + STEP_S
-            self._stepper.stdin.write(b'\n')
-            assert self._stepper.stdout.readline()
-            # The first poses are lost until the bridge has connected.
-            world_s = max(world_s, self.now_s) + STEP_S if self.now_s else 0.0
+            world_s = max(world_s, self.now_s) + STEP_S
+            self._step()
             probe.wait_for(lambda least_s=world_s - LAG_S: self._ending or self.now_s >= least_s)

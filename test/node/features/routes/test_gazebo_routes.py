@@ -58,7 +58,8 @@ def gaps(world):
 async def decided(ask, world):
     """Repeat a request, with the same id if it changes something, until it is decided."""
     while (outcome := await ask()).status is not Status.DECIDED:
-        assert outcome.status is not Status.REFUSED, outcome
+        # A robot that has just started refuses transports until it knows the swarm's format.
+        assert outcome.status is not Status.REFUSED or 'format' in outcome.reason, outcome
         await world.run(0.5)
     return outcome
 
@@ -136,9 +137,6 @@ async def inject_faults(swarm, world):
 
 async def work_through_faults(world):
     async with SwarmClient.connect(list(world.tracks), timeout=WAIT_S) as swarm:
-        # Transports are refused until the robots have agreed on their format.
-        while not any('all robots support format' in line for line in world.lines):
-            await world.run(0.5)
         faults = asyncio.ensure_future(inject_faults(swarm, world))
 
         def enough():
