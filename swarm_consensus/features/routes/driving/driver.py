@@ -156,6 +156,8 @@ class RouteDriver:
         if code != OBSTACLE or not held.points:
             self._stalls = 1 + self._stalls * (math.dist(here, self._stalled) < 10 * POSE_M)
             self._stalled = here
+        else:
+            self._stalls = 0
         if code not in (0, OBSTACLE, NO_PROGRESS):
             self._end(CallEnd.ROBOT_FAULT, f'follow_path fails: {text} (error_code {code})', code)
         elif self._stalls >= STALLS_MAX:

@@ -230,6 +230,15 @@ def test_a_robot_that_cannot_drive_ends_its_drive(fault, code, reports):
     assert (robot.driver.error_code, robot.blocked) == (code, reports)
 
 
+def test_a_robot_that_gave_up_reports_an_obstacle_on_its_way_to_park():
+    robot = Robot()
+    robot.wheels = False
+    robot.run(60, lambda: robot.ended)
+    robot.wheels, robot.box, robot.blocked = True, (2.5, 0.0), 0
+    robot.run(30)
+    assert robot.blocked
+
+
 def test_a_cancel_stops_the_robot_and_a_new_goal_replaces_the_old_one():
     robot = Robot().under_way()
     robot.driver.cancel()
