@@ -94,6 +94,7 @@ set(interface_files
   msg/RouteGoal.msg
   msg/RoutePose.msg
   msg/RouteState.msg
+  msg/ScheduleState.msg
   msg/SharedValue.msg
   msg/SharedItem.msg
   msg/SharedEvent.msg

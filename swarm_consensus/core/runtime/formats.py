@@ -38,6 +38,8 @@ _CLOSED = {
     ('message', 13): (81,),
     ('message', 16): (82, *range(91, 96)),
 }
+# Formats that several features introduced together.
+_SHARED = {22: ('schedules', 'tasks', 'routes')}
 
 
 def newest_format(features: Iterable[Manifest]) -> int:
@@ -54,9 +56,11 @@ def newest_format(features: Iterable[Manifest]) -> int:
         for kind in kinds
         if kind.number not in _CLOSED.get((what, kind.format), ())
     ]
-    newest = max([CORE_FORMAT, *(kind.format for _, _, kind in new)])
-    owners: dict[int, str] = {}
+    newest = max([CORE_FORMAT, *_SHARED, *(kind.format for _, _, kind in new)])
+    owners = {number: names[0] for number, names in _SHARED.items()}
     for name, what, kind in new:
+        if name in _SHARED.get(kind.format, ()):
+            continue
         owner = owners.setdefault(kind.format, name)
         if kind.format <= CORE_FORMAT or owner != name:
             raise ValueError(
