@@ -13,3 +13,4 @@ string carrier              # robot that has, or last had, the load; may be empt
 uint64 since                # log index at which `load` last changed
 bool cancelled              # the transport was cancelled while a robot had its load
 bool unconfirmed            # after a restore or a recovery, `load` may be out of date
+uint8 priority              # 0..9; higher goes first

@@ -253,6 +253,7 @@ class TaskLine:
     destination: str = ''
     load: str = ''
     carrier: str = ''
+    priority: int = 0
 
     @property
     def goal_m(self) -> tuple[float, float, float]:
@@ -391,6 +392,7 @@ class DutyRow:
     :param overdue: why nav_worker keeps a task that it should have given up.
     :param battery: charge, 0..1; None if it is not reported.
     :param code: from `worker_condition`, why any worker is paused or off duty; `reason` in words.
+    :param charging: code and text of nav_worker's way to or stay on a charger, also while on duty.
     """
 
     worker: WorkerDuty = WorkerDuty.NONE
@@ -402,6 +404,7 @@ class DutyRow:
     battery: float | None = None
     code: str = ''
     reason: str = ''
+    charging: tuple[str, str] = ('', '')
 
 
 @value

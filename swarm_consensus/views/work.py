@@ -192,6 +192,7 @@ def with_itinerary(line: TaskLine, itinerary: Itinerary | None, current: bool = 
         return line
     first, last = itinerary.places[0], itinerary.places[-1]
     line = replace(line, place_m=(first.x, first.y, first.z), location=first.location)
+    line = replace(line, priority=itinerary.priority)
     if itinerary.transport:
         line = replace(line, to_m=(last.x, last.y), destination=last.location)
     carrier = itinerary.carrier if itinerary.load is LoadState.ON_ROBOT else ''

@@ -28,12 +28,14 @@ class Bounds:
     :param maximum: largest number allowed.
     :param length_max: maximum number of characters in a str, bytes in a bytes, or items in a tuple.
     :param allow_nul: whether a str may contain a NUL.
+    :param omit_zero: for a last field that a later format has added: 0 is not encoded.
     """
 
     minimum: int | None = None
     maximum: int | None = None
     length_max: int | None = None
     allow_nul: bool | None = None
+    omit_zero: bool = False
 
 
 @value

@@ -92,7 +92,7 @@ class SchemaBuilder:
     def __init__(self, limits: Limits) -> None:
         self._limits = limits
         self._done: dict[type, Schema] = {}
-        self._columns: dict[type, list[tuple[str, Any]]] = {}
+        self._columns: dict[type, list[Any]] = {}
         self._open: list[type] = []
 
     def build(self, cls: type) -> Schema:
@@ -115,6 +115,11 @@ class SchemaBuilder:
         columns = [self._field(hints[name], f'{cls.__name__}.{name}') for name in names]
         self._open.pop()
         self._columns[cls] = [(n, column.wire) for n, column in zip(names, columns, strict=True)]
+        flatten = _flatten_fields(names, [column.flatten for column in columns])
+        marks = get_args(hints[names[-1]]) if names else ()
+        if any(isinstance(mark, Bounds) and mark.omit_zero for mark in marks):
+            self._columns[cls][-1] += (0,)
+            flatten = _without_last_zero(flatten)
         struct = msgspec.defstruct(
             cls.__name__,
             self._columns[cls],
@@ -124,9 +129,7 @@ class SchemaBuilder:
             gc=False,
         )
         schema = Schema(
-            struct,
-            _flatten_fields(names, [column.flatten for column in columns]),
-            _restore_fields(cls, names, [column.restore for column in columns]),
+            struct, flatten, _restore_fields(cls, names, [column.restore for column in columns])
         )
         self._done[cls] = schema
         return schema
@@ -279,6 +282,10 @@ def _flatten_fields(names: list[str], changes: list[Change]) -> Callable[[Any], 
     if len(names) > 1 and not any(changes):
         return attrgetter(*names)
     return _written_out('({})', names, changes, {})
+
+
+def _without_last_zero(flatten: Callable[[Any], Any]) -> Callable[[Any], Any]:
+    return lambda given: values if (values := flatten(given))[-1] else values[:-1]
 
 
 def _restore_fields(cls: type, names: list[str], changes: list[Change]) -> Callable[[Any], Any]:

@@ -31,6 +31,7 @@ from swarm_consensus.features.routes.protocol.plans import NoRouteReason
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.routes.protocol.view import RouteView
 from swarm_consensus.features.site.settings import MARGIN_MIN_M, SiteSettings
+from swarm_consensus.features.tasks.protocol.priorities import giving_way
 
 # A robot whose pose is older counts as not localized, and stops reporting.
 POSE_NS = 3 * SECOND
@@ -247,7 +248,9 @@ class RouteFeature(Feature):
             phase = RoutePhase.WAITING if phase is RoutePhase.DRIVING else phase
             reason = f'{absent[0]} is driven by hand, and its position is unknown'
         elif self._search:
-            outputs.append(messages.RouteSearch(self._search.ticket, self._search.request, view))
+            passes = giving_way(core.state.tasks, agent.robot, core.state.keyvalue.leases.time_ms)
+            query = replace(self._search.request, passes=passes)
+            outputs.append(messages.RouteSearch(self._search.ticket, query, view))
             self._search = None
         place = self._monitor.waits_at(view, agent.robot, waits_for)
         head = held.goal, points, phase, waits_for, reason, agent.floor

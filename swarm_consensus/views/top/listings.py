@@ -234,7 +234,8 @@ def tasks(found: Iterable[TaskLine]) -> Listing:
                 'task': each.task,
                 'status': each.status,
                 'robots': ', '.join(each.robots),
-                'reason': '; '.join(
+                'reason': f'priority {each.priority}; ' * bool(each.priority)
+                + '; '.join(
                     filter(None, dict.fromkeys((_places(each), each.load, each.why, each.reason)))
                 ),
             },

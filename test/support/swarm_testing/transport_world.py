@@ -124,10 +124,10 @@ class TransportWorld:
         self.run(0.5)
         return self.swarm.outputs('r3', TaskResponse)[-1]
 
-    def add(self, name, attempts=3, **fields):
+    def add(self, name, attempts=3, priority=0, **fields):
         self.loads.at.setdefault(name, 'inbound')
         add = AddTask(Task(name, 0.0, 0.0, **fields), attempts)
-        return self.ask(AddTaskWithPlaces(add, (PICKUP, SHELF), b'data'))
+        return self.ask(AddTaskWithPlaces(add, (PICKUP, SHELF), b'data', priority))
 
     def power_off(self, name):
         self.world.crash(name)

@@ -11,7 +11,12 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.features.routes.protocol.geometry import closed_by
-from swarm_consensus.features.routes.protocol.operations import POINTS_MAX, STEP_MAX, Spot
+from swarm_consensus.features.routes.protocol.operations import (
+    POINTS_MAX,
+    STEP_MAX,
+    RouteStatus,
+    Spot,
+)
 from swarm_consensus.features.routes.protocol.ordering import propose_route
 from swarm_consensus.features.routes.protocol.parking import Segment, owners_near, wanted_steps
 from swarm_consensus.features.routes.protocol.planner_graph import Part, PlannerGraph, link
@@ -23,6 +28,7 @@ from swarm_consensus.features.routes.protocol.plans import (
     NoRouteReason,
     RouteQuery,
 )
+from swarm_consensus.features.routes.protocol.rules import execute
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.features.site.graph.waypoints import PASSAGE
@@ -31,6 +37,8 @@ from swarm_consensus.features.site.graph.waypoints import PASSAGE
 _IDLE, _LOST = 1e5, 1e8
 # A robot that has a route searches often, so each search is short.
 _STATES_FOR_GAIN = 600
+# A route goes ahead of others only to gain this many ms. It plans as if they came an hour later.
+_PASS_GAIN, _PASSED = 2000, 3_600_000
 
 
 class RoutePlanner:
@@ -51,10 +59,39 @@ class RoutePlanner:
         return point in self._spots
 
     def plan(self, view: RouteView, query: RouteQuery) -> FoundRoute | NoRoute:
-        """Return a route that delays no other route by the estimates, or why there is none."""
+        """Return a route that by the estimates delays only `query.passes`, or why there is none."""
         if query.goal and not (np.isfinite(query.goal).all() and self.roadmap.reaches(query.goal)):
             return NoRoute(NoRouteReason.UNREACHABLE)
-        return _Plan(self, view, query).run()
+        plain = _Plan(self, view, replace(query, passes=())).run()
+        if query.goal and not query.last and not view.routes.keys().isdisjoint(query.passes):
+            return self._ahead(view, query, plain) or plain
+        return plain
+
+    def _ahead(
+        self, view: RouteView, query: RouteQuery, plain: FoundRoute | NoRoute
+    ) -> FoundRoute | None:
+        """Return a route ahead of `query.passes`, if the table takes it and it arrives earlier."""
+        found, now = _Plan(self, view, query).run(), view.time_ms + round(query.age_s * 1000)
+        if isinstance(found, NoRoute):
+            return None
+        changed, outcome = execute(view, found.operation, now)
+        if outcome.status is not RouteStatus.DONE:
+            return None
+        before, after = (
+            Timetable(self.graph, replace(each, time_ms=now), query.robot, self.pause).arrivals
+            for each in (view, changed)
+        )
+        arrival, limit = after[query.robot][found.operation.goal], float(FOREVER)
+        if isinstance(plain, FoundRoute):
+            limit = plain.arrival_s * 1000
+        elif query.gain_s:
+            limit = before[query.robot][view.routes[query.robot].goal]
+        # A robot that is passed delays those behind it.
+        others = [x for x in view.routes.values() if x.robot not in (query.robot, *query.passes)]
+        delays = any(after[x.robot][x.goal] > before[x.robot][x.goal] + _PASS_GAIN for x in others)
+        if delays or arrival > limit - _PASS_GAIN:
+            return None
+        return replace(found, arrival_s=arrival / 1000)
 
 
 class _Plan:
@@ -93,7 +130,8 @@ class _Plan:
         if goal is not None and (to_goal[start] == math.inf or self._part(goal) in self._closed):
             return self._blocked(self._entries[goal])
         view = replace(self._view, time_ms=self._view.time_ms + round(self._query.age_s * 1000))
-        times = Timetable(self._graph, view, self._query.robot, self._planner.pause)
+        passed = self._query.passes
+        times = Timetable(self._graph, view, self._query.robot, self._planner.pause, passed)
         search = IntervalSearch(
             times, self._links, self._part, self._closed, self._speed, self._planner.pause
         )
@@ -236,7 +274,7 @@ class _Plan:
             query.robot,
             points,
             arrivals,
-            times.arrivals,
+            {x: [t + _PASSED * (x in query.passes) for t in y] for x, y in times.arrivals.items()},
             start=self._first,
             keep=len(kept) - 1,
             tag=query.tag,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 import math
 
 import numpy as np
@@ -28,10 +28,19 @@ def duration(length: float, speed: int) -> int:
 
 
 class Timetable:
-    """The times in ms from now, if each robot moves as soon as the order allows."""
+    """
+    The times in ms from now, if each robot moves as soon as the order allows.
+
+    :param passed: robots that are assumed to wait at the end of what they hold.
+    """
 
     def __init__(
-        self, graph: PlannerGraph, view: RouteView, robot: str, pause: Callable[[], None]
+        self,
+        graph: PlannerGraph,
+        view: RouteView,
+        robot: str,
+        pause: Callable[[], None],
+        passed: Collection[str] = (),
     ) -> None:
         self._graph, self._pause = graph, pause
         self._waits: dict[int, list[int]] = defaultdict(list)
@@ -46,7 +55,7 @@ class Timetable:
         self._off_graph: list[tuple[Segment, Interval]] = []
         for name, route in view.routes.items():
             if name != robot:
-                self._enter(route)
+                self._enter(route, name in passed)
                 pause()
         self._segments = np.array([each for each, _ in self._off_graph], np.int64).reshape(-1, 4)
         self._gaps: dict[Part, list[Interval]] = {}
@@ -98,14 +107,18 @@ class Timetable:
                 if step % 64 == 0:
                     self._pause()
 
-    def _enter(self, route: RobotRoute) -> None:
+    def _enter(self, route: RobotRoute, passed: bool) -> None:
         points, arrivals = route.points, self.arrivals[route.robot]
         held, clearance = route.held, max(route.clearance, self._graph.clearance)
         pauses = route.paused and held == route.goal
         if not (pauses or route.slot * STRIDE + held + 1 in self._waits):
             held += 1  # This step may be held by the time that a proposal is committed.
-        visits, departures = [], self._departures[route.robot]
-        for step in range(route.reached + 1, len(points)):
+        visits: list[tuple[Segment, Interval]] = []
+        departures = self._departures[route.robot]
+        last = min(held, len(points) - 1) if passed else len(points) - 1
+        if passed:
+            visits.append((points[last] * 2, (0, FOREVER)))
+        for step in range(route.reached + 1, last + 1):
             start = 0 if step <= held else departures[step] - _LAG
             end = FOREVER if route.lost or route.conflicts else arrivals[step] + _LAG
             visits.append((points[step - 1] + points[step], (start, end)))

@@ -28,6 +28,7 @@ class RouteQuery:
     last: bool = False
     gain_s: float = 0.0
     age_s: float = 0.0  # Since the view changed; its time stands still while all robots wait.
+    passes: tuple[str, ...] = ()  # The robots whose routes it may delay, beyond what they hold.
 
 
 @value

@@ -35,7 +35,7 @@ class WorkExplanation(Answer):
     :param tasks: the tasks that have not ended, sorted by name.
     :param workers: all known workers, sorted by robot.
     :param more: whether more tasks follow; pass the last name as `after` to read them.
-    :param itineraries: the places and loads of the tasks that have a location or a destination.
+    :param itineraries: the places, loads and priorities of the tasks that have any of them.
     """
 
     _asked = 'the tasks'

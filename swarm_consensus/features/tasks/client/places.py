@@ -41,8 +41,9 @@ def load_text(itinerary: Itinerary) -> str:
 
 
 def itinerary_text(itinerary: Itinerary) -> str:
-    """Return a task's places and load, such as `from inbound to 3, 4; not picked up`."""
+    """Return a task's priority, places and load, such as `from inbound to 3, 4`."""
     names = [each.location or f'{each.x:g}, {each.y:g}' for each in itinerary.places]
+    urgent = f'priority {itinerary.priority}; ' * bool(itinerary.priority)
     if not itinerary.transport:
-        return f'at {names[0]}'
-    return f'from {names[0]} to {names[1]}; {load_text(itinerary)}'
+        return f'{urgent}at {names[0]}'
+    return f'{urgent}from {names[0]} to {names[1]}; {load_text(itinerary)}'

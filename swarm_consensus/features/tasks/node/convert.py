@@ -77,7 +77,7 @@ def operation_from_request(request: ChangeRequest) -> TaskChange:
     add = add_from_request(request)
     if isinstance(request, AddTaskWithPlaces.Request):
         places = tuple([from_message(itinerary.TaskPlace, each) for each in request.places])
-        return itinerary.AddTaskWithPlaces(add, places, bytes(request.data))
+        return itinerary.AddTaskWithPlaces(add, places, bytes(request.data), request.priority)
     if not isinstance(request, AddTaskWithData.Request):
         return add
     if request.object:

@@ -268,8 +268,8 @@ class TaskBook:
 
     def note_places(self, operation: AddTaskWithPlaces) -> None:
         """Store the itinerary of the task that this entry has added."""
-        name = operation.add.task.task
-        self._table.put(Itinerary(name, operation.places, since=self._index))
+        name, priority = operation.add.task.task, operation.priority
+        self._table.put(Itinerary(name, operation.places, since=self._index, priority=priority))
 
     def new_generation(self) -> None:
         """Let every live transport wait for a person, since its load may have moved."""

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from bisect import bisect_right
 from collections.abc import Collection, Iterable
 import difflib
+from functools import cached_property
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.features.tasks.protocol.allocation.distances import (
@@ -23,6 +25,7 @@ from swarm_consensus.features.tasks.protocol.explanations import (
     WorkerSummary,
 )
 from swarm_consensus.features.tasks.protocol.itinerary import PICKUP, Itinerary, shown_capabilities
+from swarm_consensus.features.tasks.protocol.priorities import priority_of, task_ranks
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.protocol.roster import WorkerRoster
 from swarm_consensus.features.tasks.protocol.roster_values import Availability, RosterRow
@@ -126,6 +129,8 @@ class WorkExplainer:
                 code, text, robots = self._wait(record)
             except DistancesPending:
                 code, text, robots = TaskCause.UNKNOWN, 'its path is not computed yet', ()
+            if code in (TaskCause.BUSY, TaskCause.BIDDING):
+                text += self._order(record.name)
             text += f'; it has failed on {_listed(failed_by)}' if failed_by else ''
         elif record.status is TaskStatus.STOPPING:
             code, text = TaskCause.STOPPING, f'{_listed(robots)} must stop: {record.reason}'
@@ -144,6 +149,21 @@ class WorkExplainer:
             return TaskExplanation(*head, tuple(robots), failed_by, since)
         bids = award.bid, award.distance_m, award.runner_up, award.runner_up_bid
         return TaskExplanation(*head, tuple(robots), failed_by, since, *bids)
+
+    @cached_property
+    def _ranks(self) -> tuple[dict[str, int], list[int]]:
+        book = self._book
+        waiting = [x for x in book.live.values() if not (x.holders or book.carried(x.name))]
+        names = [each.name for each in waiting if not book.blocked(each.task)]
+        ranks = task_ranks(book, names, self._now_ms)
+        return ranks, sorted(ranks.values())
+
+    def _order(self, name: str) -> str:
+        ranks, ascending = self._ranks
+        rank = ranks.get(name, 0)
+        text = '; it has a turn ahead of urgent work' * (rank > priority_of(self._book, name))
+        ahead = len(ascending) - bisect_right(ascending, rank)
+        return text + f'; open tasks that go first: {ahead}' * bool(ahead)
 
     def _load(self, record: TaskRecord, trip: Itinerary) -> _Cause:
         robot, place = trip.carrier, trip.place.title

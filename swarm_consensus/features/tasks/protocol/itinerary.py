@@ -22,7 +22,8 @@ from swarm_consensus.features.tasks.protocol.allocation.values import (
 )
 from swarm_consensus.features.tasks.protocol.operations import REASON_CHARACTERS_MAX, AddTask
 
-ITINERARY_FORMAT = 20
+ITINERARY_FORMAT, PRIORITY_FORMAT = 20, 22
+PRIORITY_MAX = 9
 # The capability that every transport needs; workers of older releases do not have it.
 TRANSPORT = 'swarm_consensus/transport'
 APPROACH, PICKUP, DROPOFF = 'approach', 'pickup', 'dropoff'
@@ -30,6 +31,13 @@ APPROACH, PICKUP, DROPOFF = 'approach', 'pickup', 'dropoff'
 REPEATED_PICKUP = 'the worker was restarted during the pickup'
 
 _Id = Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)]
+_Priority = Annotated[int, Bounds(maximum=PRIORITY_MAX, omit_zero=True)]
+
+
+def check_priority(priority: int) -> None:
+    """Raise `AllocationError`, which is a ValueError, unless a priority is valid."""
+    if type(priority) is not int or not 0 <= priority <= PRIORITY_MAX:
+        raise AllocationError(f'priority is {priority!r}, give an integer 0..{PRIORITY_MAX}')
 
 
 def shown_capabilities(names: Iterable[str]) -> tuple[str, ...]:
@@ -93,6 +101,7 @@ class Itinerary:
     since: int = 0
     cancelled: bool = False
     unconfirmed: bool = False
+    priority: _Priority = 0
 
     @property
     def transport(self) -> bool:
@@ -125,14 +134,16 @@ class AddTaskWithPlaces:
     """
     Operation that adds a task with an itinerary; see srv/AddTaskWithPlaces.srv.
 
-    :raises AllocationError: the places do not fit the task.
+    :raises AllocationError: the places do not fit the task, or the priority is invalid.
     """
 
     add: AddTask
     places: _Places
     data: bytes = b''
+    priority: _Priority = 0
 
     def __post_init__(self) -> None:
+        check_priority(self.priority)
         task, count = self.add.task, len(self.places)
         if count not in (1, 2):
             raise AllocationError(f"task '{task.task}' has {count} places, give 1 or 2")

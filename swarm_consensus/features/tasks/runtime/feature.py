@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 from dataclasses import asdict, replace
+import math
 from typing import Any
 
 from swarm_consensus.core.health.finding import Finding
@@ -46,16 +47,19 @@ from swarm_consensus.features.tasks.protocol.allocation.errors import ScoringErr
 from swarm_consensus.features.tasks.protocol.allocation.messages import Bids, BidsHash, Message
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     NUMBER_MAX,
+    PlannedTask,
     ReservedTask,
     Task,
     Worker,
 )
 from swarm_consensus.features.tasks.protocol.itinerary import (
     ITINERARY_FORMAT,
+    PRIORITY_FORMAT,
     AddTaskWithPlaces,
     ItineraryOperation,
 )
 from swarm_consensus.features.tasks.protocol.operations import AddTaskWithData
+from swarm_consensus.features.tasks.protocol.priorities import priority_of, task_ranks
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.protocol.roster import ROSTER_FORMAT
 from swarm_consensus.features.tasks.runtime.claims import TaskClaims
@@ -88,8 +92,7 @@ PAUSE_GRACE_NS = 3 * SECOND
 # whether the robot that could not do it is broken.
 RETRY_WORTH = 10.0
 NEEDS_UPDATE = (
-    'transports, location names and headings need format 20: update the robots of older releases, '
-    'or wait until all robots have started'
+    '{} need format {}: update the robots of older releases, or wait until all robots have started'
 )
 # Explanations are rare, so they may compute as many paths as this many steps of bidding.
 EXPLAIN_STEPS = 4
@@ -153,6 +156,10 @@ class TaskFeature(Feature):
         self._reserved: set[str] = set()
         self._reserved_index = 0
         self._suspended = False
+        # The ranks that the bidder has, and the committed time at which they are computed again.
+        self._ranks: dict[str, int] = {}
+        self._rank_at_ms: float = 0
+        self._urgent: set[str] = set()
 
     def booted(self) -> None:
         """Take over the tasks of the restored book."""
@@ -200,7 +207,10 @@ class TaskFeature(Feature):
                 reason = f'the data has {size} bytes, value_bytes_max allows {size_max}'
         if isinstance(operation, ItineraryOperation):
             kind = TASKS_WITH_PLACES
-            reason = NEEDS_UPDATE if self._state.format < ITINERARY_FORMAT else reason
+            needs = 'transports, location names and headings', ITINERARY_FORMAT
+            if isinstance(operation, AddTaskWithPlaces) and operation.priority:
+                needs = 'priorities', PRIORITY_FORMAT
+            reason = NEEDS_UPDATE.format(*needs) if self._state.format < needs[1] else reason
         self._proposals.request(with_warning(self._core, kind), request, now_ns, outputs, reason)
 
     def _records(self, request: TasksRequest) -> TasksResponse:
@@ -352,14 +362,17 @@ class TaskFeature(Feature):
                         closed.pop(record.name, None)
                         opened[record.name] = self._state.tasks.planned(record)
         self.bidder.drop_tasks(closed, own)
-        self.bidder.add_tasks(opened.values())
-        self._reserved_index = 0
+        self.bidder.add_tasks(map(self._ranked, opened.values()))
+        self._urgent.update(name for name in opened if priority_of(self._state.tasks, name))
+        self._reserved_index = self._rank_at_ms = 0
         if self._worker is not None:
             self._reports.look_at_needs(opened.values(), self._worker, outputs)
 
     def _apply_roster(self, now_ns: int, outputs: list[Output]) -> None:
         """Restrict the bids for failed tasks, and suspend this robot's bids while it is suspect."""
         state, roster = self._state, self._state.roster
+        if state.keyvalue.leases.time_ms >= self._rank_at_ms:
+            self._rank_tasks()
         if self._reserved_index == state.index:
             return
         self._reserved_index = state.index
@@ -375,13 +388,32 @@ class TaskFeature(Feature):
                 task = replace(task, worth=min(task.worth * RETRY_WORTH, NUMBER_MAX))
                 task = ReservedTask(**asdict(task), only=only)
                 reserved.add(name)
-            self.bidder.add_tasks([task])
+            self.bidder.add_tasks([self._ranked(task)])
         self._reserved = reserved
         before, self._suspended = self._suspended, roster.suspended(self._config.robot)
         if self._suspended and not before:
             workers = explainer(self._core, now_ns).workers
             (own,) = [each for each in workers if each.robot == self._config.robot]
             outputs.append(Notice(f'this robot is suspect: {own.reason}', warning=True))
+
+    def _rank_tasks(self) -> None:
+        """Pass the changes of ranks to the bidder."""
+        book, now_ms = self._state.tasks, self._state.keyvalue.leases.time_ms
+        before, self._ranks, self._rank_at_ms = self._ranks, {}, math.inf
+        names = self.bidder.tasks
+        self._urgent = {name for name in self._urgent if name in names}
+        if self._urgent:
+            self._ranks = task_ranks(book, names, now_ms)
+            opens = (each.task.opens_ms for each in book.live.values())
+            self._rank_at_ms = min((each for each in opens if each > now_ms), default=math.inf)
+        changed = {name for name, _ in before.items() ^ self._ranks.items() if name in names}
+        self.bidder.add_tasks([self._ranked(names[name]) for name in sorted(changed)])
+
+    def _ranked(self, task: Task) -> Task:
+        rank = self._ranks.get(task.task, 0)
+        if isinstance(task, PlannedTask):
+            return replace(task, rank=rank)
+        return PlannedTask(**asdict(task), rank=rank) if rank else task
 
     def _withheld(self, record: TaskRecord) -> bool:
         """Return whether no robot may bid for an open task."""
@@ -517,7 +549,9 @@ class TaskFeature(Feature):
     def _bid(self, now_ns: int, outputs: list[Output]) -> None:
         ended, new = self._searches.changes()
         self.bidder.drop_tasks(ended)
-        self.bidder.add_tasks(new)
+        self.bidder.add_tasks(map(self._ranked, new))
+        if new and self._ranks:
+            self._rank_tasks()
         self._searches.on_duty = self._worker is not None
         to_do = [mine for mine in self._work.held.values() if not mine.former]
         worker = worker_to_come(self._worker, to_do, now_ns, self._distances)

@@ -78,6 +78,9 @@ def test_transports_are_refused_until_an_old_robot_is_updated(processes, reposit
         call(probe, AddTask, 'add_task', plain, decided)
         answer = call(probe, AddTaskWithPlaces, 'add_task_with_places', TRANSPORT)
         assert answer.status == Status.REFUSED and 'update the robots' in answer.reason
+        urgent = AddTaskWithPlaces.Request(task=Task(task='u'), places=[TaskPlace()], priority=1)
+        answer = call(probe, AddTaskWithPlaces, 'add_task_with_places', urgent)
+        assert answer.status == Status.REFUSED and 'priorities need format 22' in answer.reason
         robots.kill(['robot_2'])
         robots.start('robot_2')
         call(probe, AddTaskWithPlaces, 'add_task_with_places', TRANSPORT, decided)

@@ -29,6 +29,7 @@ from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.messages import TaskRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
+from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces, TaskPlace
 from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 from swarm_consensus.operations.recovery.plan import plan_recovery
@@ -326,3 +327,16 @@ def test_searches_run_in_a_thread():
         assert result == inline and where is not threading.current_thread()
         thread.start(replace(job, view=None))
         assert isinstance(results.get(timeout=60), AttributeError)
+
+
+def test_robot_with_an_urgent_task_plans_ahead_of_the_others():
+    floor = Floor()
+    floor.settle()
+    for name, priority in ((A, 0), (B, 5)):
+        add = AddTaskWithPlaces(AddTask(Task(name, 0, 0)), (TaskPlace(*ACROSS[name]),) * 2)
+        floor.swarm.put(A, TaskRequest(0, replace(add, priority=priority), '', 5 * SECOND))
+        floor.run(20, lambda name=name: (x := floor.state().tasks.record(name)) and x.holders)
+    floor.run(120, lambda: not floor.state().tasks.live)
+    low, high = (floor.state().tasks.record(name).robots[0][0] for name in (A, B))
+    queries = [each.query for each in floor.of(messages.RouteSearch)]
+    assert {(x.robot, x.passes) for x in queries if x.passes} == {(high, (low,))}

@@ -236,3 +236,44 @@ def test_robot_that_is_overdue_is_expected_to_stay_for_a_while():
     floor.go('stalled', (11, 1))
     on_time, late = (floor.plan('a', (1, 6), age_s=age).arrival_s for age in (0, 3))
     assert late > on_time + 4
+
+
+def short_horizons(roadmap=None, **cells):
+    floor = Floor(roadmap)
+    for name, cell in cells.items():
+        floor.do(ops.ClaimFloor(name, floor.view.version, 0, mm(cell), 597, 1400))
+    return floor
+
+
+def test_urgent_robot_goes_through_a_door_before_a_planned_route():
+    floor = short_horizons(slow=(1, 3), urgent=(13, 1))
+    floor.go('slow', (11, 5), speed=0.5)
+    plain, held = floor.plan('urgent', (2, 6)), floor.view.routes['slow'].held
+    assert floor.go('urgent', (2, 6), passes=('slow',)).arrival_s < plain.arrival_s - 2
+    assert floor.view.routes['slow'].held == held
+    floor.finish()
+
+
+def test_urgent_robot_waits_for_held_floor():
+    floor = short_horizons(slow=(5, 3), urgent=(10, 3))
+    floor.go('slow', (11, 1), speed=0.2)
+    assert floor.plan('urgent', (1, 6), passes=('slow',)) == floor.plan('urgent', (1, 6))
+
+
+def test_urgent_routes_arrive_earlier_and_delay_only_the_robots_that_give_way():
+    roadmap, gains = roadmap_of(ROOMS), []
+    cells = [(x, y) for x in (0, 2, 4, 10, 12) for y in (0, 2, 4, 6)]
+    for seed in range(40):
+        chosen = random.Random(seed).sample(cells, 8)
+        floor = short_horizons(roadmap, **dict(zip('abcu', chosen, strict=False)))
+        for name, goal in zip('abc', chosen[4:], strict=False):
+            if isinstance(plan := floor.plan(name, goal, work_s=5), FoundRoute):
+                floor.do(plan.operation)
+        if isinstance(plain := floor.plan('u', chosen[7]), FoundRoute):
+            before = Timetable(floor.planner.graph, floor.view, 'u', lambda: None).arrivals
+            gains.append(plain.arrival_s - floor.go('u', chosen[7], passes=('a', 'b')).arrival_s)
+            after = Timetable(floor.planner.graph, floor.view, 'u', lambda: None).arrivals
+            goal = floor.view.routes['c'].goal
+            assert after['c'][goal] <= before['c'][goal] + 2000
+            floor.finish()
+    assert min(gains) >= 0 and max(gains) > 2

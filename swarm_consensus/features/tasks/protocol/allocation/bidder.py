@@ -18,7 +18,7 @@ the next highest.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from random import Random
 
 import numpy as np
@@ -145,9 +145,9 @@ class Bidder:
         return self._worker
 
     @property
-    def tasks(self) -> Collection[str]:
-        """Return the names of the tasks that are open."""
-        return self._tasks.keys()
+    def tasks(self) -> Mapping[str, Task]:
+        """Return the tasks that are open, by name."""
+        return self._tasks
 
     @property
     def absent(self) -> frozenset[str]:
@@ -447,7 +447,8 @@ class Bidder:
 
     def _state(self) -> None:
         """Publish this robot's bids if they have changed."""
-        rows = self.bundle.rows()
+        # Bids may rise between ranks, but not in a statement.
+        rows = tuple(sorted(self.bundle.rows(), key=lambda row: -row[1]))
         worker = None if self._config.method is Method.CBBA else self._worker
         if rows == self._stated and worker == self._stated_worker:
             return

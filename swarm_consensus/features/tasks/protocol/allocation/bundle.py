@@ -12,6 +12,8 @@ only be added last, even if it would have been chosen first. Here a bundle alway
 others' current bids: if a task would now be chosen before another, the robot releases that other
 task (`first_surpassed`). The result therefore equals that of the sequential greedy algorithm,
 regardless of the order of events.
+
+Tasks are compared by (rank, bid). All bids for one task have the same rank, so it is not sent.
 """
 
 from __future__ import annotations
@@ -78,7 +80,7 @@ class Bundle:
     The bundle of one robot.
 
     :ivar names: tasks in the order in which they were added.
-    :ivar bids: the corresponding bids; never increasing.
+    :ivar bids: the corresponding bids; never increasing within a rank.
     :ivar path: the same tasks in execution order.
     :ivar bends: clamped bids; the caller clears the list.
     """
@@ -111,20 +113,30 @@ class Bundle:
         """
         Return the next task to add, or None if no available task has a positive gain.
 
-        Ties between bids go to the higher gain, then to the smaller name.
+        The highest rank goes first. Ties between bids go to the higher gain, then the smaller name.
 
         :param beats: returns which tasks the given bids would win.
         """
         path = tuple([field.places[name] for name in self.path])
         gains = scoring.gains(PlannedRoute(field, worker, now_s, path))
+        rank = field.rank
+        if ranked := rank.any():
+            # The path stays sorted by rank.
+            for number, other in enumerate(path):
+                gains[: number + 1, rank < rank[other]] = -np.inf
+                gains[number + 1 :, rank > rank[other]] = -np.inf
         positions = gains.argmax(axis=0)
         gain = gains[positions, np.arange(len(field))]
         bid = np.minimum(gain, self.bids[-1]) if self.bids else gain
+        if ranked and self.names:
+            bid = np.where(rank == rank[field.places[self.names[-1]]], bid, gain)
         bid[list(path)] = -np.inf
         self._now = bid, gain
         possible = (bid > 0) & beats(bid)
         if not possible.any():
             return None
+        if ranked:
+            possible &= rank == rank[possible].max()
         highest = bid[possible].max()
         among = np.flatnonzero(possible & (bid == highest))
         place = int(among[gain[among].argmax()])
@@ -133,7 +145,7 @@ class Bundle:
     def take(self, field: OpenTasks, choice: NextTask) -> None:
         """Add the task that was just chosen to the bundle and the path."""
         name = field.names[choice.place]
-        self._then.append(self._preferable(choice))
+        self._then.append(self._preferable(choice, field.rank))
         self._now = None
         self.names.append(name)
         self.bids.append(choice.bid)
@@ -141,14 +153,15 @@ class Bundle:
         if choice.bent:
             self.bends.append(Bend(field.tasks[choice.place], choice.gain, choice.bid))
 
-    def _preferable(self, choice: NextTask) -> tuple[Indexes, Floats]:
+    def _preferable(self, choice: NextTask, rank: Floats) -> tuple[Indexes, Floats]:
         if self._now is None:
             return np.zeros(0, np.intp), np.zeros(0)
         bid, gain = self._now
         place = choice.place
         equal = (bid == choice.bid) & (gain >= gain[place])
         equal[place:] &= gain[place:] > gain[place]
-        places = np.flatnonzero((bid > choice.bid) | equal)
+        better = ((bid > choice.bid) | equal) & (rank == rank[place])
+        places = np.flatnonzero(better | ((rank > rank[place]) & (bid > 0)))
         return places, bid[places]
 
     def release_from(self, number: int) -> list[str]:

@@ -18,7 +18,7 @@ from swarm_consensus.features.tasks.protocol.allocation.distances import (
     position,
 )
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.allocation.values import PlannedTask, Task, Worker
 
 Floats = NDArray[np.float64]
 Flags = NDArray[np.bool_]
@@ -80,7 +80,8 @@ class OpenTasks:
         self.opens_s: Floats = columns[5]
         self.closes_s: Floats = columns[6]
         self.deadline_s: Floats = columns[7]
-        self._end_m: Floats = columns[8:].T
+        self._end_m: Floats = columns[8:11].T
+        self.rank: Floats = columns[11]
         self._from_task: dict[int, Floats] = {}
         self._to_task: dict[int, Floats] = {}
 
@@ -168,9 +169,10 @@ def _columns(tasks: Sequence[Task]) -> Floats:
     rows = [
         (x.x_m, x.y_m, x.z_m, x.work, x.worth)
         + (x.opens_ms * 1e-3, _end_s(x.closes_ms), _end_s(x.deadline_ms), *end_position(x))
+        + (x.rank if isinstance(x, PlannedTask) else 0,)
         for x in tasks
     ]
-    return np.array(rows, float).reshape(-1, 11).T.copy()
+    return np.array(rows, float).reshape(-1, 12).T.copy()
 
 
 def _end_s(time_ms: int) -> float:

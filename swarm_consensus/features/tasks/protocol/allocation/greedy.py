@@ -45,7 +45,7 @@ def sequential_greedy(
     now_s: float = 0.0,
 ) -> Assignment:
     """
-    Assign tasks in descending bid order until no task has a positive gain.
+    Assign tasks by descending rank and bid until no task has a positive gain.
 
     Ties go to the robot with the smaller name, as in `Board`.
 
@@ -71,7 +71,7 @@ def sequential_greedy(
     for robot in robots:
         offer(robot)
     while offers:
-        winner = min(offers, key=lambda robot: (-offers[robot].bid, robot))
+        winner = min(offers, key=lambda x: (-field.rank[offers[x].place], -offers[x].bid, x))
         choice = offers[winner]
         bundles[winner].take(field, choice)
         total += choice.bid
@@ -88,7 +88,7 @@ def best_assignment(
     field: OpenTasks, workers: Sequence[Worker], scoring: Scoring, now_s: float = 0.0
 ) -> Assignment:
     """
-    Assign at most one task to each robot, maximizing the total gain.
+    Assign at most one task to each robot, maximizing the total gain of each rank in turn.
 
     A task that needs k robots counts k times and may get fewer robots.
 
@@ -108,13 +108,17 @@ def best_assignment(
         gains: Floats = scoring.gains(PlannedRoute(field, worker, now_s, ()))[0]
         rows.append(np.where(field.suited(worker) & (gains > 0), gains, 0.0)[columns])
     matrix = np.array(rows)
-    total = 0.0
-    for row, column in zip(*linear_sum_assignment(matrix, maximize=True), strict=True):
-        gain = float(matrix[row, column])
-        if gain > 0:
-            robot = list(robots)[row]
-            bundles[robot].take(field, NextTask(columns[column], 0, gain, gain))
-            total += gain
+    total, ranks = 0.0, field.rank[columns]
+    while matrix.any():
+        among = ranks == ranks[matrix.any(axis=0)].max()
+        for row, column in zip(*linear_sum_assignment(matrix * among, maximize=True), strict=True):
+            gain = float(matrix[row, column] * among[column])
+            if gain > 0:
+                robot = list(robots)[row]
+                bundles[robot].take(field, NextTask(columns[column], 0, gain, gain))
+                total += gain
+                matrix[row] = 0.0
+        matrix[:, among] = 0.0
     return Assignment(bundles, total)
 
 

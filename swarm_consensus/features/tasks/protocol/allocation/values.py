@@ -93,9 +93,15 @@ class Task:
 
 @value
 class PlannedTask(Task):
-    """A task that ends at `destination`, if that is given; it is never sent or stored."""
+    """
+    A task as robots bid for it; it is never sent or stored.
+
+    :param destination: where a transport ends.
+    :param rank: a robot takes tasks of a higher rank first, whatever their gains.
+    """
 
     destination: tuple[float, float, float] | None = None
+    rank: int = 0
 
 
 def destination_of(task: Task) -> tuple[float, float, float] | None:

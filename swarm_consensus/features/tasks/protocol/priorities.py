@@ -1,0 +1,88 @@
+"""
+The ranks by which robots choose among the open tasks: priorities, and turns for passed-over tasks.
+
+Ranks follow from the replicated state alone, so they are equal on all robots and survive restarts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Sequence
+import heapq
+
+from swarm_consensus.features.tasks.protocol.book import TaskBook
+from swarm_consensus.features.tasks.protocol.record import TaskRecord
+
+# A task gets a turn after this many tasks of a higher priority went ahead of it.
+TURN_AFTER = 4
+# Above all priorities, even after a log index is subtracted; exact as a float.
+TURN_RANK = 2**53
+# A robot gives way to urgent routes only during this first part of its task or step.
+GIVE_WAY_MS = 120_000
+
+
+def priority_of(book: TaskBook, name: str) -> int:
+    """Return the priority of a task; 0 if it has none."""
+    return book.itineraries[name].priority if name in book.itineraries else 0
+
+
+def task_ranks(book: TaskBook, names: Iterable[str], now_ms: int) -> dict[str, int]:
+    """
+    Return the ranks above 0 of the tasks that robots bid for; none unless one has a priority.
+
+    A task that opens later has no rank yet, since its robot would stay idle until then. A name that
+    is not in the book is a mission's search for a robot, and ranks with the highest priority.
+    """
+    waiting: dict[int, list[TaskRecord]] = {}
+    searches = []
+    for name in names:
+        if (record := book.live.get(name)) is None:
+            searches.append(name)
+        elif record.task.opens_ms <= now_ms:
+            waiting.setdefault(priority_of(book, name), []).append(record)
+    if not (highest := max(waiting, default=0)):
+        return {}
+    ranks = dict.fromkeys(searches, highest)
+    # The retries of a task that keeps failing must not use up all turns.
+    held = [each for each in book.live.values() if each.award and not each.failures]
+    held.sort(key=_served_at, reverse=True)
+    for priority, records in waiting.items():
+        before = _turn_before(book, held, priority, highest) if priority < highest else 0
+        for each in records:
+            if each.added_index < before:
+                ranks[each.name] = TURN_RANK - each.added_index
+            elif priority:
+                ranks[each.name] = priority
+    return ranks
+
+
+def _served_at(record: TaskRecord) -> int:
+    return record.changed_index if record.status.ended else record.award
+
+
+def _turn_before(book: TaskBook, held: Sequence[TaskRecord], priority: int, highest: int) -> int:
+    """Return the log index before which the tasks of a priority were added that have a turn."""
+    ahead, before = 0, TURN_RANK
+    for record in heapq.merge(held, book.newest_ended(), key=_served_at, reverse=True):
+        if not record.robots:
+            continue
+        if (served := priority_of(book, record.name)) < highest:
+            # It has used the turn of all tasks that were added after it.
+            before = min(before, record.added_index)
+        if served > priority and (ahead := ahead + 1) == TURN_AFTER:
+            return min(before, _served_at(record))
+    return 0
+
+
+def giving_way(book: TaskBook, robot: str, now_ms: int) -> tuple[str, ...]:
+    """Return the robots whose planned routes this robot may delay for its task."""
+
+    def urgency(holder: str) -> int:
+        return max((priority_of(book, name) for name in book.tasks_of(holder)), default=0)
+
+    own = urgency(robot)
+    return tuple(
+        other
+        for other in sorted(book.robots_on_duty)
+        if urgency(other) < own
+        and any(now_ms - book.live[x].changed_ms < GIVE_WAY_MS for x in book.tasks_of(other))
+    )
