@@ -6,7 +6,7 @@ worker; if it fails, another robot replays the history and continues. This packa
 missions and their activities need; the implementation is in features/missions.
 """
 
-from swarm_consensus.features.missions.engine.context import Mission
+from swarm_consensus.features.missions.engine.context import FinishedTask, Mission
 from swarm_consensus.features.missions.engine.errors import (
     ActivityError,
     ActivityTimedOutError,
@@ -17,6 +17,7 @@ from swarm_consensus.features.missions.engine.errors import (
     MissionError,
     NonDeterminismError,
     RobotLostError,
+    TaskError,
     TimedOutError,
 )
 from swarm_consensus.features.missions.engine.interpreter import Interpreter, MissionFunction
@@ -37,6 +38,7 @@ __all__ = [
     'Cancelled',
     'ChildError',
     'Delivery',
+    'FinishedTask',
     'HeldRobot',
     'HistoryFullError',
     'Interpreter',
@@ -50,5 +52,6 @@ __all__ = [
     'RegistryError',
     'Retry',
     'RobotLostError',
+    'TaskError',
     'TimedOutError',
 ]

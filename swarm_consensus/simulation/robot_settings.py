@@ -19,7 +19,12 @@ from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.keys import Keys
-from swarm_consensus.features.missions.engine.registry import Registry, RegistryError, named_entry
+from swarm_consensus.features.missions.engine.registry import (
+    Registry,
+    RegistryError,
+    named_entry,
+    search_folder,
+)
 
 # Prefix of activities that are ROS actions (docs/missions.md).
 ACTION = 'action:'
@@ -77,6 +82,7 @@ def _robot(given: Mapping[str, Any]) -> RobotSettings:
 
 
 def _registry(values: Mapping[str, Any]) -> Registry:
+    search_folder(values)
     registry = Registry()
     for entry in values['missions']:
         name, found = named_entry(str(entry))

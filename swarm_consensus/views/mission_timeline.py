@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 import re
 from typing import Protocol
 
-from swarm_consensus.features.missions.protocol.activity_policy import ROBOT_ACTIVITY
+from swarm_consensus.features.missions.protocol.activity_policy import ROBOT_ACTIVITY, TASK_ACTIVITY
 
 
 class _Event(Protocol):
@@ -131,6 +131,8 @@ def _step(kind: str, found: dict[str, str], at_s: float) -> TimelineStep:
         name = f'Timer of {int(name) / 1000:g} s'
     elif name == ROBOT_ACTIVITY:
         kind, name = 'robot', 'Reserve a robot'
+    elif name == TASK_ACTIVITY:
+        name = 'Task'
     status = 'running' if kind == 'child' else 'waiting'
     return TimelineStep(kind, name, at_s, status=status, text=found['text'])
 

@@ -339,7 +339,7 @@ class RaftDriver:
             if applied is not None:
                 changed += applied.events
                 self._tell(entry, applied, now_ns, outputs)
-                if type(command) is not KeyValueCommand:
+                if type(command) is not KeyValueCommand or applied.tasks:
                     for feature in self._applied:
                         feature.applied(applied, now_ns, outputs)
             if state.format != in_force:

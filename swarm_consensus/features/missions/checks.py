@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from importlib.util import find_spec
+from pathlib import Path
+import sys
 from typing import Any
 
 from swarm_consensus.core.settings.schema import YamlSchema
+from swarm_consensus.core.settings.swarm import Robot, Swarm, Values
 
 
 def _mission_problems(values: Mapping[str, Any]) -> Iterator[str]:
@@ -18,9 +21,11 @@ def _mission_problems(values: Mapping[str, Any]) -> Iterator[str]:
         Registry,
         RegistryError,
         named_entry,
+        search_folder,
     )
     from swarm_consensus.features.missions.node.action_types import action_of
 
+    search_folder(values)
     registry = Registry()
     for entry in values['missions']:
         name, found = named_entry(entry)
@@ -46,5 +51,34 @@ def _mission_problems(values: Mapping[str, Any]) -> Iterator[str]:
         yield str(error)
 
 
+def _entries(robot: Robot) -> list[str]:
+    values: Mapping[str, Any] = robot.consensus
+    return [*values.get('missions', ()), *values.get('activities', ())]
+
+
+def _folder(swarm: Swarm, robot: Robot) -> Values:
+    return {'mission_folder': str(swarm.file.absolute().parent)} if _entries(robot) else {}
+
+
+def _hidden_modules(swarm: Swarm) -> Iterator[str]:
+    """Yield a warning for each module beside the file that an installed module hides."""
+    if not (entries := [each for robot in swarm.robots for each in _entries(robot)]):
+        return
+    from swarm_consensus.features.missions.engine.registry import modules_in
+
+    for name, file in modules_in(str(swarm.file.absolute().parent), entries).items():
+        spec = (
+            getattr(sys.modules[name], '__spec__', None) if name in sys.modules else find_spec(name)
+        )
+        if file and spec and spec.origin and Path(spec.origin).resolve() != Path(file).resolve():
+            yield f"the module '{name}' is imported from {spec.origin}, not from {file}; rename it"
+
+
 # A mission may call an action on the same node that runs it.
-SCHEMA = YamlSchema(loopback=('missions',), code_problems=_mission_problems)
+SCHEMA = YamlSchema(
+    loopback=('missions',),
+    code_problems=_mission_problems,
+    consensus=_folder,
+    owned={'mission_folder': 'the directory of swarm.yaml'},
+    warnings=_hidden_modules,
+)

@@ -18,6 +18,8 @@ class MissionSettings(FeatureSettings):
     """Activities that this robot can run for missions, written like `missions`, or
     `<name>=action:<ROS action>:<package>/action/<Type>`. Add `{<field>: $token}` to put the
     activity's token into a field of the goal."""
+    mission_folder: str = ''
+    """Directory with modules of `missions` and `activities` that are not installed."""
     harmless_activities: tuple[str, ...] = ()
     """Names of activities that cause no motion and keep running during a stop of all robots."""
     mission_lease_ns: Annotated[int, Option(0.5, 3600.0, 's')] = 5 * SECOND

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import argparse
 from collections.abc import Awaitable, Callable
+import math
 import sys
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.cli.arguments import metres, place_or_name, quantity, seconds
 from swarm_consensus.core.cli.asking import ask, robot_actions
 from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.features.tasks.client.explanations import TaskTexts, if_available, obstacle
 from swarm_consensus.features.tasks.client.places import itinerary_text
 from swarm_consensus.features.tasks.protocol.itinerary import Itinerary, LoadResolution
@@ -57,6 +59,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add.add_argument(
         '--worth', type=float, default=1.0, help='value of completing the task (default: 1)'
     )
+    add.add_argument('--priority', type=int, default=0, help='0 to 9; higher goes first')
     add.add_argument('--payload', type=quantity('kg'), default=0.0, help='payload in kg')
     add.add_argument(
         '--capability', action='append', default=[], help='required capability; may be repeated'
@@ -79,6 +82,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add.add_argument(
         '--attempts', type=int, default=3, help='maximum number of failed attempts (default: 3)'
     )
+    add.add_argument(
+        '--wait',
+        action='store_true',
+        help='wait for the end; exit code 0 if the task is done, 3 if it has ended otherwise, 4 if '
+        'no end is known',
+    )
+    add.add_argument('--wait-timeout', type=seconds, help='like --wait, for at most these seconds')
     cancel.add_argument('task')
     cancel.add_argument('why', nargs='?', default='', help='reason to record for the cancellation')
     resolve.add_argument('task')
@@ -153,6 +163,7 @@ async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
             deadline_in=arguments.deadline_in,
             group=arguments.group,
             order=arguments.order,
+            priority=arguments.priority,
             data=arguments.data,
             attempts_max=arguments.attempts,
             timeout=arguments.timeout,
@@ -166,7 +177,19 @@ async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
         found = await if_available(client.explain(arguments.task, timeout=arguments.timeout))
         if why := obstacle(found):
             print(escaped(f'the task was added, but waits: {why}'), file=sys.stderr)
-    return _tell(outcome)
+    limit = arguments.wait_timeout
+    if not outcome.done or not (arguments.wait or limit is not None):
+        return _tell(outcome)
+    try:
+        run = await client.wait(arguments.task, timeout=math.inf if limit is None else limit)
+    except RobotNotFoundError as error:
+        print(f'the task was added, but its end is unknown: {error}', file=sys.stderr)
+        return 4
+    if run.task is None or not run.task.status.ended:
+        print(escaped(f'{run.status.name}: {run.reason}'), file=sys.stderr)
+        return 4
+    print(escaped(row(run.task)))
+    return 0 if run.done else 3
 
 
 async def _cancel(arguments: argparse.Namespace, client: AsyncioTasks) -> int:

@@ -15,10 +15,13 @@ from dataclasses import asdict
 from random import Random
 from typing import Any, NoReturn
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.missions.engine.errors import (
+    ActivityError,
     Cancelled,
     Continued,
     HistoryFullError,
+    TaskError,
     TimedOutError,
 )
 from swarm_consensus.features.missions.engine.handles import (
@@ -36,6 +39,7 @@ from swarm_consensus.features.missions.protocol.activity_policy import (
     ANY_ROBOT,
     OFF_DUTY,
     ROBOT_ACTIVITY,
+    TASK_ACTIVITY,
     Delivery,
     Retry,
 )
@@ -56,6 +60,7 @@ from swarm_consensus.features.missions.protocol.events import (
     SideEffectRecorded,
     TimerStarted,
 )
+from swarm_consensus.features.missions.protocol.tasks import task_operation
 from swarm_consensus.features.site.locations import Location, find_location
 from swarm_consensus.features.tasks.protocol.allocation.values import Task as Search
 
@@ -100,6 +105,15 @@ def milliseconds(seconds: float, what: str) -> int:
     if not 0 <= seconds <= DURATION_MS_MAX / 1000:
         raise ValueError(f'{what} is {seconds:g} s; it must be from 0 to a year')
     return -int(-seconds * 1000 // 1)
+
+
+@value
+class FinishedTask:
+    """A task that is DONE: its name, the robots that did it, and the reason in their report."""
+
+    task: str
+    robots: tuple[str, ...]
+    reason: str
 
 
 class Mission:
@@ -266,6 +280,35 @@ class Mission:
             return RobotHandle(engine, number)
 
         return RobotBlock(self, begin, patience)
+
+    async def task(
+        self, at: str | Sequence[float], *, to: str | Sequence[float] = '', **options: object
+    ) -> FinishedTask:
+        """
+        Add a task exactly once and wait for its end.
+
+        A cancellation cancels the task, and waits until it has ended.
+
+        :param at: a position in m, or the name of a location.
+        :param to: the same for the destination; the task is then a transport.
+        :param options: `name`, and those of `tasks.add` except for groups (docs/missions.md).
+        :raises TaskError: the task failed, expired, was refused or was cancelled externally.
+        """
+        places: list[Sequence[object]] = []
+        for each in (at, to) if len(to) else (at,):
+            if isinstance(each, str):
+                found = await self.location(each)
+                places.append((found.x, found.y, 0.0, found.name, found.heading))
+            else:
+                places.append(place(each))
+        given = {**options, 'places': places}
+        # Validate here, so that the mission's author sees the error.
+        task_operation(pack(given, 'the task'), 'mission.task')
+        try:
+            done: Any = await self.activity(TASK_ACTIVITY, given, robot=ANY_ROBOT)
+        except ActivityError as error:
+            raise TaskError(str(error).partition(': ')[2], error.kind) from None
+        return FinishedTask(done[0], tuple(done[1]), done[2])
 
     async def location(self, name: str) -> Location:
         """

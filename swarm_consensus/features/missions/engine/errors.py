@@ -65,6 +65,10 @@ class ChildError(MissionError):
     """A child mission has failed or was cancelled; `kind` is that of its error."""
 
 
+class TaskError(MissionError):
+    """A task was not done; `kind` is TaskFailed, TaskCancelled, TaskExpired or TaskRefused."""
+
+
 class TimedOutError(MissionError):
     """A wait timed out."""
 

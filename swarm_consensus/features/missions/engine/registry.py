@@ -10,8 +10,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 import hashlib
 import importlib
+from importlib.machinery import PathFinder
 import inspect
 import re
+import sys
 from types import CodeType, FunctionType
 from typing import Any
 
@@ -122,6 +124,21 @@ def named_entry(entry: str) -> tuple[str, str]:
     return (name.strip(), found.strip()) if mark else ('', entry.strip())
 
 
+def search_folder(values: Mapping[str, Any]) -> None:
+    """Let imports find the modules in `mission_folder`, after all installed modules."""
+    folder = values.get('mission_folder')
+    entries = (*values['missions'], *values.get('activities', ()))
+    if folder and folder not in sys.path and modules_in(folder, entries):
+        sys.path.append(folder)
+
+
+def modules_in(folder: str, entries: Iterable[str]) -> dict[str, str | None]:
+    """Return the top-level modules of entries that a directory has, with their files if any."""
+    points = [found for _, found in map(named_entry, entries) if _ENTRY_POINT.fullmatch(found)]
+    specs = [PathFinder.find_spec(re.split('[.:]', each)[0], [folder]) for each in points]
+    return {spec.name: spec.origin for spec in specs if spec is not None}
+
+
 def load(entry_point: str) -> object:
     """
     Import the object that an entry point names.
@@ -137,11 +154,12 @@ def load(entry_point: str) -> object:
     except (Exception, SystemExit) as error:
         raise RegistryError(
             f"'{entry_point}': importing {module_name} failed: {type(error).__name__}: {error}; "
-            'install its package, or put its directory on PYTHONPATH'
+            'install its package, put it beside swarm.yaml, or put its directory on PYTHONPATH'
         ) from error
+    where = getattr(found, '__file__', None) or module_name
     for word in path.split('.'):
         if not hasattr(found, word):
-            raise RegistryError(f"'{entry_point}': there is no attribute '{word}'")
+            raise RegistryError(f"'{entry_point}': there is no attribute '{word}' in {where}")
         found = getattr(found, word)
     return found
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from swarm_consensus.features.missions.engine.registry import Registry, named_entry
+from swarm_consensus.features.missions.engine.registry import Registry, named_entry, search_folder
 
 # Recorded in addition to the parameters: a code fingerprint per mission, which a replay reruns, and
 # the activity names. Activities are not rerun; their results are recorded.
@@ -33,6 +33,7 @@ def registry_from(settings: Mapping[str, Any]) -> Registry:
 
     :raises ValueError: a mission's code is missing or differs from the recorded code.
     """
+    search_folder(settings)
     registry = Registry()
     for entry in settings['missions']:
         name, found = named_entry(entry)

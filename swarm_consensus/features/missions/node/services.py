@@ -24,7 +24,12 @@ from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parking import YieldingFuture
-from swarm_consensus.features.missions.engine.registry import Registry, RegistryError, named_entry
+from swarm_consensus.features.missions.engine.registry import (
+    Registry,
+    RegistryError,
+    named_entry,
+    search_folder,
+)
 from swarm_consensus.features.missions.messages import (
     ActivityJob,
     ActivityStop,
@@ -74,6 +79,7 @@ class MissionServices(NodePart):
         self._actions = RosActions(self._node, self._group, locations)
         self._registry = Registry()
         missions, activities = context.values['missions'], context.values['activities']
+        search_folder(context.values)
         try:
             self._register(missions, activities)
             self._registry.check_harmless(context.config.of(MissionSettings).harmless_activities)

@@ -87,7 +87,7 @@ class Activities:
             return MissionResultStatus.DONE
         if activity.state is not ActivityState.RUNNING:
             return MissionResultStatus.CONFLICT
-        if (activity.robot, activity.lease) != (asked.robot, asked.lease):
+        if not asked.lease or (activity.robot, activity.lease) != (asked.robot, asked.lease):
             return MissionResultStatus.FENCED
         if isinstance(asked, AttemptHeartbeat):
             activity.beat = asked.details
@@ -171,7 +171,10 @@ class Activities:
         lost = [
             activity
             for activity in row.activities.values()
-            if activity.state is ActivityState.RUNNING and not alive(activity.lease)
+            # A task step runs without a lease.
+            if activity.lease
+            and activity.state is ActivityState.RUNNING
+            and not alive(activity.lease)
         ]
         for activity in lost:
             self._lost(row, activity, wait=False)

@@ -23,6 +23,9 @@ ANY_ROBOT = '*'
 # its error kind if the robot is taken off duty.
 ROBOT_ACTIVITY = 'swarm_consensus.robot'
 OFF_DUTY = 'OffDuty'
+# Name of the activity that stands for a task (tasks.py), and the format from which it starts.
+TASK_ACTIVITY = 'swarm_consensus.task'
+TASK_STEP_FORMAT = 22
 # Error kind of an AT_MOST_ONCE activity that was interrupted by a stop.
 FLEET_STOP = 'FleetStop'
 

@@ -56,6 +56,7 @@ from swarm_consensus.features.missions.protocol.operations import (
     StartActivity,
 )
 from swarm_consensus.features.missions.protocol.rows import MissionRow, MissionsImage
+from swarm_consensus.features.missions.protocol.tasks import TaskSteps
 from swarm_consensus.features.missions.protocol.timers import TimerKind, Timers
 
 Alive = Callable[[int], bool]
@@ -74,6 +75,7 @@ class Missions:
 
     :ivar timers: the missions' timers.
     :ivar activities: the missions' activity handling.
+    :ivar tasks: the steps that are tasks.
     :ivar bounds_each_start: whether `schedule_to_start` applies to every attempt (from format 3 on)
         rather than only the first.
     """
@@ -81,6 +83,7 @@ class Missions:
     def __init__(self) -> None:
         self.timers = Timers()
         self.activities = Activities(self)
+        self.tasks = TaskSteps(self._end_step)
         self.time_ms = 0
         self.bounds_each_start = False
         self._rows: dict[str, MissionRow] = {}
@@ -285,7 +288,9 @@ class Missions:
         mission = row.mission
         if isinstance(event, ActivityScheduled):
             self.activities.schedule(row, event)
+            self.tasks.track(row, row.activities[event.number])
         elif isinstance(event, ActivityCancelRequested):
+            self.tasks.cancel(row, event.activity)
             self.activities.ask_to_end(row, event.activity)
         elif isinstance(event, TimerStarted):
             self.timers.arm(mission, TimerKind.TIMER, event.number, event.duration_ms)
@@ -345,6 +350,11 @@ class Missions:
             if self.activities.lose(row, alive):
                 self._hold_bounds(row)
 
+    def _end_step(self, row: MissionRow, number: int, event: Event) -> None:
+        del row.activities[number]
+        self.record(row, event)
+        self._hold_bounds(row)
+
     def _begin_child(self, row: MissionRow, event: ChildStarted) -> None:
         child = f'{row.mission}/{row.run}.{event.number}'
         status = MissionResultStatus.FULL
@@ -373,8 +383,10 @@ class Missions:
             self.record(row, CancelRequested('it was asked to end in the run before'))
 
     def _leave(self, row: MissionRow) -> None:
-        """Clear a finished run's timers and cancel its children."""
+        """Clear a finished run's timers and cancel its tasks and children."""
         self.timers.disarm_all(row.mission)
+        for number in sorted(row.activities):
+            self.tasks.cancel(row, number, ended=True)
         for number in sorted(row.children):
             child = self._open.get(row.children[number])
             if child is not None and not child.cancel_asked:
@@ -477,6 +489,8 @@ class Missions:
         for row in sorted(self._rows.values(), key=lambda each: each.begun):
             if not row.status.closed:
                 self._open[row.mission] = row
+                for activity in row.activities.values():
+                    self.tasks.track(row, activity)
         for row in sorted(self._rows.values(), key=lambda each: each.ended):
             if row.status.closed:
                 self._ended_order[row.mission] = None

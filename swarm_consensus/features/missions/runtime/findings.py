@@ -9,9 +9,14 @@ from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import acknowledged, and_more, first_seen
 from swarm_consensus.core.runtime_types.config import SECOND
-from swarm_consensus.features.missions.protocol.activity_policy import ANY_ROBOT, ROBOT_ACTIVITY
+from swarm_consensus.features.missions.protocol.activity_policy import (
+    ANY_ROBOT,
+    ROBOT_ACTIVITY,
+    TASK_ACTIVITY,
+)
 from swarm_consensus.features.missions.protocol.events import MissionFailed, MissionStatus
 from swarm_consensus.features.missions.protocol.rows import ActivityState
+from swarm_consensus.features.missions.runtime.requests import TASK_NEEDS_UPDATE
 from swarm_consensus.features.missions.settings import MissionSettings
 
 STALLED_NS = 30 * SECOND
@@ -73,7 +78,7 @@ class MissionFindings:
         steps = [(row, each) for row in rows for each in row.activities.values()]
         running = [each for _, each in steps if each.state is ActivityState.RUNNING]
         names = {each.scheduled.name for each in running}
-        load = Counter(each.robot for each in running)
+        load = Counter(each.robot for each in running if each.robot)
         full = {robot for robot, count in load.items() if count >= self._activities_max}
         busy = ROBOT_ACTIVITY in names or any(x.holders for x in state.tasks.live.values())
         for row in rows:
@@ -89,6 +94,8 @@ class MissionFindings:
                     why = 'its robot is paused or out of reach'
                 elif ready and not busy:
                     why = 'no robot on duty suits it'
+            elif step.name == TASK_ACTIVITY:
+                why = TASK_NEEDS_UPDATE if ready else ''
             elif activity.attempt > ATTEMPTS_MAX and (
                 activity.state is not ActivityState.RUNNING
                 or state.missions.time_ms - row.history[-1].time_ms < ATTEMPT_MS

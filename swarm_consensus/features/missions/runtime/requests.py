@@ -24,7 +24,11 @@ from swarm_consensus.features.missions.messages import (
     MissionsResponse,
     MissionView,
 )
-from swarm_consensus.features.missions.protocol.activity_policy import ANY_ROBOT, ROBOT_ACTIVITY
+from swarm_consensus.features.missions.protocol.activity_policy import (
+    ANY_ROBOT,
+    ROBOT_ACTIVITY,
+    TASK_ACTIVITY,
+)
 from swarm_consensus.features.missions.protocol.events import (
     MissionCancelled,
     MissionCompleted,
@@ -42,6 +46,7 @@ from swarm_consensus.features.missions.protocol.rows import MissionRow
 # Maximum number of items in one response.
 MISSIONS_COUNT_MAX = 1_000
 HISTORY_COUNT_MAX = 1_000
+TASK_NEEDS_UPDATE = 'its task needs format 22: update the robots of older releases'
 
 REASONS = {
     MissionResultStatus.EXISTS: 'a mission with this name already exists; forget it first',
@@ -163,6 +168,15 @@ class MissionRequests:
                 duties = ', '.join(self._state.tasks.duties) or 'none'
                 reason = f'the mission looks for a robot; those that take tasks: {duties}'
                 return replace(seen, reason=reason)
+            if activity.scheduled.name == TASK_ACTIVITY:
+                if not activity.beat:
+                    return replace(seen, reason=TASK_NEEDS_UPDATE)
+                trip = self._state.tasks.itineraries.get(activity.beat.decode())
+                if trip is not None and trip.cancelled:
+                    reason = (
+                        f"the cancelled transport '{trip.task}' waits for `swarm tasks resolve`"
+                    )
+                    return replace(seen, reason=reason)
             if robot not in ('', ANY_ROBOT, *self._log_members.robots):
                 name = activity.scheduled.name
                 reason = f"activity '{name}' waits for '{robot}', which swarm.yaml does not name"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+import math
 import re
 from typing import Any
 
@@ -36,6 +37,7 @@ from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.tasks.client.duty import DutyReason, condition_message
 from swarm_consensus.features.tasks.client.explanations import WorkExplanation
 from swarm_consensus.features.tasks.client.places import PlaceOrName, task_place
+from swarm_consensus.features.tasks.client.waiting import TaskRun, wait_for_task
 from swarm_consensus.features.tasks.client.worker import (
     AssignedTask,
     Handler,
@@ -53,7 +55,11 @@ from swarm_consensus.features.tasks.messages import (
 from swarm_consensus.features.tasks.node.convert import pause_to_message, worker_from_message
 from swarm_consensus.features.tasks.protocol import operations
 from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX
-from swarm_consensus.features.tasks.protocol.itinerary import TRANSPORT, LoadResolution
+from swarm_consensus.features.tasks.protocol.itinerary import (
+    TRANSPORT,
+    LoadResolution,
+    check_priority,
+)
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces as AddWithPlaces
 from swarm_consensus.features.tasks.protocol.itinerary import ResolveTransport as Resolve
 from swarm_consensus.features.tasks.protocol.operations import (
@@ -172,6 +178,7 @@ class Tasks(ClientMethods):
         deadline_in: float = 0.0,
         group: str = '',
         order: int = 0,
+        priority: int = 0,
         data: bytes | str = b'',
         attempts_max: int = 3,
         timeout: float = 2.0,
@@ -184,6 +191,7 @@ class Tasks(ClientMethods):
             map object such as `object_17`, which the task then follows.
         :param to: a location or coordinates. The task is then a transport, which picks a load up at
             its place and carries it there; `work` is done at each end.
+        :param priority: 0 to 9; higher goes first. A task at an object cannot have one.
         :param data: additional data for the robot, such as an order number; a string is stored as
             UTF-8.
         :param attempts_max: number of failures after which the task is FAILED.
@@ -192,13 +200,16 @@ class Tasks(ClientMethods):
             a new id.
         :returns: the `TaskOutcome`; REFUSED with the nearest name if a location is unknown.
         :raises ValueError: a name contains a NUL character, a number is out of range for its type,
-            or not exactly one place is given.
+            the priority is invalid, or not exactly one place is given.
         """
+        check_priority(priority)
         if bool(len(at)) == (x is not None or y is not None) or (x is None) != (y is None):
             raise ValueError('give x and y, or a location, or the id of an object')
         at_object = at if isinstance(at, str) and _OBJECT_ID.fullmatch(at) else ''
         if at_object and len(to):
             raise ValueError(f'a transport starts at a location or at x and y, not at {at_object}')
+        if at_object and priority:
+            raise ValueError(f'a task at {at_object} cannot have a priority; give its x and y')
         if isinstance(at, str) and len(at) > NAME_CHARACTERS_MAX:
             # No location has such a name, so skip the lookup; the size limit refuses it at once.
             at_object = at
@@ -219,19 +230,19 @@ class Tasks(ClientMethods):
             'order': order,
         }
         request_id = self._connection.request_id(request_id)
-        if at_object or not (len(at) or len(to)):
+        if at_object or not (len(at) or len(to) or priority):
             return self._add(fields, at_object, data, attempts_max, request_id, timeout)
         given = [at if len(at) else (fields['x'], fields['y'], z), *([to] if len(to) else [])]
 
         def send(locations: Sequence[Location]) -> PollingFuture[TaskOutcome]:
             places = tuple(task_place(each, locations) for each in given)
             fields.update(x=places[0].x, y=places[0].y, z=places[0].z)
-            if len(places) == 1 and not places[0].location:
+            if len(places) == 1 and not (places[0].location or priority):
                 return self._add(fields, '', data, attempts_max, request_id, timeout)
 
             def value(timeout_ns: int) -> TaskRequest:
                 add = operations.AddTask(operations.new_task(**fields), attempts_max)
-                operation = AddWithPlaces(add, places, as_bytes(data))
+                operation = AddWithPlaces(add, places, as_bytes(data), priority)
                 return TaskRequest(0, operation, request_id, timeout_ns)
 
             def message() -> Any:
@@ -239,6 +250,7 @@ class Tasks(ClientMethods):
                     task=TaskMessage(**fields),
                     places=[to_message(TaskPlaceMessage(), each) for each in places],
                     data=octets(data),
+                    priority=priority,
                     attempts_max=attempts_max,
                     request_id=request_id,
                 )
@@ -289,6 +301,20 @@ class Tasks(ClientMethods):
         """
         keys = KeyValueMethods(self._connection)
         return keys.get(data_key(carried(task)), linearizable=linearizable, timeout=timeout)
+
+    def wait(self, task: str, *, timeout: float = math.inf) -> PollingFuture[TaskRun]:
+        """
+        Wait for the end of a task, also through restarts and failovers.
+
+        Neither a timeout nor cancelling the call cancels the task.
+
+        :param timeout: seconds to wait. A last read, which needs a quorum, follows them.
+        :returns: the `TaskRun`; its `done` is true if the task has ended DONE.
+        :raises ValueError: the name is empty, or the timeout is negative.
+        """
+        if not task or not timeout >= 0:
+            raise ValueError('give the name of a task, and a timeout of at least 0 s')
+        return self._play(wait_for_task, carried(task), timeout)
 
     def cancel(
         self, task: str, why: str = '', *, timeout: float = 2.0, request_id: str = ''
@@ -615,6 +641,7 @@ class AsyncioTasks(Twin):
 
     add = awaited(Tasks.add)
     data = awaited(Tasks.data)
+    wait = played(Tasks.wait)
     cancel = awaited(Tasks.cancel)
     resolve = awaited(Tasks.resolve)
     list = awaited(Tasks.list)

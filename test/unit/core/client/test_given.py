@@ -77,6 +77,7 @@ ASK: dict[str, Callable[[SwarmClient], Future]] = {
     'tasks.data': lambda client: client.tasks.data('t', timeout=3),
     'tasks.cancel': lambda client: client.tasks.cancel('t', timeout=3),
     'tasks.list': lambda client: client.tasks.list(timeout=3),
+    'tasks.wait': lambda client: client.tasks.wait('t', timeout=3),
     'tasks.serve': lambda client: client.tasks.serve(work, position=(1, 2), speed=2),
 }
 

@@ -1,0 +1,187 @@
+"""Tests of `mission.task()` in virtual time."""
+
+from __future__ import annotations
+
+import pytest
+from swarm_testing.transport_world import TransportWorld
+
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.state.commands import TimeCommand
+from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.features.missions.engine.payload import pack, unpack
+from swarm_consensus.features.missions.messages import (
+    MissionRequest,
+    MissionsRequest,
+    MissionsResponse,
+)
+from swarm_consensus.features.missions.protocol import bounds
+from swarm_consensus.features.missions.protocol.operations import (
+    BeginMission,
+    CancelMission,
+    ForgetMission,
+    Signal,
+)
+from swarm_consensus.features.missions.runtime.requests import view
+from swarm_consensus.features.tasks.protocol import book
+from swarm_consensus.features.tasks.protocol.itinerary import LoadResolution, ResolveTransport
+from swarm_consensus.features.tasks.protocol.operations import CancelTask, ReportKind
+from swarm_consensus.features.tasks.protocol.record import TaskStatus, data_key
+from swarm_consensus.missions import Registry, TaskError
+
+TRANSPORT = {'at': [1, 0], 'to': [9, 0]}
+IMPOSSIBLE = {'at': [1, 0], 'capabilities': ['fly']}
+TASK = 'm/1.1'
+
+
+async def job(mission, given):
+    try:
+        done = await mission.task(**given)
+    except TaskError as error:
+        return [error.kind, str(error)]
+    return [done.task, *done.robots]
+
+
+async def raw(mission, given):
+    await mission.activity('swarm_consensus.task', given, robot='*')
+
+
+class Site(TransportWorld):
+    def __init__(self, given, name='job', coded=('r1', 'r2'), **settings):
+        code = {'job': job, 'raw': raw}
+        super().__init__(missions=lambda x: Registry(code if x in coded else {}), **settings)
+        self.loads.at[TASK] = 'inbound'
+        self.change(BeginMission('m', name, pack(given, 'the input')))
+        self.until(lambda: self.row.commands)
+
+    def change(self, operation):
+        self.world.put('r3', MissionRequest(0, operation, '', 2 * SECOND))
+        self.run(0.5)
+
+    @property
+    def row(self):
+        return self.state.missions.get('m')
+
+    def until(self, condition):
+        for _ in range(160):
+            if condition():
+                return
+            self.run(0.25)
+        raise AssertionError(view(self.row))
+
+    def end(self):
+        self.until(lambda: self.row.status.closed)
+        seen = view(self.row)
+        return unpack(seen.result, 'the result') if seen.result else seen.reason
+
+    def reason(self):
+        self.world.put('r3', MissionsRequest(0, 'm', '', 0, 1))
+        return self.swarm.outputs('r3', MissionsResponse)[-1].missions[0].reason
+
+
+def test_transport_runs_once_through_a_failover_and_a_snapshot():
+    site = Site({**TRANSPORT, 'priority': 7, 'data': 'pallet', 'opens_in': 10})
+    assert site.state.tasks.itineraries[TASK].priority == 7
+    assert site.state.keyvalue.get(data_key(TASK)).value == b'pallet'
+    site.power_off(first := site.row.worker)
+    site.state.restore(site.state.image())
+    task, robot = site.end()
+    assert task == TASK and robot != first != site.row.worker
+    assert [each.name for each in site.state.tasks.records()] == [TASK]
+    assert site.loads.at[TASK] == 'shelf'
+    site.world.start(first)
+    site.run(3)
+    states = [site.world.runtime(each).state for each in site.swarm.robots]
+    assert all(each.missions.image() == site.state.missions.image() for each in states)
+
+
+def test_result_survives_retention_while_no_robot_runs_the_mission(monkeypatch):
+    monkeypatch.setattr(book, 'ENDED_MAX', 0)
+    site = Site({**TRANSPORT, 'opens_in': 3}, coded=['r1'])
+    site.power_off('r1')
+    site.until(lambda: site.state.tasks.record(TASK) is None)
+    assert not site.row.status.closed
+    site.world.start('r1')
+    assert site.end()[0] == TASK and not site.state.tasks.records()
+
+
+def test_ends_other_than_done_raise_and_names_are_not_confused():
+    site = Site({**IMPOSSIBLE, 'data': 'x'})
+    assert TASK not in site.state.tasks.itineraries
+    site.ask(CancelTask(TASK, 'not today'))
+    assert site.end() == ['TaskCancelled', "task 'm/1.1' ended CANCELLED: not today"]
+    for given, kind, text in (
+        ({'closes_in': 1}, 'TaskExpired', "task 'm/1.1@"),
+        ({'name': TASK}, 'TaskRefused', 'there is a task of this name already'),
+    ):
+        site.change(ForgetMission('m'))
+        site.change(BeginMission('m', 'job', pack(IMPOSSIBLE | given, 'the input')))
+        assert text in site.end()[1] and site.end()[0] == kind
+
+
+def test_failed_task_raises():
+    site = Site({**TRANSPORT, 'attempts_max': 1, 'opens_in': 2})
+
+    def fail():
+        for worker in site.workers.values():
+            if worker.go:
+                worker.end(ReportKind.FAILED)
+        return site.row.status.closed
+
+    site.until(fail)
+    assert site.end()[0] == 'TaskFailed'
+
+
+@pytest.mark.parametrize('terminated', [False, True])
+def test_task_is_cancelled_with_its_mission(terminated, monkeypatch):
+    site = Site({**IMPOSSIBLE, 'data': 'x'})
+    if terminated:
+        monkeypatch.setattr(bounds, 'HISTORY_EVENTS_LIMIT', len(site.row.history))
+    site.change(Signal('m', 'one too many', b'0') if terminated else CancelMission('m', 'enough'))
+    site.end()
+    assert site.row.status.name == ('FAILED' if terminated else 'CANCELLED')
+    record = site.state.tasks.record(TASK)
+    assert record.status is TaskStatus.CANCELLED and "its mission 'm'" in record.reason
+    assert site.state.keyvalue.get(data_key(TASK)) is None
+
+
+def test_cancelled_mission_waits_until_the_load_is_resolved():
+    site = Site(TRANSPORT)
+    for worker in site.workers.values():
+        worker.frozen = 'dropoff'
+    site.until(lambda: site.state.tasks.step_of(TASK) == 'dropoff')
+    site.change(CancelMission('m', 'enough'))
+    site.run(5)
+    assert not any(each.go for each in site.workers.values())
+    assert not site.row.status.closed and 'swarm tasks resolve' in site.reason()
+    site.ask(ResolveTransport(TASK, LoadResolution.GIVE_UP))
+    assert site.end() == 'enough' and site.row.status.name == 'CANCELLED'
+
+
+def test_step_waits_for_the_format_and_can_be_cancelled():
+    site = Site(IMPOSSIBLE, format_max=21)
+    site.run(2)
+    assert not site.state.tasks.records() and 'update the robots' in site.reason()
+    # A robot that starts from a snapshot adds the task in the first entry of the new format.
+    state = ReplicatedState()
+    state.restore(site.state.image())
+    state.skip(0, 0, 22)
+    state.apply(state.index + 1, state.term, b'', TimeCommand('', 0, 0))
+    assert list(state.tasks.live) == [TASK]
+    site.change(CancelMission('m', 'enough'))
+    assert site.end() == 'enough' and not site.state.tasks.records()
+
+
+@pytest.mark.parametrize(
+    ('name', 'given', 'text'),
+    [
+        ('job', {'at': 'nowhere'}, 'nowhere'),
+        ('job', {**TRANSPORT, 'priority': 10}, 'priority'),
+        ('job', {**TRANSPORT, 'attempts_max': 0}, 'attempts_max'),
+        ('job', {**TRANSPORT, 'capabilities': 'lift'}, 'type list'),
+        ('job', {**TRANSPORT, 'prio': 1}, "no option 'prio'"),
+        ('raw', {'places': 3}, 'the task is invalid'),
+    ],
+)
+def test_invalid_task_fails_only_its_mission(name, given, text):
+    site = Site(given, name)
+    assert text in site.end() and not site.state.tasks.records()
