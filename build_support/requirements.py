@@ -118,6 +118,7 @@ _RUNTIME = (
     # Only for the example dds_member, and only where it has a wheel. Older versions fail on the
     # type descriptions of Fast DDS.
     "cyclonedds >= 11.0.1; platform_machine == 'x86_64' and python_version < '3.14'",
+    'croniter >= 1.3',
     'ml_dtypes >= 0.2, != 0.7.0',  # for onnx; 0.7.0 adds 2 s to the startup of an inference node
     'msgspec >= 0.18.6',
     'numpy >= 1.26',

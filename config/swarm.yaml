@@ -278,10 +278,18 @@ topics:
   #clear_robot: clear_robot
   # Service. Let a person drive a robot.
   #set_manual: set_manual
+  # Service. List schedules.
+  #list_schedules: list_schedules
+  # Service. Create, delete, pause, resume or trigger a schedule.
+  #change_schedule: change_schedule
   # Action. Wait for the decision on a subject.
   #decide: decide
   # Action. Drive this robot to a place; Nav2 offers it.
   #navigate_to_pose: navigate_to_pose
+  # Action. Dock this robot; Nav2 offers it.
+  #dock_robot: dock_robot
+  # Action. Undock this robot; Nav2 offers it.
+  #undock_robot: undock_robot
   # Action. Begin a mission and wait for its end.
   #run_mission: run_mission
   # Action. Drive with right of way.
@@ -881,6 +889,15 @@ worker:
   # Range on a full battery. The robot bids only for tasks in range. 0: unknown. Between 0 and
   # 1000000000 m.
   #battery_range: 0.0
+  # A charger counts as faulty if the battery level does not rise on it for this long. Between 1 and
+  # 86400 s.
+  #charge_timeout: 300.0
+  # How the robot docks at a charger's location. `none`: it charges there. `nav2`: with Nav2's
+  # `dock_robot` and `undock_robot`. `works`: with the entries `dock` and `undock` of `works`. One
+  # of none, nav2, works.
+  #docking: none
+  # Dock plugin for `undock_robot`; a restarted docking server with several plugins needs it.
+  #dock_type: ""
 
 # The node that drives each robot with Nav2 if `site.right_of_way` is set.
 route_driver:
@@ -1055,6 +1072,36 @@ streams:
     #play: ""
     # Speed of `play`, relative to the original. Between 0.01 and 1000000.
     #play_speed: 1.0
+
+# Missions and tasks that begin at regular times.
+schedules:
+  #round:
+    # Interval in whole seconds, counted from 1970 in UTC. 0: `cron` gives the times. Between 0 and
+    # 31622400 s.
+    #every: 0.0
+    # Minute, hour, day of the month, month and day of the week, such as `0 6 * * 1-5`.
+    #cron: ""
+    # Time zone of `cron`, such as `Europe/Berlin`.
+    #time_zone: UTC
+    # What an occurrence does while the mission or task before it has not ended. One of skip,
+    # buffer_one, cancel_other, allow_all.
+    #overlap: skip
+    # How late an occurrence may still begin, as after downtime. Between 10 and 604800 s.
+    #catch_up: 600.0
+    # Name of the mission's code. Empty: the schedule adds a task.
+    #mission: ""
+    # Input of the mission as JSON text, or the data of the task.
+    #input: ""
+    # Place of the task: a location, or `x, y` in metres.
+    #at: ""
+    # Destination, like `at`; it makes the task a transport.
+    #to: ""
+    # Amount of work of the task. Between 0 and 1000000000.
+    #work: 0.0
+    # Capabilities that the task needs.
+    #capabilities: []
+    # Priority of the task. Between 0 and 9.
+    #priority: 0
 
 # Sharing and retention rules for each kind of memory.
 memories:

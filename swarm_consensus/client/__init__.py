@@ -67,6 +67,8 @@ from swarm_consensus.features.routes.client import FloorOutcome, RouteList
 from swarm_consensus.features.routes.listing import ClosedArea, RouteState
 from swarm_consensus.features.routes.messages import HeldPath
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
+from swarm_consensus.features.schedules.client import ScheduleChange, ScheduleList
+from swarm_consensus.features.schedules.messages import ScheduleState
 from swarm_consensus.features.shared_state.client.values import (
     SharedEvent,
     SharedOutcome,
@@ -81,6 +83,7 @@ from swarm_consensus.features.stop.protocol.messages import Motion, RobotMotion
 from swarm_consensus.features.tasks.client.duty import DutyReason
 from swarm_consensus.features.tasks.client.explanations import WorkExplanation
 from swarm_consensus.features.tasks.client.methods import TaskList, TaskOutcome, TaskState
+from swarm_consensus.features.tasks.client.waiting import TaskRun
 from swarm_consensus.features.tasks.client.worker import AssignedTask, TaskEnd
 from swarm_consensus.features.tasks.protocol.explanations import (
     TaskCause,
@@ -156,6 +159,9 @@ __all__ = [
     'RoutePhase',
     'HeldPath',
     'RouteState',
+    'ScheduleChange',
+    'ScheduleList',
+    'ScheduleState',
     'SharedEvent',
     'SharedItem',
     'SharedKind',
@@ -181,6 +187,7 @@ __all__ = [
     'LoadResolution',
     'LoadState',
     'TaskResultStatus',
+    'TaskRun',
     'TaskState',
     'TaskStatus',
     'destroy_last_node',

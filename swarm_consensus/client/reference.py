@@ -28,6 +28,7 @@ from swarm_consensus.features.models.client import ModelMethods
 from swarm_consensus.features.objects.client import Objects
 from swarm_consensus.features.recall.client import Memories
 from swarm_consensus.features.routes.client import RouteMethods
+from swarm_consensus.features.schedules.client import ScheduleMethods
 from swarm_consensus.features.shared_state.client.methods import SharedState
 from swarm_consensus.features.site.client import SiteMethods
 from swarm_consensus.features.stop.client import Fleet
@@ -53,6 +54,7 @@ GROUPS: tuple[tuple[str, str, type], ...] = (
     ('Tasks', 'swarm.tasks', Tasks),
     ('Site', 'swarm.site', SiteMethods),
     ('Right of way', 'swarm.routes', RouteMethods),
+    ('Schedules', 'swarm.schedules', ScheduleMethods),
     ('Stops', 'swarm.fleet', Fleet),
     ('Map of objects', 'swarm.objects', Objects),
     ('Event log', 'swarm.log', EventLog),

@@ -19,6 +19,7 @@ FEATURES = (
     'findings',
     'site',
     'routes',
+    'schedules',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

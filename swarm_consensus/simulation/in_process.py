@@ -27,6 +27,7 @@ from swarm_consensus.features.missions.messages import (
     ActivityStop,
     StoppedNotification,
 )
+from swarm_consensus.features.schedules.messages import WallClockQuery, WallClockTime
 from swarm_consensus.simulation.activities import VirtualActivities
 from swarm_consensus.simulation.network import Faults, Network
 from swarm_consensus.simulation.observer import Observer
@@ -39,6 +40,8 @@ COMMANDS_MAX = 5_000
 
 # Typical queueing delay for the frames of 100 robots that share a radio.
 SLOT_NS = 10 * MILLISECOND
+# The wall clock at the start: Monday, 2026-01-05, 06:00 UTC.
+START_S = 1_767_592_800
 # Callback that receives (time in ns, robot, output).
 Listener = Callable[[int, str, Output], None]
 
@@ -147,6 +150,7 @@ class InProcessSwarm:
     :param observer: receiver of all simulation events.
     :ivar world: the clock and the robots; use it to inject crashes, stalls and clock skew.
     :ivar radio: the network; use it to partition the swarm.
+    :ivar clock_errors_s: how far the wall clock of each robot is ahead; only schedules read it.
     """
 
     def __init__(
@@ -160,6 +164,7 @@ class InProcessSwarm:
     ) -> None:
         self._listeners: list[Listener] = []
         self._statuses: dict[str, StatusReport] = {}
+        self.clock_errors_s: dict[str, float] = {}
         registries = {each.config.robot: each.missions for each in robots}
         self.radio = SlottedRadio(Random(f'{seed}/radio'), loss, reach)
         self.world = World(
@@ -238,6 +243,9 @@ class InProcessSwarm:
             self._statuses[robot] = output
         elif isinstance(output, ActivityJob | ActivityStop | StoppedNotification):
             self._activities[robot].hear(output)
+        elif isinstance(output, WallClockQuery):
+            time_s = START_S + now_ns / SECOND + self.clock_errors_s.get(robot, 0.0)
+            self.world.at(now_ns, lambda: self.put(robot, WallClockTime(int(time_s * 1e3))))
         for listener in self._listeners:
             listener(now_ns, robot, output)
 

@@ -28,7 +28,7 @@ READS = {
     *('decide', 'read', 'read_log', 'status', 'get', 'range', 'list', 'data', 'motion', 'recall'),
     *('decisions', 'statuses', 'key_events', 'changes', 'leader', 'leaders', 'read_model'),
     *('mission', 'missions', 'mission_changes', 'query_mission', 'wait_mission', 'member_changes'),
-    *('of', 'shared', 'explain', 'location', 'locations'),
+    *('of', 'shared', 'explain', 'location', 'locations', 'wait'),
 }
 # These only call other methods of the client.
 COMPOSED = {'swarm.lock', 'swarm.election', 'swarm.log.consume', 'shared.consume', 'shared.append'}
@@ -37,6 +37,8 @@ ELSEWHERE = {'swarm.tasks.serve', 'swarm.tasks.resolve', 'swarm.keys.commit'}
 # These need a site.
 ELSEWHERE |= {'swarm.routes.close', 'swarm.routes.reopen', 'swarm.routes.clear'}
 ELSEWHERE |= {f'swarm.routes.{x}' for x in ('set_manual', 'report_pose', 'set_goal', 'held_paths')}
+# test_real_schedules.py repeats these.
+ELSEWHERE |= {f'swarm.schedules.{x}' for x in ('create', 'delete', 'pause', 'resume', 'trigger')}
 
 
 def changes(swarm, leases=(0, 0), steps=''):

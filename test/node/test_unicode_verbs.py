@@ -78,6 +78,7 @@ COMMANDS: dict[str, dict[str, str]] = {
     'report': {'swarm_file': 'missing.yaml', 'output': NEW},
     'restore': {'archive': 'missing.tar', 'file': 'swarm.yaml'},
     'routes': {'action': 'close', 'name': NEW, 'at': 'door'},
+    'schedules': {'action': 'create', 'name': NEW},
     'service install': {'file': 'swarm.yaml', 'output': NEW},
     'sim': {'file': 'missing.yaml'},
     'simulate': {},

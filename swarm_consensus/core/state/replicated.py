@@ -14,9 +14,10 @@ the limits.
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import partial
 import hashlib
 import struct
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.reasons import EXPIRED
@@ -58,16 +59,22 @@ from swarm_consensus.core.state.sessions import SessionAdmission
 from swarm_consensus.features.keyvalue.protocol.operations import Event as Event
 from swarm_consensus.features.keyvalue.protocol.operations import Put, Result, ResultStatus
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
+from swarm_consensus.features.missions.protocol.activity_policy import TASK_STEP_FORMAT
 from swarm_consensus.features.missions.protocol.operations import MissionResult, MissionResultStatus
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.data import apply_with_places, forget_data
+from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces
 from swarm_consensus.features.tasks.protocol.itinerary_table import (
     ItineraryCommand,
     ItineraryOutcome,
     ItineraryTable,
 )
 from swarm_consensus.features.tasks.protocol.objects import apply_with_keys
-from swarm_consensus.features.tasks.protocol.operations import TaskResult, TaskResultStatus
+from swarm_consensus.features.tasks.protocol.operations import (
+    CancelTask,
+    TaskResult,
+    TaskResultStatus,
+)
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.features.tasks.protocol.roster import WorkerRoster
 from swarm_consensus.features.tasks.protocol.roster_values import RosterCommand
@@ -218,7 +225,7 @@ class ReplicatedState:
         if command is None:
             return None
         if type(command) is TimeCommand:
-            return self._elapse(command)
+            return self._with_mission_tasks(self._elapse(command))
         admission, outcome = self._requests.admit(
             index, self.format, command.request_id, command.acked, command.base_index
         )
@@ -232,7 +239,12 @@ class ReplicatedState:
                 self._take_format()
         if applied.outcome is not None:
             self._requests.finish(applied.outcome)
-        return applied
+        return applied if self._missions is None else self._with_mission_tasks(applied)
+
+    def _with_mission_tasks(self, applied: Applied) -> Applied:
+        if self._missions is None or self.format < TASK_STEP_FORMAT:
+            return applied
+        return self._missions.tasks.finish_entry(self, applied)
 
     def skip(self, entries: int, terms: int, format_min: int) -> None:
         """Advance the index and the term without entries, and raise the format if it is lower."""
@@ -303,9 +315,11 @@ class ReplicatedState:
             events = [*events, *self._forget_data(tasks)]
             return Applied(command.request_id, ItineraryOutcome(answer), bool(tasks), events, tasks)
         if isinstance(command, OperationCommand):
-            state = self._further[self._type_of[type(command)]]
-            outcome, fresh = state.apply(self.index, leases.time_ms, command)
-            return Applied(command.request_id, outcome, fresh)
+            state, inner = self._further[self._type_of[type(command)]], list[Applied]()
+            outcome, fresh = state.apply_in(self, command, partial(self._perform, inner))
+            events = [event for each in inner for event in each.events]
+            tasks = [task for each in inner for task in each.tasks]
+            return Applied(command.request_id, outcome, fresh, events or (), tasks or ())
         if isinstance(command, TaskWithDataCommand | ObjectTaskCommand):
             answer, tasks, events = apply_with_keys(
                 self.tasks, self.keyvalue, self.index, command.operation
@@ -317,6 +331,14 @@ class ReplicatedState:
             events = self._forget_data(tasks)
         changed = answer.status is TaskResultStatus.DONE
         return Applied(command.request_id, answer, changed, events, tasks)
+
+    def _perform(self, done: list[Applied], operation: Any) -> Outcome | None:
+        if isinstance(operation, CancelTask):
+            done.append(self._do(TaskCommand('', cancel=operation)))
+        else:
+            kind = ItineraryCommand if isinstance(operation, AddTaskWithPlaces) else MissionCommand
+            done.append(self._do(kind('', 0, 0, operation)))
+        return done[-1].outcome
 
     def _forget_data(self, changed: Sequence[TaskRecord]) -> Sequence[Event]:
         return forget_data(self.keyvalue, self.index, self.format, changed)

@@ -8,6 +8,7 @@ command, so older releases can participate until then.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any, ClassVar, Self
 
 from swarm_consensus.core.base.values import value
@@ -54,6 +55,16 @@ class ReplicatedType:
         :returns: the outcome, and whether the state changed.
         """
         raise NotImplementedError
+
+    def apply_in(
+        self, state: Any, command: Any, perform: Callable[[Any], Any]
+    ) -> tuple[OperationOutcome, bool]:
+        """
+        Like `apply`, for a type that reads the whole `ReplicatedState`.
+
+        :param perform: applies an operation on missions or tasks in this entry; returns its result.
+        """
+        return self.apply(state.index, state.keyvalue.leases.time_ms, command)
 
     def expired(self, index: int) -> OperationOutcome:
         """Return the outcome for a command whose earlier result, if any, has expired."""

@@ -28,6 +28,7 @@ from swarm_consensus.views.console.panels.map import MapPanel
 from swarm_consensus.views.console.panels.overview import OverviewPanel
 from swarm_consensus.views.console.panels.robot import RobotPanel
 from swarm_consensus.views.console.panels.routes import RoutesPanel
+from swarm_consensus.views.console.panels.schedules import SchedulesPanel
 from swarm_consensus.views.console.panels.work import WorkPanel
 from swarm_consensus.views.console.web_requests import (
     json_response,
@@ -41,7 +42,10 @@ from swarm_consensus.views.live.client_pool import ClientPool
 from swarm_consensus.views.live.listener import Listener
 from swarm_consensus.views.values import SwarmView
 
-PANELS = (OverviewPanel, MapPanel, RoutesPanel, RobotPanel, WorkPanel, EvidencePanel, HistoryPanel)
+PANELS = (
+    *(OverviewPanel, MapPanel, RoutesPanel, RobotPanel, WorkPanel, SchedulesPanel),
+    *(EvidencePanel, HistoryPanel),
+)
 PAGE = Path(__file__).parent / 'page'
 LOOPBACK_HOSTS = frozenset({'localhost', '127.0.0.1', '[::1]'})
 REQUEST_BYTES_MAX = 65_536

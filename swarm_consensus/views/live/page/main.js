@@ -5,6 +5,7 @@ import './evidence.js';
 import './history.js';
 import './map.js';
 import './robot.js';
+import './schedules.js';
 import './work.js';
 import { startOverview } from './overview.js';
 import { startQuestions } from './questions.js';

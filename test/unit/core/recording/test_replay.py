@@ -227,6 +227,19 @@ def test_routes_are_replayed_without_searching(
     assert found.divergence is None and found.whole
 
 
+def test_schedules_are_replayed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    text = "{swarm: a, robots: 1, schedules: {a: {every: 1 s, at: '1, 2'}}}"
+    (robot,) = settings_of(parse_swarm(text, 'a'))
+    swarm: Any = Studio(tmp_path, monkeypatch, InProcessSwarm, robots=[robot]).swarm  # type: ignore[arg-type]
+    outputs: list[object] = []
+    swarm.listen(lambda _, __, output: outputs.append(output))
+    swarm.run(8.0)
+    assert 'a@2026-01-05T06:00' in repr(outputs)
+    swarm.world.leave('robot_1')
+    found = replay(file_of(tmp_path, 'robot_1', 1), maker(robot.config, None, robot.missions))
+    assert found.divergence is None and found.whole
+
+
 def test_station_calls_are_replayed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     keys = swarm_keys(names(1))
     studio = Studio(tmp_path, monkeypatch, StationSwarm, robots=1, keys=keys, faults=Faults(0.1))

@@ -90,7 +90,7 @@ def test_a_call_that_needs_no_right_still_needs_a_valid_key():
 
 
 def test_an_observer_has_exactly_the_public_rights():
-    things = ('routes', 'site', 'status', 'decisions', 'tasks', 'missions', 'objects')
+    things = ('routes', 'schedules', 'site', 'status', 'decisions', 'tasks', 'missions', 'objects')
     assert set(BUILT_IN_ROLES[OBSERVER]) == {f'read_{each}' for each in things}
 
 

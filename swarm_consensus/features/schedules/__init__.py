@@ -1,0 +1,1 @@
+"""Schedules: missions and tasks that begin at regular times."""

@@ -1,0 +1,47 @@
+"""Manifest of schedules."""
+
+from swarm_consensus.core import manifest
+from swarm_consensus.core.graph.access import Right, Use, offer
+from swarm_consensus.core.graph.name import service
+
+FORMAT = 22
+
+_READ = Right('read_schedules', Use.PUBLIC, 'See schedules.')
+_DEFINE = Right('define_schedule', Use.CHANGE, 'Schedule any mission or task; delete schedules.')
+_OPERATE = Right('operate_schedule', Use.CHANGE, 'Pause, resume and trigger a schedule.', 'name')
+
+MANIFEST = manifest.Manifest(
+    name='schedules',
+    requires=('missions', 'site', 'tasks'),
+    consensus_settings=manifest.NodeSettings('settings:SchedulesSettings'),
+    messages=(manifest.MessageKind(136, 'protocol.clock:ClockReading', format=FORMAT),),
+    commands=(manifest.LogCommandKind(20, 'protocol.table:ScheduleTable', format=FORMAT),),
+    runtime=(
+        manifest.RuntimePart(
+            'runtime:ScheduleFeature',
+            requests=('messages:ScheduleInput',),
+            receives=True,
+            needed=lambda core: bool(
+                core.config.features['schedules'].specs or core.state.of(core.state.types[20]).rows
+            ),
+        ),
+    ),
+    part=manifest.Part('node:ScheduleServices'),
+    client=manifest.ClientAttribute(
+        'schedules', 'client:ScheduleMethods', 'client:AsyncioScheduleMethods'
+    ),
+    verbs=(manifest.Verb('schedules', 'cli'),),
+    schema='checks:SCHEMA',
+    names=(
+        service('list_schedules', 'ListSchedules', 'List schedules.', stations=offer(_READ)),
+        service(
+            'change_schedule',
+            'ChangeSchedule',
+            'Create, delete, pause, resume or trigger a schedule.',
+            stations=offer(
+                _DEFINE.when(lambda r: r.operation in (r.CREATE, r.DELETE)),
+                _OPERATE.when(lambda r: r.operation in (r.PAUSE, r.RESUME, r.TRIGGER)),
+            ),
+        ),
+    ),
+)

@@ -1,0 +1,81 @@
+"""Values that the node and the runtime exchange about schedules."""
+
+from __future__ import annotations
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.features.schedules.protocol import table
+
+
+@value
+class WallClockQuery(FeatureOutput):
+    """Asks for a `WallClockTime`; as an input, the time is part of recordings."""
+
+
+@value
+class WallClockTime(FeatureInput):
+    """This robot's wall clock, since 1970."""
+
+    time_ms: int
+
+
+@value
+class ScheduleRequest(FeatureInput):
+    """Request to change a schedule; it is applied once per `request_id`."""
+
+    key: int
+    operation: table.DefineSchedule | table.UpdateSchedule
+    request_id: str
+    timeout_ns: int
+
+
+@value
+class ScheduleResponse(FeatureOutput):
+    """Response to the ScheduleRequest with the same `key`."""
+
+    key: int
+    status: Status
+    reason: str
+    outcome: table.ScheduleOutcome | None = None
+
+
+@value
+class ScheduleState:
+    """A schedule, with its next occurrences in seconds since 1970; see msg/ScheduleState.msg."""
+
+    name: str
+    when: str
+    action: str
+    overlap: str
+    from_file: bool
+    paused: bool
+    upcoming: tuple[float, ...]
+    last: str
+    running: bool
+    buffered: bool
+    started: int
+    skipped: int
+    missed: int
+    failed: int
+    problem: str
+
+
+@value
+class ScheduleListRequest(FeatureInput):
+    """Request to list the schedules."""
+
+    key: int
+
+
+@value
+class ScheduleListResponse(FeatureOutput):
+    """The schedules, from this robot's replica."""
+
+    key: int
+    status: Status
+    reason: str
+    schedules: tuple[ScheduleState, ...] = ()
+
+
+ScheduleInput = WallClockTime | ScheduleRequest | ScheduleListRequest

@@ -1,0 +1,1 @@
+"""The replicated schedules and the agreed time; no I/O."""

@@ -1,0 +1,58 @@
+"""The time on which a majority of the voters agrees."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.features.schedules.protocol.table import TIME_MS_MAX, TimeMs
+
+# Clocks that differ by at most this much agree.
+TOLERANCE_MS = 60_000
+READING_AGE_MS = 15_000
+
+
+@value
+class ClockReading:
+    """Peer message: a voter's wall clock, and the checksum of the schedules in its swarm.yaml."""
+
+    time_ms: TimeMs
+    digest: int
+
+
+class AgreedClock:
+    """
+    One robot's estimate; `local_ms` is its monotonic clock.
+
+    :ivar agreed: whether a majority agrees now. If not, the last agreed time runs on.
+    """
+
+    def __init__(self) -> None:
+        self.agreed = False
+        self._offset_ms: int | None = None
+        self._readings: dict[str, tuple[int, ClockReading]] = {}
+
+    def hear(self, robot: str, reading: ClockReading, local_ms: int) -> None:
+        """Note a robot's reading."""
+        self._readings[robot] = local_ms, reading
+
+    def update(self, voters: Collection[str], local_ms: int) -> None:
+        """Take the latest time that a majority of agreeing voters has reached."""
+        self._readings = {
+            robot: heard
+            for robot, heard in self._readings.items()
+            if robot in voters and local_ms - heard[0] <= READING_AGE_MS
+        }
+        offsets = sorted(each.time_ms - at_ms for at_ms, each in self._readings.values())
+        majorities = zip(offsets, offsets[len(voters) // 2 :], strict=False)
+        found = [low for low, high in majorities if high - low <= TOLERANCE_MS]
+        self.agreed = bool(found)
+        self._offset_ms = max(found, default=self._offset_ms)
+
+    def time_ms(self, local_ms: int) -> int | None:
+        """Return the time since 1970; None if no majority has agreed since this robot started."""
+        return None if self._offset_ms is None else min(local_ms + self._offset_ms, TIME_MS_MAX)
+
+    def votes(self, digest: int) -> int:
+        """Return how many voters have the schedules with this checksum."""
+        return sum(each.digest == digest for _, each in self._readings.values())
