@@ -10,6 +10,7 @@ from random import Random
 from swarm_consensus.core.health.finding import Finding, merged
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.features.keyvalue.messages import RangeResponse
 from swarm_consensus.features.routes.messages import HeldPath, RouteSearch
 from swarm_consensus.features.routes.searches import search
 from swarm_consensus.features.site.graph.roadmap import Roadmap
@@ -40,6 +41,7 @@ class KinematicFleet:
     :param solid: False lets robots pass through each other, to study a fleet without traffic.
     :param body_class: a subclass can add physics.
     :raises ValueError: a robot is not in the swarm, or does not fit at its start.
+    :ivar chargers: the places that supply power; remove one to inject a fault.
     :ivar driving_s: the time that all robots had a goal.
     :ivar blocked_s: the part of it in which a robot stood within 0.6 m of another.
     """
@@ -57,7 +59,7 @@ class KinematicFleet:
         solid: bool = True,
         body_class: type[KinematicBody] = KinematicBody,
     ) -> None:
-        self._swarm, self._workers, self._chargers = swarm, workers or {}, chargers
+        self._swarm, self._workers, self.chargers = swarm, workers or {}, list(chargers)
         self.floor = floor = SharedFloor(roadmap)
         self.robots: dict[str, FleetRobot] = {}
         self.driving_s = self.blocked_s = 0.0
@@ -103,8 +105,8 @@ class KinematicFleet:
     def _boot(self, name: str, body: KinematicBody) -> None:
         put, settings = partial(self._swarm.put, name), self._workers.get(name, NavWorkerSettings())
         world = self._swarm.world
-        right_of_way = world.config(name).of(SiteSettings).right_of_way
-        self.robots[name] = FleetRobot(name, body, put, world.now_ns, settings, right_of_way)
+        site = world.config(name).of(SiteSettings)
+        self.robots[name] = FleetRobot(name, body, put, world.now_ns, settings, site)
 
     def _on_output(self, now_ns: int, robot: str, output: Output) -> None:
         if isinstance(output, TaskRenewal | TaskStop) and robot in self.robots:
@@ -112,6 +114,8 @@ class KinematicFleet:
         elif isinstance(output, HeldPath) and robot in self.robots:
             if routes := self.robots[robot].routes:
                 routes.held = output
+        elif isinstance(output, RangeResponse) and robot in self.robots:
+            self.robots[robot].store.answer(output)
         elif isinstance(output, RouteSearch):
             world = self._swarm.world
             if site := world.config(robot).of(SiteSettings).site:
@@ -121,7 +125,7 @@ class KinematicFleet:
         now_ns, step_s = self._swarm.world.now_ns, STEP_NS / SECOND
         for name, robot in self.robots.items():
             body = robot.body
-            body.battery.update(body.at[:2], now_ns / SECOND, self._chargers)
+            body.battery.update(body.at[:2], now_ns / SECOND, self.chargers)
             if name in self._off:
                 body.move((0.0, 0.0), step_s)
                 continue

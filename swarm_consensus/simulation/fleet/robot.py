@@ -14,6 +14,7 @@ from typing import NoReturn
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.features.routes.driving.driver import RouteDriver
+from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.messages import (
     TaskEnded,
     TaskRenewal,
@@ -24,6 +25,7 @@ from swarm_consensus.features.tasks.messages import (
     WorkerUpdate,
 )
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX, Worker
+from swarm_consensus.features.tasks.protocol.execution.charging import Charging
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     CallEnd,
@@ -44,6 +46,7 @@ from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.navigation import RoadmapChassis
+from swarm_consensus.simulation.fleet.store import RuntimeStore
 from swarm_consensus.simulation.nav2.course import Pose
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model, Nav2State
 
@@ -126,9 +129,9 @@ class FleetRobot:
         put: Callable[[Input], None],
         now_ns: int,
         settings: NavWorkerSettings,
-        right_of_way: bool = False,
+        site: SiteSettings,
     ) -> None:
-        self.body = body
+        self.body, self.store, right_of_way = body, RuntimeStore(put), site.right_of_way
         self.nav2 = nav2 = Nav2Model(RoadmapChassis(body, settings.speed), speed_mps=settings.speed)
         self._client = (
             _ControllerClient(nav2, put, settings.speed) if right_of_way else _ActionClient(nav2)
@@ -138,7 +141,9 @@ class FleetRobot:
         duty = Duty(DutySettings(*levels, pause_ns, 'fraction'))
         driver = self._client.driver
         self.routes = driver if isinstance(driver, RouteDriver) else None
-        self.worker = WorkerCore(now_ns, duty, driver, body.floor.roadmap)
+        timeout_s = settings.charge_timeout
+        charging = Charging.of(name, site.site, duty, self.store, None, right_of_way, timeout_s)
+        self.worker = WorkerCore(now_ns, duty, driver, body.floor.roadmap, charging)
         self._name, self._put = name, put
         self._orders: list[tuple[int, TaskRenewal | TaskStop]] = []
         self._running: TaskRenewal | None = None
@@ -241,7 +246,8 @@ class FleetRobot:
         else:
             self._put(WorkerConditionUpdate(level))
             skills = tuple(sorted({*given.capabilities, TRANSPORT}))
-            abilities = given.speed, given.rate, given.payload, skills, duty.range_m(NUMBER_MAX)
+            range_m = self.worker.range_m(NUMBER_MAX)
+            abilities = given.speed, given.rate, given.payload, skills, range_m
             x_m, y_m, _ = self.body.estimate
             self._put(WorkerUpdate(Worker(self._name, x_m, y_m, 0.0, *abilities)))
 

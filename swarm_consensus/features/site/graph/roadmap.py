@@ -48,6 +48,12 @@ class Roadmap:
         """Return the length in m of the path from `a` to `b`, or infinity if there is none."""
         return self._best(a, b)[0]
 
+    def farthest(self, goals: Iterable[Point]) -> float:
+        """Return the longest path in m from a waypoint to its nearest goal; 0 if there is none."""
+        ways = [self._towards(*each)[0] for each in goals if self.reaches(each)]
+        nearest = np.min(ways or [[0.0]], axis=0)
+        return float(nearest[np.isfinite(nearest)].max())
+
     def path(self, a: Point, b: Point) -> list[Point] | None:
         """Return `a`, the waypoints on the way and `b`, or None if there is no path."""
         length, waypoint = self._best(a, b)

@@ -63,6 +63,13 @@ class NavWorkerSettings(SettingsGroup):
     `auto`, which infers it from the readings."""
     battery_range: Annotated[float, Option(0.0, 1e9, 'm')] = 0.0
     """Range on a full battery. The robot bids only for tasks in range. 0: unknown."""
+    charge_timeout: Annotated[float, Option(1.0, 86_400.0, 's')] = 300.0
+    """A charger counts as faulty if the battery level does not rise on it for this long."""
+    docking: Literal['none', 'nav2', 'works'] = 'none'
+    """How the robot docks at a charger's location. `none`: it charges there. `nav2`: with Nav2's
+    `dock_robot` and `undock_robot`. `works`: with the entries `dock` and `undock` of `works`."""
+    dock_type: str = ''
+    """Dock plugin for `undock_robot`; a restarted docking server with several plugins needs it."""
 
 
 NAV_WORKER_PARAMETERS = (*NavWorkerSettings.parameters(), *SITE_PARAMETERS)

@@ -45,7 +45,7 @@ class Duty:
     """Availability of one robot for tasks."""
 
     def __init__(self, settings: DutySettings) -> None:
-        self._settings = settings
+        self.settings = settings
         # The last measured level, and whether the newest message had one.
         self._level: float | None = None
         self._measured = False
@@ -64,8 +64,8 @@ class Duty:
             self._unit = BatteryUnit()
         self._heard_ns = now_ns
         ratio = charge / capacity if capacity > 0.0 and charge > 0.0 else math.nan
-        read: float | None = percentage / 100.0 if self._settings.unit == 'percent' else percentage
-        if self._settings.unit == 'auto':
+        read: float | None = percentage / 100.0 if self.settings.unit == 'percent' else percentage
+        if self.settings.unit == 'auto':
             read = self._unit.level(now_ns, percentage, ratio)
         self._unclear = read is None
         levels = read or 0.0, ratio
@@ -73,7 +73,7 @@ class Duty:
         level = next((each for each in levels if 0.0 < each <= FULL_MAX), None)
         self._measured = level is not None
         if level is not None:
-            enough = self._settings.charged if self._empty else self._settings.reserve
+            enough = self.settings.charged if self._empty else self.settings.reserve
             self._level, self._empty = min(level, 1.0), level < enough
 
     def _silent(self, now_ns: int) -> bool:
@@ -94,7 +94,7 @@ class Duty:
 
     def went_wrong(self, now_ns: int, reason: str) -> None:
         """Record a failed task and back off so that other robots can try it."""
-        pause_ns = min(self._settings.pause_ns * 2**self._failures, PAUSE_NS_MAX)
+        pause_ns = min(self.settings.pause_ns * 2**self._failures, PAUSE_NS_MAX)
         self._failures = min(self._failures + 1, 10)
         self._paused_until_ns = now_ns + pause_ns
         self._reason = reason
@@ -107,12 +107,12 @@ class Duty:
         """Return why the robot declines tasks, or None if it accepts them."""
         if now_ns < self._paused_until_ns:
             return TaskRefusal('failure', f'it leaves tasks to others for a moment: {self._reason}')
-        if not self._settings.reserve or self._heard_ns is None:
+        if not self.settings.reserve or self._heard_ns is None:
             return None
         if self.level(now_ns) is None:
             return TaskRefusal('battery_unknown', self._why_unknown(now_ns))
         if self._empty:
-            enough = self._settings.charged
+            enough = self.settings.charged
             text = f'its battery is at {self._level:.0%}; it works again from {enough:.0%} on'
             return TaskRefusal('battery_low', text)
         return None
@@ -132,6 +132,6 @@ class Duty:
 
         :param unlimited_m: value to return if the range is unknown.
         """
-        if not self._settings.range_m or self._level is None:
+        if not self.settings.range_m or self._level is None:
             return unlimited_m
-        return max(0.0, self._level - self._settings.reserve) * self._settings.range_m
+        return max(0.0, self._level - self.settings.reserve) * self.settings.range_m

@@ -9,6 +9,7 @@ import math
 from typing import TYPE_CHECKING, Protocol
 
 from swarm_consensus.features.tasks.protocol.execution.arrival import standing_place
+from swarm_consensus.features.tasks.protocol.execution.charging import Charging, Errand
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, TaskRefusal
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     DRIVE,
@@ -34,6 +35,8 @@ RUNAWAY = 'the robot moved on after its navigation goal was cancelled or lost'
 PLACE_LAG_NS, PLACE_PERIOD_NS = SECOND // 2, 5 * SECOND // 2
 # Time with goals but without movement until a robot is reported, and how long the report is kept.
 STALL_NS, STALL_KEPT_NS = 30 * SECOND, 120 * SECOND
+# The expected stay on a charger, by which other robots plan their routes.
+CHARGE_S = 600.0
 
 
 class RobotDriver(Protocol):
@@ -86,14 +89,22 @@ class WorkerCore:
 
     :param roadmap: the site, if there is one. The robot then stands next to a place that is in an
         obstacle, and has not arrived while a wall is in between.
+    :param charging: decides about charging, if the site has chargers.
     :ivar located: the robot's pose, or the reason why it is unknown.
     :ivar gate_hold: why the gate must block the robot's velocities, or ''.
     """
 
     def __init__(
-        self, now_ns: int, duty: Duty, driver: RobotDriver, roadmap: Roadmap | None = None
+        self,
+        now_ns: int,
+        duty: Duty,
+        driver: RobotDriver,
+        roadmap: Roadmap | None = None,
+        charging: Charging | None = None,
     ) -> None:
-        self._roadmap = roadmap
+        self._roadmap, self.charging = roadmap, charging
+        self._errand: tuple[Errand, _Run] | None = None
+        self._suspended = False
         self.duty = duty
         self.located: RobotLocation | str = 'it is starting'
         self.gate_hold = ''
@@ -121,18 +132,39 @@ class WorkerCore:
 
     def refusal(self, now_ns: int) -> TaskRefusal | None:
         """Return why the robot takes no tasks."""
+        charging = self.charging.refusal() if self.charging else None
+        return self._hindrance(now_ns) or charging or self.duty.refusal(now_ns)
+
+    def _hindrance(self, now_ns: int) -> TaskRefusal | None:
         if self.gate_hold:
             return TaskRefusal('nav2_runaway', f'it must not move: {self.gate_hold}')
         if self._held:
             return TaskRefusal('stop', self._held)
         if isinstance(self.located, str):
             return TaskRefusal('not_localized', self.located)
-        return self._driver.refusal(now_ns, self._run is not None) or self.duty.refusal(now_ns)
+        return self._driver.refusal(now_ns, self.busy)
+
+    def range_m(self, unlimited_m: float) -> float:
+        """Return how far the robot may drive for tasks, or `unlimited_m` if that is unknown."""
+        return (self.charging or self.duty).range_m(unlimited_m)
+
+    def suspend(self, now_ns: int, suspended: bool) -> None:
+        """Forbid or allow drives and calls for charging; one in progress is stopped."""
+        self._suspended = suspended
+        if suspended and self._errand:
+            self._errand[1].stopped = True
+            self._errand[1].execution.stop(now_ns)
+
+    @property
+    def busy(self) -> bool:
+        """Whether a task, or a drive or call for charging, is in progress."""
+        return bool(self._run or self._errand)
 
     @property
     def off_duty(self) -> bool:
         """Whether a refusal is more than a pause: the battery is low, and the robot has stopped."""
-        return self._run is None and self.duty.needs_charge
+        charges = self.charging is not None and self.charging.off_duty
+        return self._run is None and (charges or self.duty.needs_charge)
 
     @property
     def overdue(self) -> str:
@@ -181,8 +213,9 @@ class WorkerCore:
         if self._driver.available and not self._available:
             self.duty.resume()
         self._available = self._driver.available
-        run = self._run
-        self._driver.occupy(bool(run or self._held), run.stay_ns / SECOND if run else 0.0)
+        run, stays = self._current(now_ns), self.charging is not None and self.charging.stays
+        work_s = CHARGE_S if stays else run.stay_ns / SECOND if run else 0.0
+        self._driver.occupy(bool(run or self._run or self._held or stays), work_s)
         driving = run is not None and run.execution.under_way == DRIVE
         self._count_stall(now_ns, driving and self._driver.waited_ns <= self._stepped_ns)
         if run is not None:
@@ -199,9 +232,32 @@ class WorkerCore:
             self.gate_hold = ''
         if run is None or run.execution.result is None:
             return None
+        if self.charging and self._errand and run is self._errand[1]:
+            if not run.stopped:
+                self.charging.ended(now_ns, self._errand[0], run.execution.result.reason)
+            self._errand = None
+            return None
         self._run = None
         result = self._report(now_ns, run, run.execution.result)
         return replace(result, untouched=run.execution.untouched)
+
+    def _current(self, now_ns: int) -> _Run | None:
+        """Return what to execute; a task waits until the robot has left its charger."""
+        charging, task = self.charging, self._run
+        if charging is None:
+            return task
+        able = not (self._suspended or self._driver.taken_over or self._hindrance(now_ns))
+        charging.step(now_ns, self.located, task is not None, able)
+        if self._errand is None and (errand := charging.errand):
+            work = functools.partial(charging.start_work, errand)
+            self._errand = errand, _Run(now_ns, (*errand.to.point, 0.0), errand.plan, work)
+        if self._errand is None:
+            return None if charging.docked and task and not task.stopped else task
+        errand, run = self._errand
+        if errand != charging.errand:
+            run.stopped = True
+            run.execution.stop(now_ns)
+        return run
 
     def _count_stall(self, now_ns: int, driving: bool) -> None:
         if self._motion.moved_ns > self._stalled_at_ns:
@@ -216,7 +272,7 @@ class WorkerCore:
         return place if found is None else (*found, place[2])
 
     def _walled(self, run: _Run) -> bool:
-        if self._roadmap is None or isinstance(self.located, str):
+        if self._roadmap is None or isinstance(self.located, str) or run.near_m == math.inf:
             return False
         ends = (self.located.x_m, self.located.y_m), run.place[:2]
         return math.dist(*ends) <= run.near_m and not self._roadmap.floor.in_sight(*ends)
