@@ -36,6 +36,7 @@ BEHAVIOUR = (
         for role in ('protocol', 'runtime', 'store', 'map', 'perception')
     ],
     *[f'features.metrics.{name}' for name in ('node', 'collector', 'server', 'listener')],
+    *('features.schedules.runtime', 'features.schedules.definition'),
     'features.missions.engine',
     'features.missions.runtime',
     'features.tasks.runtime',

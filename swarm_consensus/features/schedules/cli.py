@@ -32,7 +32,7 @@ def schedule_row(each: ScheduleState) -> str:
     """Format a schedule as one line, in this machine's time zone."""
     times = (f'next {datetime.fromtimestamp(x).astimezone():%F %T %Z}' for x in each.upcoming)
     counts = (f'{getattr(each, x)} {x}' for x in ('started', 'skipped', 'missed', 'failed'))
-    last = each.last and f'last {each.last}' + ' (running)' * each.running
+    last = each.last and f'last {each.last}' + ' (not ended)' * each.running
     due = 'paused' if each.paused else next(times, 'next unknown')
     parts = each.when, each.action, due, ', '.join(counts), last, 'one buffered' * each.buffered
     return f'{each.name:<12} ' + '; '.join(filter(None, (*parts, each.problem)))

@@ -7,7 +7,6 @@ from functools import lru_cache
 import re
 from zoneinfo import ZoneInfo
 
-from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.core.settings.scalars import read_value
 from swarm_consensus.core.settings.yaml_tree import Text, YamlList
@@ -60,17 +59,13 @@ def spec_of(name: str, given: ScheduleSettings, site: SiteSettings) -> table.Sch
             raise ValueError(f'cron, time_zone or mission is over {TEXT_CHARACTERS_MAX} characters')
         if len(data := given.input.encode()) > INPUT_BYTES_MAX:
             raise ValueError(f'input has {len(data)} bytes, the maximum is {INPUT_BYTES_MAX}')
-        spec = table.ScheduleSpec(
-            *(round(given.every * 1e3), given.cron, given.time_zone),
-            *(table.OverlapPolicy[given.overlap.upper()], round(given.catch_up * 1e3)),
-            *(given.mission, b'', _task(name, given, site) if given.at else None),
-        )
+        task = _task(name, given, site) if given.at else None
+        data = b'' if task else pack(unpack(data or b'null', 'input'), 'input')
+        times = round(given.every * 1e3), given.cron, given.time_zone
+        policies = table.OverlapPolicy[given.overlap.upper()], round(given.catch_up * 1e3)
+        spec = table.ScheduleSpec(*times, *policies, given.mission, data, task)
         next_after(spec, 0)
-        return (
-            spec
-            if given.at
-            else replace(spec, input=pack(unpack(data or b'null', 'input'), 'input'))
-        )
+        return spec
     except ValueError as error:
         raise ValueError(f'schedule "{name[:TEXT_CHARACTERS_MAX]}": {error}') from None
 

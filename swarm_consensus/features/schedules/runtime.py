@@ -176,13 +176,12 @@ class ScheduleFeature(Feature):
         seconds = spec.every_ms // 1000
         every = f'every {seconds} s' if seconds % 60 else f'every {seconds // 60} min'
         places = ' to '.join(each.title for each in spec.task.places) if spec.task else ''
-        return messages.ScheduleState(
-            *(row.name, every if seconds else f'{spec.cron} {spec.time_zone}'),
-            f'task at {places}' if places else f'mission {spec.mission}',
-            *(spec.overlap.name.lower(), row.from_file, paused, tuple(x / 1e3 for x in upcoming)),
-            *(row.last, table.is_running(self._core.state, row.last), bool(row.buffered)),
-            *(row.started, row.skipped, row.missed, row.failed, error or row.problem),
-        )
+        action = f'task at {places}' if places else f'mission {spec.mission}'
+        head = row.name, every if seconds else f'{spec.cron} {spec.time_zone}', action
+        plan = spec.overlap.name.lower(), row.from_file, paused, tuple(x / 1e3 for x in upcoming)
+        last = row.last, table.is_running(self._core.state, row.last), bool(row.buffered)
+        counts = row.started, row.skipped, row.missed, row.failed
+        return messages.ScheduleState(*head, *plan, *last, *counts, error or row.problem)
 
     def findings(self, now_ns: int) -> Iterator[Finding]:
         """Yield what keeps schedules from beginning their work."""

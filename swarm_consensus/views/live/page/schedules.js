@@ -23,7 +23,7 @@ page('schedules', 'Schedules', (element) => {
 
   const line = (each) => row(each.name, [each.name, each.when, each.action,
     each.paused ? chip('Paused', 'warn') : each.upcoming.map((at) => make('div', new Date(1e3 * at).toLocaleString(), 'nowrap')),
-    [each.last && link(each.action.split(' ')[0], each.last), each.running && chip('Running', 'busy'), make('div', each.problem)],
+    [each.last && link(each.action.split(' ')[0], each.last), ' ', each.running && chip('Not ended', 'busy'), make('div', each.problem)],
     ['started', 'skipped', 'missed', 'failed', 'buffered'].filter((key) => each[key]).map((key) => `${+each[key]} ${key}`).join(', '),
     [control(each.paused ? 'Resume' : 'Pause', each.name), ' ', control('Trigger', each.name)]]);
 
