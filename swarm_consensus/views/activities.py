@@ -23,6 +23,12 @@ _REFUSALS = (
     ('transform from', 'not localized'),
     ('it is starting', 'starting'),
 )
+# By the code of the worker. These are routine, unlike a robot that finds no charger.
+_CHARGING = {
+    'charger_queue': 'queues for a charger',
+    'to_charger': 'going to a charger',
+    'charging': 'charging',
+}
 
 
 class ActivityKind(Enum):
@@ -73,6 +79,7 @@ def activities(view: SwarmView) -> dict[str, RobotActivity]:
         kind, text, reason = (
             _hindrance(row, duty)
             or _work(view, duty, task)
+            or _charging(duty)
             or _refusal(duty)
             or _idle(view, row, duty, any_open)
         )
@@ -122,6 +129,15 @@ def _work(view: SwarmView, duty: DutyRow, task: TaskLine | None) -> _Words | Non
         return None
     reason = task.reason if task.status == 'STOPPING' else ''
     return ActivityKind.WORKING, f'{_VERBS[task.status]} {task.task}', reason
+
+
+def _charging(duty: DutyRow) -> _Words | None:
+    code, reason = duty.charging if duty.charging[0] else (duty.code, duty.reason)
+    if duty.worker is WorkerDuty.SILENT:
+        return None
+    if code == 'no_charger':
+        return ActivityKind.UNAVAILABLE, 'reaches no charger', reason
+    return (ActivityKind.IDLE, _CHARGING[code], reason) if code in _CHARGING else None
 
 
 def _refusal(duty: DutyRow) -> _Words | None:

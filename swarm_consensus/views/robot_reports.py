@@ -242,6 +242,7 @@ class RobotReports:
                 refusal=message.removeprefix('takes no tasks: ') if level == WARN else '',
                 overdue=message if level > WARN else '',
                 battery=_fraction(values.get('battery', '')),
+                charging=(values['charging'], message) if 'charging' in values else ('', ''),
             )
 
     def add_warning(

@@ -20,6 +20,8 @@ from swarm_consensus.core.manifest import (
 from swarm_consensus.core.transport.frame import TrafficClass
 
 _message = partial(MessageKind, traffic_class=TrafficClass.BELIEF, named_only=True, log_guests=True)
+_nav2 = partial(action, ends=(), rank=2, stations=LOCAL)
+_NAVIGATE = 'Drive this robot to a place; Nav2 offers it.'
 
 NAV_WORKER = 'nav_worker'
 
@@ -100,7 +102,10 @@ MANIFEST = Manifest(
                 'tf',
                 'tf_static',
             ),
-            services=('range', 'report_task', 'navigate_to_pose', 'navigate_on_route'),
+            services=(
+                *('range', 'key_value', 'explain_work', 'report_task'),
+                *('navigate_to_pose', 'navigate_on_route', 'dock_robot', 'undock_robot'),
+            ),
         ),
     ),
     reserved=(
@@ -220,13 +225,8 @@ MANIFEST = Manifest(
             rank=20,
             stations=LOCAL,
         ),
-        action(
-            'navigate_to_pose',
-            'nav2_msgs/action/NavigateToPose',
-            'Drive this robot to a place; Nav2 offers it.',
-            ends=(),
-            rank=2,
-            stations=LOCAL,
-        ),
+        _nav2('navigate_to_pose', 'nav2_msgs/action/NavigateToPose', _NAVIGATE),
+        _nav2('dock_robot', 'nav2_msgs/action/DockRobot', 'Dock this robot; Nav2 offers it.'),
+        _nav2('undock_robot', 'nav2_msgs/action/UndockRobot', 'Undock this robot; Nav2 offers it.'),
     ),
 )

@@ -62,6 +62,11 @@ def activity(duty: DutyRow = ON, work: WorkView = NO_WORK, **row: object) -> Rob
         (activity(DutyRow(WorkerDuty.OFF)), 'unavailable', 'off duty'),
         (activity(DutyRow(WorkerDuty.PAUSED)), 'unavailable', 'paused'),
         (activity(DutyRow(WorkerDuty.OFF, code='lid')), 'unavailable', 'off duty: lid'),
+        (activity(DutyRow(WorkerDuty.OFF, code='charging', reason='at c')), 'idle', 'charging'),
+        (activity(replace(ON, charging=('charger_queue', 'full'))), 'idle', 'queues for a charger'),
+        (activity(replace(ON, charging=('charging', 'at c')), STARTED), 'working', 'working on b'),
+        (activity(DutyRow(WorkerDuty.SILENT, code='charging')), 'unavailable', 'worker silent'),
+        (activity(replace(ON, code='no_charger', reason='x')), 'unavailable', 'reaches no charger'),
         (activity(work=replace(OPEN, suspects={'r1': 'it failed'})), 'unavailable', 'suspect'),
         (activity(replace(ON, refusal='Nav2 is inactive: why')), 'unavailable', 'Nav2 inactive'),
         (activity(replace(ON, refusal='new words')), 'unavailable', 'takes no tasks'),
@@ -89,6 +94,14 @@ def test_nav_worker_refusals_and_battery_state_are_parsed() -> None:
     assert seen() == ('battery unknown', None)
     duty.went_wrong(0, 'the navigator has given up')
     assert seen()[0] == 'pausing after a failure'
+
+
+def test_robot_on_duty_is_shown_as_charging_until_its_report_expires() -> None:
+    reports = RobotReports()
+    reports.add_status(WORKER, OK, 'it charges at c', {'task': '', 'charging': 'charging'}, 0.0)
+    found = activity(reports.duty('/r1', 1.0))
+    assert (found.text, found.reason) == ('charging', 'it charges at c')
+    assert activity(reports.duty('/r1', SILENT_S + 1.0)).text == 'no worker'
 
 
 def test_stale_reports_and_defaults_are_not_shown_as_measurements() -> None:

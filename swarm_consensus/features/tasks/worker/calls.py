@@ -59,6 +59,9 @@ class ServerPresence:
 class WorkCall:
     """A call in progress; `told` is called with the outcome and the server's reason."""
 
+    # The result of an action.
+    result: Any = None
+
     def __init__(self, presence: ServerPresence, told: Told) -> None:
         self.over = False
         self._presence = presence
@@ -130,7 +133,7 @@ class ActionCall(WorkCall):
     def _ended(self, future: Any) -> None:
         response = future.result()
         # NavigateToPose has these fields in Jazzy and Kilted; other actions may too.
-        result = response.result
+        result = self.result = response.result
         self.error = getattr(result, 'error_code', 0), getattr(result, 'error_msg', '')
         self._end(_ENDS.get(response.status, CallEnd.LOST), error_text(*self.error))
 

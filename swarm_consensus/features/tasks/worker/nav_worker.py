@@ -4,7 +4,7 @@ nav_worker: offers its robot for the tasks of the swarm, and drives it to them w
 It reports the robot's position, sends it to each task with the action `navigate_to_pose`, runs the
 work configured by the parameter `works` there, and reports the result. The robot accepts tasks only
 while it is localized, has enough battery and has a responsive navigator. With right of way, it
-calls `navigate_on_route` of route_driver instead.
+calls `navigate_on_route` of route_driver instead. On a site with chargers, it also charges.
 """
 
 from __future__ import annotations
@@ -34,11 +34,13 @@ from swarm_consensus.core.ros.silent_topics import findings_value, missing_trans
 from swarm_consensus.core.ros.simulated_time import SimulatedClock
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
 from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.features.site.site import Site
 from swarm_consensus.features.tasks.client.duty import DutyReason
 from swarm_consensus.features.tasks.client.methods import Tasks
 from swarm_consensus.features.tasks.client.worker import AssignedTask, TaskEnd
 from swarm_consensus.features.tasks.node.departure import DepartureDeadline
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
+from swarm_consensus.features.tasks.protocol.execution.charging import Charging
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings, TaskRefusal
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     ExecutionPlan,
@@ -47,6 +49,8 @@ from swarm_consensus.features.tasks.protocol.execution.execution import (
 from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Told
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 from swarm_consensus.features.tasks.worker.calls import WorkCall
+from swarm_consensus.features.tasks.worker.charger_keys import ChargerKeys
+from swarm_consensus.features.tasks.worker.docking import WorkDock
 from swarm_consensus.features.tasks.worker.findings import worker_findings
 from swarm_consensus.features.tasks.worker.localization import RobotLocator
 from swarm_consensus.features.tasks.worker.navigator import Navigator, RouteNavigator
@@ -67,6 +71,8 @@ DIAGNOSTICS_DEPTH = 10
 # Period of the log message about a robot that does not stop.
 REPEAT_S = 10.0
 STARTING = TaskRefusal('starting', 'it is starting')
+# Refusals that are no problem.
+CHARGING_CODES = ('charger_queue', 'to_charger', 'charging')
 # Best effort is compatible with any reliability that the driver uses.
 BATTERY = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
 # Matches the publisher in consensus_node, so late subscribers receive the state.
@@ -142,7 +148,10 @@ class NavWorker(ManagedNode):
         self._navigator = navigator(self, group, self._now_ns, values['map_frame'])
         self._entities.append(self._navigator.destroy)
         roadmap = None if site is None else site.roadmap
-        self._core = WorkerCore(self._now_ns(), duty, self._navigator.driver, roadmap)
+        charging = self._set_up_charging(site, duty, group)
+        driver = self._navigator.driver
+        self._core = WorkerCore(self._now_ns(), duty, driver, roadmap, charging)
+        self._core.suspend(self._now_ns(), True)
         self._gate = self.create_publisher(String, 'hold_motion', 1)
         self._entities.append(lambda: self.destroy_publisher(self._gate))
         battery = self.create_subscription(
@@ -169,13 +178,26 @@ class NavWorker(ManagedNode):
         looks = self.create_timer(LOOK_S, self._look, callback_group=group, clock=steady)
         self._entities.append(lambda: self.destroy_timer(looks))
 
+    def _set_up_charging(
+        self, site: Site | None, duty: Duty, group: MutuallyExclusiveCallbackGroup
+    ) -> Charging | None:
+        values: Mapping[str, Any] = self._settings.values
+        robot = values['robot'] or self.get_namespace().rpartition('/')[2]
+        self._keys, self._dock = ChargerKeys(self, group, robot), WorkDock(self, group, values)
+        self._entities += self._keys.destroy, self._dock.destroy
+        dock = None if values['docking'] == 'none' else self._dock
+        parks, timeout_s = values['site_right_of_way'], values['charge_timeout']
+        return Charging.of(robot, site, duty, self._keys, dock, parks=parks, timeout_s=timeout_s)
+
     def activate(self) -> None:
         self._active_s = time.monotonic()
 
     def leave(self) -> Callable[[], bool]:
         deadline = DepartureDeadline(LEAVE_S, self.get_clock().now)
         serving = self._stop_serving()
-        return lambda: serving is None or serving.done() or deadline.expired()
+        return lambda: (
+            serving is None or (serving.done() and not self._core.busy) or deadline.expired()
+        )
 
     def deactivate(self) -> None:
         self._stop_serving()
@@ -211,11 +233,10 @@ class NavWorker(ManagedNode):
         """Poll all state that can change without notification."""
         assert self._navigator is not None
         self._navigator.look()
-        if self._run is None:
+        if self._steps.is_canceled():
             self._step()
-        else:
-            for call in self._run.calls:
-                call.look()
+        for call in () if self._run is None else self._run.calls:
+            call.look()
         if self._core.gate_hold or self._holding:
             self._hold_gate()
         if self._active_s == math.inf:
@@ -231,6 +252,7 @@ class NavWorker(ManagedNode):
         """Start accepting tasks; no goal of an earlier worker may be active."""
         values: Mapping[str, Any] = self._settings.values
         client = self._client = BaseClient(self)
+        self._core.suspend(self._now_ns(), False)
         self._serving = methods_of(client, Tasks).serve(
             self._carry_out,
             position=self._position,
@@ -243,7 +265,7 @@ class NavWorker(ManagedNode):
             rate=values['rate'],
             payload=values['payload'],
             capabilities=list(dict.fromkeys([*values['capabilities'], *self._works])),
-            range=lambda: self._core.duty.range_m(NUMBER_MAX),
+            range=lambda: self._core.range_m(NUMBER_MAX),
         )
         self._serving.add_done_callback(functools.partial(self._served, client))
 
@@ -251,6 +273,7 @@ class NavWorker(ManagedNode):
         """Hand back the robot's tasks; return the future, or None if it was not serving."""
         self._active_s = math.inf
         if self._serving is not None and not self._serving.done():
+            self._core.suspend(self._now_ns(), True)
             self._serving.cancel()
         return self._serving
 
@@ -285,12 +308,18 @@ class NavWorker(ManagedNode):
         core, refusal, name = self._core, self._refusal, self.get_fully_qualified_name()
         task = '' if self._run is None else self._run.task.task
         level, text = DiagnosticStatus.OK, 'takes tasks'
+        values = [KeyValue(key='task', value=task)]
+        code, charges = (core.charging and core.charging.status) or ('', '')
         if core.overdue:
             level, text = DiagnosticStatus.ERROR, f'keeps its task: {core.overdue}'
             self.get_logger().error(f"{text}; task '{task}'", throttle_duration_sec=REPEAT_S)
-        elif refusal:
+        elif refusal and refusal.code not in CHARGING_CODES:
             level, text = DiagnosticStatus.WARN, f'takes no tasks: {refusal.text}'
-        values = [KeyValue(key='task', value=task)]
+        elif code in CHARGING_CODES and not task:
+            text = charges
+            values.append(KeyValue(key='charging', value=code))
+        elif refusal:
+            text = refusal.text
         if self._waits:
             text = self._waits if level == DiagnosticStatus.OK else text
             values.append(KeyValue(key='waits', value=self._waits))
@@ -362,13 +391,19 @@ class NavWorker(ManagedNode):
             self._unhindered_ns = self._now_ns()
         self._waits = self._navigator.tick()
         self._core.locate(self._now_ns(), self._localization.find())
+        self._dock.step(self._core.located)
+        if self._core.charging is not None:
+            self._core.charging.lent = self._keys.lent
         result = self._core.step(self._now_ns())
+        if not self._core.busy:
+            self._steps.cancel()
+        elif self._steps.is_canceled():
+            self._steps.reset()
         if self._core.gate_hold and not self._holding:
             self.get_logger().error(f'closing the gate: {self._core.gate_hold}')
             self._hold_gate()
         if result is None or (run := self._run) is None:
             return
-        self._steps.cancel()
         self._run, run.result = None, result
         if result.reason:
             self.get_logger().warning(f"task '{run.task.task}': {result.reason}")

@@ -24,17 +24,21 @@ from swarm_consensus.features.tasks.worker.works import (
 # Arguments of the right types, to try the fields before there is a task.
 _TEXTS = ('task', 'group', 'data', 'step', 'location')
 _SAMPLE = {name: '' if name in _TEXTS else 1.0 for name in ARGUMENTS} | {'order': 1}
+# The arguments of a call that belongs to no task.
+NO_TASK = {name: type(sample)() for name, sample in _SAMPLE.items()}
+DOCK, UNDOCK = 'dock', 'undock'
 
 
 def validate_worker(values: Mapping[str, Any]) -> tuple[Work, ...]:
-    """Return the works. Their types and fields are checked only where ROS is installed."""
+    """Return the works for tasks. Types and fields are checked only where ROS is installed."""
     if values['battery_charged'] < values['battery_reserve']:
         raise ValueError('battery_charged is below battery_reserve: make it higher')
     try:
         works = works_from(values['works'])
     except ValueError as error:
         raise ValueError(f'works: {error}') from None
-    for work in works:
+    docks = dock_works(values)
+    for work in (*works, *docks):
         place = f"works: '{work.capability}'"
         validate_topic(place, work.name)
         if find_spec('rclpy') is not None:
@@ -42,7 +46,29 @@ def validate_worker(values: Mapping[str, Any]) -> tuple[Work, ...]:
                 message_of(work, _SAMPLE)
             except ValueError as error:
                 raise ValueError(f'{place}: {error}') from None
-    return works
+    return tuple(work for work in works if values['docking'] != 'works' or work not in docks)
+
+
+def dock_works(values: Mapping[str, Any]) -> tuple[Work, ...]:
+    """Return the calls that dock and undock; none if the robot does not dock."""
+    if values['docking'] == 'nav2':
+        dock = {'dock_id': '$location', 'navigate_to_staging_pose': False}
+        undock = {'dock_type': values['dock_type']}
+        return (
+            Work(DOCK, CallKind.ACTION, 'dock_robot', 'nav2_msgs', 'DockRobot', dock),
+            Work(UNDOCK, CallKind.ACTION, 'undock_robot', 'nav2_msgs', 'UndockRobot', undock),
+        )
+    if values['docking'] == 'none':
+        return ()
+    found = {x.capability: x for x in works_from(values['works']) if x.capability in (DOCK, UNDOCK)}
+    if DOCK not in found:
+        raise ValueError(f"docking is 'works': add an entry '{DOCK}=...' to works")
+    stages = found[DOCK].fields.get('navigate_to_staging_pose', True)
+    if found[DOCK].type == 'DockRobot' and stages and values.get('site_right_of_way'):
+        raise ValueError(
+            f"works: '{DOCK}' would ignore right of way: add `navigate_to_staging_pose: false`"
+        )
+    return tuple(found.values())
 
 
 def message_of(work: Work, arguments: Mapping[str, Any]) -> Any:

@@ -36,6 +36,7 @@ def test_actuation_and_inter_robot_topics_are_not_exposed_to_stations():
     offered = {each.action or each.key for each in endpoints([], {}).values()}
     local = {'cmd_vel', 'cmd_vel_in', 'navigate_to_pose', 'report_task', 'stop_button', 'tf'}
     local |= {'navigate_on_route', 'route_goal_pose', 'follow_path', 'park', 'keep_place'}
+    local |= {'dock_robot', 'undock_robot'}
     assert not offered & (local | {name.key for name in NAMES if name.shared})
 
 
