@@ -41,7 +41,7 @@ class KinematicFleet:
     :param solid: False lets robots pass through each other, to study a fleet without traffic.
     :param body_class: a subclass can add physics.
     :raises ValueError: a robot is not in the swarm, or does not fit at its start.
-    :ivar chargers: the places that supply power; remove one to inject a fault.
+    :ivar chargers: the places that supply power; change them to inject a fault.
     :ivar driving_s: the time that all robots had a goal.
     :ivar blocked_s: the part of it in which a robot stood within 0.6 m of another.
     """
@@ -59,7 +59,7 @@ class KinematicFleet:
         solid: bool = True,
         body_class: type[KinematicBody] = KinematicBody,
     ) -> None:
-        self._swarm, self._workers, self.chargers = swarm, workers or {}, list(chargers)
+        self._swarm, self._workers, self.chargers = swarm, workers or {}, chargers
         self.floor = floor = SharedFloor(roadmap)
         self.robots: dict[str, FleetRobot] = {}
         self.driving_s = self.blocked_s = 0.0

@@ -151,6 +151,8 @@ class Charging:
     @property
     def status(self) -> tuple[str, str] | None:
         """The code and the text of what the robot does about its battery."""
+        if self._level is None:
+            return None
         if self._charger is None:
             if self.stranded:
                 return 'no_charger', self.stranded

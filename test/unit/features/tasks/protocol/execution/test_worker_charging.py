@@ -211,6 +211,15 @@ def test_battery_that_stops_at_80_per_cent_is_no_fault():
     assert hall.run(60) == [''] and not hall.robots[0].findings
 
 
+def test_unknown_level_on_a_charger_is_neither_charging_nor_a_fault():
+    hall = Hall(1, 0.1)
+    (robot,) = hall.robots
+    hall.run(10)
+    robot.level = math.nan
+    assert hall.run(60) == [''] and not robot.findings
+    assert robot.core.refusal(hall.now_ns).code == 'battery_unknown'
+
+
 def test_robot_beyond_its_measured_range_parks_and_calls_for_help():
     hall = Hall(1, 0.05, at=(11.5, 4.0))
     (robot,) = hall.robots
