@@ -355,6 +355,7 @@ class SwarmTools:
         needs: list[str] | None = None,
         data: str = '',
         to: str = '',
+        priority: int = 0,
     ) -> Result:
         """
         Add a task at a place, or a transport from there; the best-placed robot performs it once.
@@ -367,10 +368,16 @@ class SwarmTools:
             needs: capabilities that the robot must have.
             data: additional data for the robot.
             to: where a transport delivers the load: a location, or "x,y" in metres.
+            priority: 0 to 9; higher goes first. Use it only for urgent work, and not at an object.
         """
         place = {'at': place_or_name(at)} if at else {'x': x, 'y': y}
         asked = self._tasks.add(
-            task, **place, to=place_or_name(to), capabilities=needs or (), data=data
+            task,
+            **place,
+            to=place_or_name(to),
+            capabilities=needs or (),
+            data=data,
+            priority=priority,
         )
         result = await done(asked)
         if needs and (why := obstacle(await if_available(self._tasks.explain(task)))):

@@ -187,6 +187,7 @@ class WorkPanel(Panel):
             location=str,
             to=str,
             work=float,
+            priority=int,
             capabilities=list,
         )
         if not all(isinstance(each, str) and each for each in fields.get('capabilities', ())):

@@ -57,7 +57,8 @@ page('tasks', 'Tasks', (element) => listPage(element, {
   headings: ['Task', 'Status', 'Robots', 'Since', 'Total time', 'Place', 'Details'],
   key: (task) => task.task,
   cells: (task) => [link('task', task.task), status(task), taskRobots(task), time(task.since_s), total(task),
-    make('span', place(task), 'nowrap'), lines([task.load, task.why, task.reason, failures(task)])],
+    make('span', place(task), 'nowrap'),
+    lines([task.priority ? `priority ${task.priority}` : '', task.load, task.why, task.reason, failures(task)])],
 }));
 
 page('missions', 'Missions', (element) => listPage(element, {
@@ -117,6 +118,7 @@ detail('task', (element, id) => sheet(element, id, {
     ['Status', status(task)],
     ['Robots', taskRobots(task)],
     ['Place', place(task)],
+    ['Priority', task.priority ? `${task.priority}` : ''],
     ['Load', task.load],
     [{ OPEN: 'Why it waits', STOPPING: 'Why it stops' }[task.status] ?? 'Why this robot', task.why],
     ['Reason', task.reason],

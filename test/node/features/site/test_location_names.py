@@ -53,8 +53,10 @@ def use_page(url, token):
         page.get_by_text(HINT).wait_for()
         keep_screenshot(page, 'locations-form')
         page.fill('dialog [name=to]', '4, 2')
+        page.fill('dialog [name=priority]', '7')
         page.click('dialog [type=submit]')
         page.locator('.work-list').get_by_text('dock → 4.0, 2.0 m').wait_for()
+        page.locator('.work-list').get_by_text('priority 7').wait_for()
         page.goto(f'{url}/#/map')
         page.get_by_text('Charger', exact=True).wait_for()
         keep_screenshot(page, 'locations-map')
@@ -113,6 +115,14 @@ def test_names_work_wherever_coordinates_do(processes, tmp_path, capsys):
         assert count.places == (TaskPlace(6.0, 3.0, 0.0, 'shelf_b4', True, SHELF.heading),)
         await verb('tasks cancel count')
 
+        assert 'give an integer 0..9' in await verb('tasks add spill 2 3 --priority 10', 2)
+        assert 'cannot have a priority' in await verb('tasks add x --at object_1 --priority 1', 2)
+        await verb('tasks add spill 2 3 --priority 4')
+        await tools.add_task('leak', at='dock', priority=2)
+        for name, text in (('spill', 'priority 4; at 2, 3'), ('leak', 'priority 2; at dock')):
+            assert text in await verb(f'tasks list {name}')
+            await verb(f'tasks cancel {name}')
+
         assert 'both' in await verb('tasks add pallet --from inbound', 2)
         await verb('tasks add pallet --from inbound --to shelf_b4')
         where = (await tools.read_tasks())['tasks'][0]['where']
@@ -126,7 +136,8 @@ def test_names_work_wherever_coordinates_do(processes, tmp_path, capsys):
         await listed('pallet', 'from dock to shelf_b4; not picked up')
         with only_path(SERVICES):
             async with SwarmClient.connect('robot_1', **WAIT) as other:
-                assert (await other.tasks.add('bin', 2.0, 2.0, to='dock', **WAIT)).done
+                assert (await other.tasks.add('bin', 2.0, 2.0, to='dock', priority=3, **WAIT)).done
+                assert (await other.tasks.explain('bin', **WAIT)).itineraries[0].priority == 3
                 refused = await other.tasks.resolve('none', LoadResolution.DELIVERED, **WAIT)
                 assert refused.status is Status.REFUSED and refused.result is not None
 
