@@ -51,7 +51,7 @@ class Roadmap:
     def farthest(self, goals: Iterable[Point]) -> float:
         """Return the longest path in m from a waypoint to its nearest goal; 0 if there is none."""
         ways = [self._towards(*each)[0] for each in goals if self.reaches(each)]
-        nearest = np.min(ways or [[0.0]], axis=0)
+        nearest = np.min(ways or [np.zeros(1)], axis=0)
         return float(nearest[np.isfinite(nearest)].max())
 
     def path(self, a: Point, b: Point) -> list[Point] | None:
