@@ -181,7 +181,7 @@ class ScheduleFeature(Feature):
         plan = spec.overlap.name.lower(), row.from_file, paused, tuple(x / 1e3 for x in upcoming)
         last = row.last, table.is_running(self._core.state, row.last), bool(row.buffered)
         counts = row.started, row.skipped, row.missed, row.failed
-        return messages.ScheduleState(*head, *plan, *last, *counts, error or row.problem)
+        return messages.ScheduleState(*head + plan + last + counts, error or row.problem)
 
     def findings(self, now_ns: int) -> Iterator[Finding]:
         """Yield what keeps schedules from beginning their work."""
