@@ -13,13 +13,14 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.msg import Task, TaskState
 from swarm_consensus.srv import AddTask, ListTasks
 
-# The task costs 17 % each way. A short `charge_timeout` lets a fault caused by a stall expire.
+# The way to the task costs 8 %, and the first charge lasts for any detour of a robot that had begun
+# to park. A short `charge_timeout` lets a fault expire that a stalled process has caused.
 SWARM = """
 swarm: depot
 storage: {{folder: state}}
 network: {{transport: udp}}
 robots: 1
-worker: {{type: nav2, docking: nav2, battery_charged: 0.9, charge_timeout: 30 s}}
+worker: {{type: nav2, docking: nav2, battery_charged: 0.94, charge_timeout: 30 s}}
 site:
   map: {map}
   robot_radius: 0.2
@@ -27,7 +28,7 @@ site:
   locations: {{dock: {{at: [2.0, 4.0], heading: 180 deg, charger: true}}}}
 simulation:
   {{starts: [3.0, 4.0, 3.14], real_time_factor: 2, camera_rate: 0, scan_rate: 5, clock_rate: 25,
-    battery_start: 0.5, battery_charge_time: 10 s, battery_range: 20 m, battery_idle_time: 0}}
+    battery_start: 0.7, battery_charge_time: 10 s, battery_range: 50 m, battery_idle_time: 0}}
 """
 
 
@@ -47,7 +48,7 @@ def test_robot_charges_twice_and_works_in_between(processes, tmp_path, repositor
         def charge(after):
             probe.wait_for(lambda: docks() > after)
             battery.clear()
-            probe.wait_for(lambda: any(each.percentage >= 0.9 for each in battery))
+            probe.wait_for(lambda: any(each.percentage >= 0.93 for each in battery))
 
         def reported():
             statuses = [x for each in diagnostics for x in each.status]
@@ -60,7 +61,7 @@ def test_robot_charges_twice_and_works_in_between(processes, tmp_path, repositor
 
         run = processes.start(command, 'swarm sim')
         charge(after=0)
-        before, task = docks(), Task(task='visit', x=5.5, y=4.0)
+        before, task = docks(), Task(task='visit', x=6.0, y=4.0)
         add = AddTask.Request(task=task, attempts_max=20, request_id='visit')
         probe.wait_for(lambda: probe.call(AddTask, 'add_task', add, True).status == Status.DECIDED)
         probe.wait_for(done)
