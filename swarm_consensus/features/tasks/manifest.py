@@ -27,6 +27,7 @@ NAV_WORKER = 'nav_worker'
 
 _READ = Right('read_tasks', Use.PUBLIC, 'See tasks and workers.')
 _WORK = Right('publish_worker', Use.CHANGE, 'Report the state of the worker of a robot.')
+_CHARGE = Right('manage_chargers', Use.CHANGE, 'Free a charger, or change its queue or its fault.')
 _ADD = Right(
     'add_task',
     Use.CHANGE,
@@ -111,6 +112,10 @@ MANIFEST = Manifest(
     reserved=(
         ReservedName(NameSpace.KEY, 'swarm_consensus/tasks/...', None),
         ReservedName(NameSpace.KEY, 'swarm_consensus/task_objects/...', None),
+        *(
+            ReservedName(NameSpace.KEY, f'charging/{each}/...', _CHARGE)
+            for each in ('chargers', 'faults', 'robots')
+        ),
     ),
     names=(
         topic(
