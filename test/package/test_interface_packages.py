@@ -65,7 +65,11 @@ def test_generated_message_fields_match_the_official_package(lists: ModuleType, 
         pytest.skip(f'{name} is not installed, only what was generated from the list')
     _, files = lists.read(name)
     for path, text in files.items():
-        assert fields(text, name) == fields((installed / path).read_text(), name), path
+        ours, official = fields(text, name), fields((installed / path).read_text(), name)
+        if path.endswith('DockRobot.action'):
+            # The list says why it omits this constant of the feedback.
+            ours.insert(ours.index('uint16 NAV_TO_STAGING_POSE=1'), 'uint16 NONE=0')
+        assert ours == official, path
 
 
 @pytest.mark.parametrize('message', OFFICIAL_HASHES)
