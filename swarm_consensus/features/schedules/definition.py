@@ -57,6 +57,8 @@ def spec_of(name: str, given: ScheduleSettings, site: SiteSettings) -> table.Sch
             raise ValueError('give either `mission`, or `at` and the other keys of a task')
         if max(map(len, (given.cron, given.time_zone, given.mission))) > TEXT_CHARACTERS_MAX:
             raise ValueError(f'cron, time_zone or mission is over {TEXT_CHARACTERS_MAX} characters')
+        if '\0' in ''.join((name, given.mission, given.time_zone, *given.capabilities)):
+            raise ValueError('a name contains a NUL, at which ROS would truncate it')
         if len(data := given.input.encode()) > INPUT_BYTES_MAX:
             raise ValueError(f'input has {len(data)} bytes, the maximum is {INPUT_BYTES_MAX}')
         task = _task(name, given, site) if given.at else None

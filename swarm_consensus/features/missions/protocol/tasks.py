@@ -93,7 +93,8 @@ def _typed(name: str, given: Any, kind: type) -> Any:
     # A value that a snapshot cannot encode must not enter the state.
     if type(given) is not kind and (type(given), kind) != (int, float):
         raise ValueError(f'{name} is {given!r}; give a value of type {kind.__name__}')
-    str(given).encode()
+    if b'\0' in str(given).encode() and name != 'data':
+        raise ValueError(f'{name} contains a NUL, at which ROS would truncate it')
     return kind(given)
 
 

@@ -171,12 +171,10 @@ class MissionRequests:
             if activity.scheduled.name == TASK_ACTIVITY:
                 if not activity.beat:
                     return replace(seen, reason=TASK_NEEDS_UPDATE)
-                trip = self._state.tasks.itineraries.get(activity.beat.decode())
-                if trip is not None and trip.cancelled:
-                    reason = (
-                        f"the cancelled transport '{trip.task}' waits for `swarm tasks resolve`"
-                    )
-                    return replace(seen, reason=reason)
+                book, task = self._state.tasks, activity.beat.decode(errors='replace')
+                unheld = task in book.live and not book.live[task].holders
+                if unheld and book.carried(task) and not book.itineraries[task].resumable:
+                    return replace(seen, reason=f"'{task}' waits for `swarm tasks resolve`")
             if robot not in ('', ANY_ROBOT, *self._log_members.robots):
                 name = activity.scheduled.name
                 reason = f"activity '{name}' waits for '{robot}', which swarm.yaml does not name"

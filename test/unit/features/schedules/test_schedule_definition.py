@@ -56,6 +56,8 @@ def test_a_transport_has_its_places_and_settings():
         ({'every': 5, 'mission': 'm', 'priority': 1}, 'either `mission`'),
         ({'evry': 5}, 'did you mean "every"'),
         ({'\ud800': 5}, 'cannot be written'),
+        ({'every': 5, 'mission': 'a\0b'}, 'NUL'),
+        ({'every': 5, 'at': '1, 2', 'capabilities': ['a\0b']}, 'NUL'),
         ({'every': None}, 'text or a number'),
         ({'every': [5]}, 'must be'),
         ({'overlap': 'never'}, 'buffer_one'),

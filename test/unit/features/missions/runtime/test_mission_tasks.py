@@ -2,12 +2,18 @@
 
 from __future__ import annotations
 
+from contextlib import closing
+
 import pytest
 from swarm_testing.transport_world import TransportWorld
 
+from swarm_consensus.core.raft.entry import Membership
+from swarm_consensus.core.recovery.founding import found_generation
+from swarm_consensus.core.recovery.generation import restored_generation
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.state.commands import TimeCommand
 from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.missions.engine.payload import pack, unpack
 from swarm_consensus.features.missions.messages import (
     MissionRequest,
@@ -92,6 +98,32 @@ def test_transport_runs_once_through_a_failover_and_a_snapshot():
     site.run(3)
     states = [site.world.runtime(each).state for each in site.swarm.robots]
     assert all(each.missions.image() == site.state.missions.image() for each in states)
+
+
+def test_locations_keep_their_names_and_headings():
+    locations = 'inbound 1 0', 'shelf 9 0 heading 1'
+    site = Site({'at': 'inbound', 'to': 'shelf', 'name': TASK}, site_locations=locations)
+    assert site.end()[0] == TASK
+    places = site.state.tasks.itineraries[TASK].places
+    found = [(each.location, each.x, each.has_heading, each.heading) for each in places]
+    assert found == [('inbound', 1, False, 0), ('shelf', 9, True, 1)]
+
+
+def test_restored_mission_waits_for_the_same_transport_and_says_why():
+    site = Site({**TRANSPORT, 'opens_in': 3})
+    backup, robots = encode_state(site.state), site.swarm.robots
+    for name in robots:
+        site.power_off(name)
+        site.world.replace_disk(name, clock_ms=100_000)
+        restore_state(state := ReplicatedState(), backup)
+        with closing(site.world.disk(name).open()) as storage:
+            found_generation(storage, state, restored_generation(b'a'), Membership(tuple(robots)))
+    for name in robots:
+        site.world.start(name)
+    site.run(12)
+    assert not site.row.status.closed and 'swarm tasks resolve' in site.reason()
+    site.ask(ResolveTransport(TASK, LoadResolution.AT_PICKUP))
+    assert site.end()[0] == TASK and [each.name for each in site.state.tasks.records()] == [TASK]
 
 
 def test_result_survives_retention_while_no_robot_runs_the_mission(monkeypatch):
@@ -179,6 +211,7 @@ def test_step_waits_for_the_format_and_can_be_cancelled():
         ('job', {**TRANSPORT, 'attempts_max': 0}, 'attempts_max'),
         ('job', {**TRANSPORT, 'capabilities': 'lift'}, 'type list'),
         ('job', {**TRANSPORT, 'prio': 1}, "no option 'prio'"),
+        ('job', {**TRANSPORT, 'name': 'a\0b'}, 'NUL'),
         ('raw', {'places': 3}, 'the task is invalid'),
     ],
 )
