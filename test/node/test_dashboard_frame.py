@@ -86,7 +86,7 @@ def test_stop_and_release_work_on_every_page_of_a_phone(console: Console) -> Non
         page.wait_for_selector('#headline:has-text("a stop is in force")')
         keep_screenshot(page, 'dashboard_stop_phone')
         assert_accessible(page)
-        for route in (*PAGES, 'map/robot/robot_1'):
+        for route in (*PAGES, 'schedules', 'map/robot/robot_1'):
             page.goto(f'{console.served.url}/#/{route}')
             page.wait_for_selector(f'.page-{route.split("/")[0]}', state='attached')
             assert all(is_reachable(page, each) for each in ('#stop', '#stop-note', '#release'))
