@@ -37,6 +37,5 @@ def _charging(charging: Charging) -> Iterator[Finding]:
         fix = f'once the charger is clear, run `swarm kv delete {HOLDERS}{name}`'
         yield Finding('charger-held', f'{name} is held by {holder[:64]}, which is silent', fix)
     for name, reason in charging.board.faults.items():
-        if name in charging.chargers:
-            fix = 'check the charger and that robot; the next successful charge clears this'
-            yield Finding('charger-faulty', f'{name} did not charge {reason[:200]}', fix)
+        fix = 'check the charger and that robot; the next successful charge clears this'
+        yield Finding('charger-faulty', f'{name} did not charge {reason[:200]}', fix)

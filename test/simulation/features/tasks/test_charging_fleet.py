@@ -138,3 +138,15 @@ def test_charger_without_power_is_reported_avoided_and_cleared_after_its_repair(
     assert fault == 'dock_2'
     fleet.chargers.append(broken)
     shift.run(400, lambda: 'charger-faulty' not in {each.code for each in fleet.findings()})
+
+
+def test_robot_that_runs_low_in_a_pickup_finishes_it_charges_and_delivers():
+    shift = ChargingShift(right_of_way=False, start=1.0)
+    book = shift.swarm.world.runtime('robot_1').state.tasks
+    shift.run(100, lambda: book.carried(book.loads.get('robot_1', '')))
+    name = book.loads['robot_1']
+    shift.fleet.robots['robot_1'].body.battery.level = 0.19
+    shift.run(100, lambda: 'robot_1' in shift.on_power)
+    assert book.carried(name)
+    shift.run(100, lambda: shift.records[name].status.ended)
+    assert not shift.failed

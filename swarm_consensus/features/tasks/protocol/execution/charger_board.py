@@ -7,7 +7,7 @@ there. Each robot also has a key with its `ChargeEntry`, and a faulty charger on
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import asdict, dataclass
 from functools import partial
 import json
@@ -57,8 +57,8 @@ class ChargeEntry:
 class ChargerBoard:
     """One robot's newest view of the keys; `holders` and `faults` are by charger."""
 
-    def __init__(self, robot: str, store: ChargerStore) -> None:
-        self.robot, self._store = robot, store
+    def __init__(self, robot: str, chargers: Collection[str], store: ChargerStore) -> None:
+        self.robot, self._chargers, self._store = robot, chargers, store
         self.holders: dict[str, str] = {}
         self.faults: dict[str, str] = {}
         self.entries: dict[str, ChargeEntry] = {}
@@ -110,10 +110,18 @@ class ChargerBoard:
         ):
             self.change(key, json.dumps(asdict(entry)))
 
+    def far_back(self, entry: ChargeEntry) -> bool:
+        """Return whether this robot has two others ahead of it for each charger that it wants."""
+        own, wants = _order(self.robot, entry), set(entry.wants)
+        others = [(k, v) for k, v in self._live().items() if k != self.robot]
+        return sum(_order(k, v) < own and wants <= set(v.wants) for k, v in others) >= 2 * len(
+            wants
+        )
+
     def turns(self, charged: float) -> tuple[dict[str, str], list[str]]:
         """Return the free charger for each robot whose turn it is, and who must make room."""
-        live = {k: v for k, v in self.entries.items() if self.age_ns(ROBOTS + k) <= SKIP_NS}
-        order = sorted(live, key=lambda name: (not live[name].urgent, live[name].level, name))
+        live = self._live()
+        order = sorted(live, key=lambda name: _order(name, live[name]))
         willing = {v: k for k, v in self.holders.items() if v in live and live[v].yields}
         turns: dict[str, str] = {}
         leaving: list[str] = []
@@ -128,6 +136,9 @@ class ChargerBoard:
                 leaving += [each for each in fullest if each not in leaving][:1]
         return turns, leaving
 
+    def _live(self) -> dict[str, ChargeEntry]:
+        return {k: v for k, v in self.entries.items() if self.age_ns(ROBOTS + k) <= SKIP_NS}
+
     def _answered(self, asked_ns: int, items: Sequence[Item]) -> None:
         self._answer = asked_ns, items
 
@@ -141,15 +152,20 @@ class ChargerBoard:
             else (x.modified_index, self._clock_ns)
             for x in items
         }
-        self.holders, self.faults, entries = (
-            {
-                x.key.removeprefix(prefix): x.value.decode(errors='replace')
-                for x in items
-                if x.key.startswith(prefix)
-            }
-            for prefix in (HOLDERS, FAULTS, ROBOTS)
+        texts = {x.key: x.value.decode(errors='replace') for x in items}
+        self.holders, self.faults = (
+            {name: texts[prefix + name] for name in self._chargers if prefix + name in texts}
+            for prefix in (HOLDERS, FAULTS)
         )
-        self.entries = {name: entry for name, text in entries.items() if (entry := _parsed(text))}
+        self.entries = {
+            key.removeprefix(ROBOTS): entry
+            for key, text in texts.items()
+            if key.startswith(ROBOTS) and (entry := _parsed(text))
+        }
+
+
+def _order(robot: str, entry: ChargeEntry) -> tuple[bool, float, str]:
+    return not entry.urgent, entry.level, robot
 
 
 def _parsed(text: str) -> ChargeEntry | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import cached_property
 import math
 from typing import TYPE_CHECKING, Protocol
@@ -68,6 +68,7 @@ class Charging:
     :param parks: whether the driver parks an idle robot, as it does with right of way.
     :param timeout_s: a charger is faulty if the level does not rise for this long.
     :ivar lent: whether a mission has the robot, which then moves only if it must charge.
+    :ivar loaded: whether the robot carries a load, and so charges only if it must.
     :ivar errand: what the robot should be doing now.
     :ivar docked: the charger in which the robot may be docked.
     """
@@ -82,11 +83,11 @@ class Charging:
         parks: bool,
         timeout_s: float,
     ) -> None:
-        self.board, self.consumption = ChargerBoard(robot, store), Consumption()
         self.chargers = {each.name: each for each in site.locations if each.charger}
+        self.board, self.consumption = ChargerBoard(robot, self.chargers, store), Consumption()
         self.errand: Errand | None = None
         self.docked: Location | None = None
-        self.lent = self._hopeless = False
+        self.lent = self.loaded = self._hopeless = False
         self._site, self._duty, self._dock, self._parks = site, duty, dock, parks
         self._levels, self._timeout_ns = duty.settings, round(timeout_s * SECOND)
         self._early = max(EARLY, duty.settings.charged)
@@ -97,7 +98,7 @@ class Charging:
         self._busy_ns: int | None = None
         self._sampled_ns = self._retry_ns = self._deadline_ns = self._failures = 0
         self._urgent = self._critical = self._turn = self._settled = self._idle = False
-        self._started = self._guessed = False
+        self._started = self._guessed = self._queued = False
         # The log index of each charger's last claim; one that was given up is never used again.
         self._claims: dict[str, int] = {}
         # The charger in use, and the levels at which the robot works again, last made progress, and
@@ -141,12 +142,12 @@ class Charging:
     @property
     def stranded(self) -> str:
         """Why the robot needs a person, or ''."""
-        if self._stuck or self._charger or not self._urgent or self._level is None:
+        if self._stuck or self._plugged is not None or self._level is None:
             return self._stuck
-        if self._hopeless:
+        if self._hopeless and self._urgent:
             return 'it must charge, and can reach no charger that works'
         empty = self._level < self._levels.reserve / 4
-        return 'its battery is nearly empty, and it has not got a charger' * empty
+        return 'its battery is nearly empty, and it is not on a charger' * empty
 
     @property
     def status(self) -> tuple[str, str] | None:
@@ -165,10 +166,8 @@ class Charging:
     @property
     def lost(self) -> dict[str, str]:
         """The chargers whose holders have long been silent, with the holders."""
-        board = self.board
-        limit_ns = max(self._timeout_ns, 6 * RENEW_NS)
-        held = [(name, board.holders[name]) for name in self.chargers if name in board.holders]
-        return {k: v for k, v in held if board.age_ns(HOLDERS + k, ROBOTS + v) > limit_ns}
+        held, limit_ns = self.board.holders.items(), max(self._timeout_ns, 6 * RENEW_NS)
+        return {k: v for k, v in held if self.board.age_ns(HOLDERS + k, ROBOTS + v) > limit_ns}
 
     def refusal(self) -> TaskRefusal | None:
         """Return why charging keeps the robot from tasks."""
@@ -196,7 +195,7 @@ class Charging:
         if task or self._busy_ns is None:
             self._busy_ns = now_ns if task else now_ns - SETTLE_NS
         self._settled = now_ns - self._busy_ns >= SETTLE_NS
-        self._idle = now_ns - self._busy_ns >= IDLE_NS and not self.lent
+        self._idle = now_ns - self._busy_ns >= IDLE_NS and not (self.lent or self.loaded)
         self._level = level = self._duty.level(now_ns)
         self._here = None if isinstance(at, str) else (at.x_m, at.y_m)
         if self._here and not self._started:
@@ -214,9 +213,9 @@ class Charging:
             self.consumption.sample(None if self._near(DOCKED_M) else level, at.smooth[:2])
             self._ways_m = {k: way_m((at.x_m, at.y_m), v.point) for k, v in self.chargers.items()}
         if level is not None and self._ways_m:
-            self._watch(now_ns, level)
+            self._watch(now_ns, level, able)
         board = self.board
-        active = self._urgent or self._eager() or board.robot in board.holders.values()
+        active = self._queued or board.robot in board.holders.values()
         if board.poll(now_ns, SECOND if active else RENEW_NS):
             self._coordinate(now_ns, able and level is not None and not self._stuck)
         # Before the first read, the robot cannot know whether it holds the charger that it is on.
@@ -270,9 +269,9 @@ class Charging:
         """Return whether the robot would charge before it must."""
         ahead = (self._levels.reserve + self._levels.charged) / 2
         limit = self._early if self._idle else self._levels.charged if self._settled else ahead
-        return self._level is not None and self._level < limit and not self.lent
+        return self._level is not None and self._level < limit and not (self.lent or self.loaded)
 
-    def _watch(self, now_ns: int, level: float) -> None:
+    def _watch(self, now_ns: int, level: float, able: bool) -> None:
         reserve, charged = self._levels.reserve, self._levels.charged
         if self._charger is None:
             way = DETOUR * self._way_m() / self._full_m if self._full_m else 0.0
@@ -285,12 +284,13 @@ class Charging:
             self._urgent &= level < max(low + PROOF, charged) and level < FULL
             self._urgent |= self._critical or level < min(low, self._early)
         elif self._plugged is None:
-            if not self.board.connected(now_ns):
+            if not (able and self.board.connected(now_ns)):
                 self._deadline_ns = max(self._deadline_ns, now_ns + round(WAY_S * SECOND))
             if now_ns > self._deadline_ns:
                 self._fail(now_ns, 'it did not get there in time')
         elif level >= self._mark + RISE:
             self._mark, self._deadline_ns = level, now_ns + self._timeout_ns
+            self._plugged = self._plugged or level
         elif now_ns > self._deadline_ns and level < self._early:
             self._fail(now_ns, f'its battery did not rise in {self._timeout_ns / SECOND:g} s')
         elif now_ns > self._deadline_ns or self._mark >= max(FULL, charged):
@@ -303,7 +303,7 @@ class Charging:
         assert self._charger is not None
         name = self._charger.name
         self._failed_ns[name] = now_ns
-        self._reports[name] = f'{self.board.robot}: {reason}', self.board.index(FAULTS + name)
+        self._reports[name] = f'{self.board.robot}: {reason[:200]}', self.board.index(FAULTS + name)
         self._leave()
 
     # -- the other robots --------------------------------------------------------------------------
@@ -352,12 +352,14 @@ class Charging:
         self._turn = queues and turns.get(robot) in usable
         if self._turn and self._settled:
             board.change(HOLDERS + turns[robot], robot)
-        self._hopeless = bool(self._ways_m) and not usable and self._urgent
-        yields = bool(held) and (self._charger is None or not self.off_duty)
-        wants, range_m = tuple(usable) * queues, round(self.consumption.range_m, 1)
-        board.publish(
-            ChargeEntry(round(level, 3), wants, self._urgent, yields, self._spot, range_m)
-        )
+        self._hopeless = bool(self._ways_m) and not usable
+        unknown = self._level is None and now_ns > self._deadline_ns
+        yields = bool(held) and (self._charger is None or not self.off_duty or unknown)
+        range_m = round(self.consumption.range_m, 1)
+        entry = ChargeEntry(round(level, 3), (*usable,), self._urgent, yields, self._spot, range_m)
+        # Only the head of the queue renews its entries, so writes do not grow with the fleet.
+        self._queued = queues and not board.far_back(entry)
+        board.publish(entry if self._queued else replace(entry, wants=()))
 
     def _use(self, now_ns: int, charger: Location) -> None:
         level, charged = self._level or 0.0, self._levels.charged

@@ -132,6 +132,9 @@ class WorkerCore:
 
     def refusal(self, now_ns: int) -> TaskRefusal | None:
         """Return why the robot takes no tasks."""
+        if self.charging and self._run and self._run.step == PICKUP:
+            # A pickup that is interrupted needs a person, so the battery waits for its end.
+            return self._hindrance(now_ns)
         charging = self.charging.refusal() if self.charging else None
         return self._hindrance(now_ns) or charging or self.duty.refusal(now_ns)
 
@@ -308,6 +311,8 @@ class WorkerCore:
         if result.outcome is ExecutionOutcome.DONE:
             if run.step not in (APPROACH, PICKUP):
                 self.duty.went_well()
+            if self.charging:
+                self.charging.loaded = run.step == PICKUP
             self._stalled_ns = 0
             return result
         if self._held and not self.gate_hold:

@@ -25,6 +25,7 @@ from swarm_consensus.features.tasks.protocol.execution.execution import (
 )
 from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
+from swarm_consensus.features.tasks.protocol.itinerary import DROPOFF, PICKUP
 from swarm_consensus.features.tasks.worker.findings import worker_findings
 
 MAP = Path(__file__).parents[6] / 'worlds/two_rooms/map.yaml'
@@ -254,3 +255,67 @@ def test_invalid_entries_are_ignored_and_replaced(junk):
     for name in ('r0', 'other'):
         hall.robots[0].write(Put(f'{PREFIX}robots/{name}', junk))
     assert hall.run(10) == ['charging']
+
+
+def test_long_stop_during_docking_is_no_fault_of_the_charger():
+    hall = Hall(1, 0.1)
+    (robot,) = hall.robots
+    robot.dock = lambda charger, told: lambda: told(CallEnd.CANCELLED, '')
+    assert hall.run(10) == ['to_charger'] and robot.charging.docked
+    robot.core.hold(hall.now_ns, 'a fleet stop')
+    hall.run(400)
+    assert not robot.findings
+    del robot.dock
+    robot.core.hold(hall.now_ns, None)
+    assert hall.run(10) == ['charging']
+
+
+def test_robot_with_an_unknown_level_makes_room_after_the_timeout():
+    hall = Hall(1, 0.1, 0.15)
+    hall.run(10)
+    hall.robots[0].level = math.nan
+    assert hall.run(15) == ['', 'charger_queue']
+    assert hall.run(25) == ['', 'charging']
+
+
+def test_robot_that_runs_empty_on_its_way_calls_for_help():
+    hall = Hall(1, 0.1)
+    (robot,) = hall.robots
+    robot.drive = lambda *_: None
+    assert hall.run(10) == ['to_charger'] and not robot.findings
+    robot.connected, robot.level = False, 0.03
+    hall.run(5)
+    assert robot.findings == ['robot-stranded']
+
+
+def test_key_of_a_removed_charger_causes_no_writes_and_blocks_no_early_charge():
+    hall = Hall(1, 0.9)
+    (robot,) = hall.robots
+    robot.write(Put(f'{PREFIX}chargers/removed', b'r0'))
+    hall.run(10)
+    index = hall.index
+    hall.run(30)
+    assert hall.index == index
+    robot.level = 0.6
+    assert hall.run(15) == ['charging']
+
+
+def test_writes_do_not_grow_with_the_queue_and_its_order_holds():
+    hall = Hall(1, *[0.19 - n / 200 for n in range(20)])
+    assert hall.run(15)[-1] == 'charging'
+    index = hall.index
+    hall.run(15)
+    assert hall.index - index <= 12
+    for robot in hall.robots[:-6:-1]:
+        assert robot.code == 'charging'
+        robot.level = 0.8
+        hall.run(10)
+
+
+def test_loaded_robot_does_not_charge_early_after_a_pause():
+    hall = Hall(1, 0.3, range_m=500.0)
+    (robot,) = hall.robots
+    for step, code in ((PICKUP, ''), (DROPOFF, 'charging')):
+        robot.core.locate(hall.now_ns, RobotLocation(hall.now_ns, *robot.at, 0, (*robot.at, 0)))
+        assert not robot.core.begin(hall.now_ns, (4.0, 2.0, 0.0), ExecutionPlan(step=step), None)
+        assert hall.run(30) == [code]
