@@ -68,7 +68,7 @@ from swarm_consensus.features.routes.listing import ClosedArea, RouteState
 from swarm_consensus.features.routes.messages import HeldPath
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.schedules.client import ScheduleChange, ScheduleList
-from swarm_consensus.features.schedules.messages import ScheduleState
+from swarm_consensus.features.schedules.listing import ScheduleState
 from swarm_consensus.features.shared_state.client.values import (
     SharedEvent,
     SharedOutcome,
@@ -82,7 +82,8 @@ from swarm_consensus.features.stop.client import FleetMotion, ReleasedStops
 from swarm_consensus.features.stop.protocol.messages import Motion, RobotMotion
 from swarm_consensus.features.tasks.client.duty import DutyReason
 from swarm_consensus.features.tasks.client.explanations import WorkExplanation
-from swarm_consensus.features.tasks.client.methods import TaskList, TaskOutcome, TaskState
+from swarm_consensus.features.tasks.client.methods import TaskList, TaskOutcome
+from swarm_consensus.features.tasks.client.state import TaskState
 from swarm_consensus.features.tasks.client.waiting import TaskRun
 from swarm_consensus.features.tasks.client.worker import AssignedTask, TaskEnd
 from swarm_consensus.features.tasks.protocol.explanations import (

@@ -52,15 +52,21 @@ async def drive(robot: str, at: Point, goal: Point) -> bool:
         return held.phase is RoutePhase.ARRIVED
 
 
-if __name__ == '__main__':
+def main() -> int:
+    """Run the example and return the exit code."""
     parser = argparse.ArgumentParser(description='drive a simulated base to a goal')
     parser.add_argument('robot')
     for flag in ('--at', '--goal'):
         parser.add_argument(flag, nargs=2, type=float, required=True, metavar=('X', 'Y'))
     given = parser.parse_args()
     try:
-        sys.exit(not asyncio.run(drive(given.robot, tuple(given.at), tuple(given.goal))))
+        return 0 if asyncio.run(drive(given.robot, tuple(given.at), tuple(given.goal))) else 1
     except (RobotNotFoundError, ValueError) as error:
-        sys.exit(str(error))
+        print(error, file=sys.stderr)
+        return 1
     except KeyboardInterrupt:
-        pass
+        return 130
+
+
+if __name__ == '__main__':
+    sys.exit(main())

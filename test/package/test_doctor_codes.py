@@ -17,7 +17,10 @@ def test_every_doctor_finding_code_has_a_test(repository: Path) -> None:
     assert {'robot-absent', 'node-problem', *NOT_OF_THE_DOCTOR} <= codes
     files = (repository / 'test' / 'node' / 'operations').glob('test_doctor*.py')
     # The findings about work take minutes to show, so they are tested on virtual time.
-    patterns = 'unit/**/test_work*.py', 'unit/**/test_route_findings.py', '**/test_transports.py'
+    patterns = (
+        *('unit/**/test_work*.py', 'unit/**/test_route_findings.py', '**/test_transports.py'),
+        *('unit/**/test_schedule_runtime.py', '**/test_route_driver.py'),
+    )
     work = [file for pattern in patterns for file in (repository / 'test').glob(pattern)]
     tests = ''.join(each.read_text() for each in (*files, *work))
     assert sorted(x for x in codes - NOT_OF_THE_DOCTOR if f"'{x}'" not in tests) == []

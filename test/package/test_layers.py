@@ -77,7 +77,7 @@ PROTOCOL = re.compile(r'core\.raft\b|inference\.parameters\b|.*\.protocol\b')
 PURE = re.compile(
     r'core\.(base|decisions|state\.replicated_type|runtime_types\.feature_values)\b'
     r'|core\.settings\.size_limits\b|features\.\w+\.settings'
-    r'|features\.site\.graph\.(roadmap|waypoints)\b'
+    r'|features\.site\.(graph\.(roadmap|waypoints)|locations|site)\b'
     r'|core\.transport\.(budget|chunks|errors|frame|pieces)\b|features\.stations\.messages'
 )
 # Modules that may import ROS or each other.
@@ -85,6 +85,7 @@ WITH_ROS = re.compile(
     r'(cli|client|examples|operations|views\.(live|console)|inference\.node|simulation\.(node|gazebo))\b'
     r'|core\.(ros|node|link|client|cli)\b'
     r'|features\.(\w+\.(node|client|cli)|tasks\.worker|agents\.(assistant|cameras))\b'
+    r'|features\.routes\.(driver_node|wire)\b'
 )
 
 # A protocol gets time and random numbers from its caller, and does no I/O.

@@ -51,7 +51,10 @@ SPAN = re.compile(r'`([^`\n]+)`')
 
 # ROS options, and names that are external or invented for an example.
 OPTIONS_OF_OTHERS = {'--ros-args', '--disable-rosout-logs', '--clock'}
-NAMES_OF_OTHERS = {'rmw_zenohd', 'ros_discovery_info'}
+NAMES_OF_OTHERS = {
+    *('rmw_zenohd', 'ros_discovery_info'),
+    *('lookahead_dist', 'staging_x_offset', 'use_rotate_to_heading', 'xy_goal_tolerance'),
+}
 MADE_UP = {'foxglove_bridge', 'my_package', 'red_team', 'robot_state_publisher', 'search_team'}
 
 

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.reasons import EXPIRED
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.ledger import Ledger, decision_bytes, decision_row
 from swarm_consensus.core.decisions.types import Command, Decision
 from swarm_consensus.core.state.commands import (
@@ -244,7 +244,11 @@ class ReplicatedState:
     def _with_mission_tasks(self, applied: Applied) -> Applied:
         if self._missions is None or self.format < TASK_STEP_FORMAT:
             return applied
-        return self._missions.tasks.finish_entry(self, applied)
+        for tasks, events in self._missions.tasks.finish_entry(self, applied.tasks):
+            applied = replace(
+                applied, events=[*applied.events, *events], tasks=[*applied.tasks, *tasks]
+            )
+        return applied
 
     def skip(self, entries: int, terms: int, format_min: int) -> None:
         """Advance the index and the term without entries, and raise the format if it is lower."""

@@ -1,7 +1,7 @@
 """The section `schedules` of swarm.yaml."""
 
 from swarm_consensus.core.settings.schema import NamedSection, ParameterTable, YamlSchema
-from swarm_consensus.features.schedules.settings import ScheduleSettings
+from swarm_consensus.features.schedules.entry import ScheduleSettings
 
 _SECTION = NamedSection(
     'schedules',

@@ -10,8 +10,8 @@ from typing import Any
 from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.features.schedules.messages import ScheduleState
-from swarm_consensus.features.schedules.settings import ScheduleSettings
+from swarm_consensus.features.schedules.entry import ScheduleSettings
+from swarm_consensus.features.schedules.listing import ScheduleState
 
 GROUP = 'operate'
 ACTIONS = 'list', 'create', 'delete', 'pause', 'resume', 'trigger'

@@ -14,7 +14,7 @@ from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.same_fields import from_message
-from swarm_consensus.features.schedules.messages import ScheduleState
+from swarm_consensus.features.schedules.listing import ScheduleState
 from swarm_consensus.srv import ChangeSchedule, ListSchedules
 
 

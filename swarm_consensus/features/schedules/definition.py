@@ -11,8 +11,8 @@ from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.core.settings.scalars import read_value
 from swarm_consensus.core.settings.yaml_tree import Text, YamlList
 from swarm_consensus.features.missions.engine.payload import pack, unpack
+from swarm_consensus.features.schedules.entry import ScheduleSettings
 from swarm_consensus.features.schedules.protocol import table
-from swarm_consensus.features.schedules.settings import ScheduleSettings
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.client.places import task_place
 from swarm_consensus.features.tasks.protocol.allocation.values import Task

@@ -5,6 +5,7 @@ from __future__ import annotations
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.features.schedules.listing import ScheduleState
 from swarm_consensus.features.schedules.protocol import table
 
 
@@ -38,27 +39,6 @@ class ScheduleResponse(FeatureOutput):
     status: Status
     reason: str
     outcome: table.ScheduleOutcome | None = None
-
-
-@value
-class ScheduleState:
-    """A schedule, with its next occurrences in seconds since 1970; see msg/ScheduleState.msg."""
-
-    name: str
-    when: str
-    action: str
-    overlap: str
-    from_file: bool
-    paused: bool
-    upcoming: tuple[float, ...]
-    last: str
-    running: bool
-    buffered: bool
-    started: int
-    skipped: int
-    missed: int
-    failed: int
-    problem: str
 
 
 @value

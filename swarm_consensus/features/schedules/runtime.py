@@ -17,6 +17,7 @@ from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.schedules import messages
 from swarm_consensus.features.schedules.definition import next_after
+from swarm_consensus.features.schedules.listing import ScheduleState
 from swarm_consensus.features.schedules.manifest import FORMAT
 from swarm_consensus.features.schedules.protocol import table
 from swarm_consensus.features.schedules.protocol.clock import (
@@ -25,12 +26,13 @@ from swarm_consensus.features.schedules.protocol.clock import (
     ClockReading,
 )
 from swarm_consensus.features.schedules.protocol.table import (
+    SCHEDULES_MAX,
     ScheduleAction,
     SchedulePhase,
     ScheduleRow,
     ScheduleStatus,
 )
-from swarm_consensus.features.schedules.settings import SCHEDULES_MAX, SchedulesSettings
+from swarm_consensus.features.schedules.settings import SchedulesSettings
 
 READING_NS = 2 * SECOND
 CHECK_NS = SECOND // 2
@@ -169,7 +171,7 @@ class ScheduleFeature(Feature):
         rows = tuple(self._described(row, time_ms) for _, row in sorted(self._rows.items()))
         return messages.ScheduleListResponse(key, status, reason, rows)
 
-    def _described(self, row: ScheduleRow, time_ms: int | None) -> messages.ScheduleState:
+    def _described(self, row: ScheduleRow, time_ms: int | None) -> ScheduleState:
         spec, paused = row.spec, row.phase is SchedulePhase.PAUSED
         count = 0 if paused or time_ms is None else 3
         upcoming, error = _upcoming(row, max(row.passed_ms, time_ms or 0), count)
@@ -181,7 +183,7 @@ class ScheduleFeature(Feature):
         plan = spec.overlap.name.lower(), row.from_file, paused, tuple(x / 1e3 for x in upcoming)
         last = row.last, table.is_running(self._core.state, row.last), bool(row.buffered)
         counts = row.started, row.skipped, row.missed, row.failed
-        return messages.ScheduleState(*head + plan + last + counts, error or row.problem)
+        return ScheduleState(*head + plan + last + counts, error or row.problem)
 
     def findings(self, now_ns: int) -> Iterator[Finding]:
         """Yield what keeps schedules from beginning their work."""

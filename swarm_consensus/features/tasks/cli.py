@@ -17,7 +17,8 @@ from swarm_consensus.features.tasks.client.places import itinerary_text
 from swarm_consensus.features.tasks.protocol.itinerary import Itinerary, LoadResolution
 
 if TYPE_CHECKING:
-    from swarm_consensus.features.tasks.client.methods import AsyncioTasks, TaskOutcome, TaskState
+    from swarm_consensus.features.tasks.client.methods import AsyncioTasks, TaskOutcome
+    from swarm_consensus.features.tasks.client.state import TaskState
 
 _LOADS = {
     'at-pickup': LoadResolution.AT_PICKUP,

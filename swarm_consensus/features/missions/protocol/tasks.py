@@ -8,11 +8,10 @@ exactly once, and its result depends neither on the mission's worker nor on rete
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 import json
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol
 
-from swarm_consensus.core.base.values import replace
 from swarm_consensus.features.keyvalue.protocol.operations import Event as KeyEvent
 from swarm_consensus.features.missions.protocol.activity_policy import TASK_ACTIVITY
 from swarm_consensus.features.missions.protocol.bounds import MESSAGE_CHARACTERS_MAX
@@ -40,7 +39,9 @@ from swarm_consensus.features.tasks.protocol.operations import (
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus, data_key
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.state.replicated import Applied, ReplicatedState
+    from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
+    from swarm_consensus.features.tasks.protocol.book import TaskBook
+    from swarm_consensus.features.tasks.protocol.roster import WorkerRoster
 
 # Leaves room for the numbers in a generated task name.
 _MISSION_CHARACTERS = 80
@@ -59,6 +60,18 @@ _OPTIONS: dict[str, object] = {
     'closes_in': 0.0,
     'deadline_in': 0.0,
 }
+
+
+class WorkState(Protocol):
+    """The parts of the replicated state that begin and end tasks."""
+
+    index: int
+    format: int
+    tasks: TaskBook
+    keyvalue: KeyValueStore
+
+    @property
+    def roster(self) -> WorkerRoster: ...
 
 
 def task_operation(step_input: bytes, default_name: str) -> AddTaskWithPlaces:
@@ -136,9 +149,11 @@ class TaskSteps:
             why = 'has ended' if ended else 'cancelled it'
             self._cancels.append(CancelTask(task, f"its mission '{row.mission}' {why}"))
 
-    def finish_entry(self, state: ReplicatedState, applied: Applied) -> Applied:
-        """End the steps of ended tasks, cancel and add tasks, and return the extended result."""
-        self._note_ends(applied.tasks)
+    def finish_entry(
+        self, state: WorkState, changed: Iterable[TaskRecord]
+    ) -> Iterator[tuple[Sequence[TaskRecord], Sequence[KeyEvent]]]:
+        """End the steps of ended tasks, cancel and add tasks, and yield what has changed."""
+        self._note_ends(changed)
         while self._cancels or self._new:
             if self._cancels:
                 now_ms, cancel = state.keyvalue.leases.time_ms, self._cancels.pop(0)
@@ -148,13 +163,10 @@ class TaskSteps:
             else:
                 key = min(self._new)
                 tasks, events = self._add(state, self._new.pop(key), key[1])
-            applied = replace(
-                applied, events=[*applied.events, *events], tasks=[*applied.tasks, *tasks]
-            )
-        return applied
+            yield tasks, events
 
     def _add(
-        self, state: ReplicatedState, row: MissionRow, number: int
+        self, state: WorkState, row: MissionRow, number: int
     ) -> tuple[list[TaskRecord], Sequence[KeyEvent]]:
         activity = row.activities.get(number)
         if activity is None or not _is_new(activity):

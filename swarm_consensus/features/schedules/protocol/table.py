@@ -8,28 +8,43 @@ unchanged since the leader read it. So no failover can repeat or lose an occurre
 from __future__ import annotations
 
 from collections.abc import Callable
-from datetime import datetime, timedelta
 from enum import IntEnum
-from typing import TYPE_CHECKING, Annotated, Any, Self
+from typing import TYPE_CHECKING, Annotated, Any, Protocol, Self
+
+import numpy as np
 
 from swarm_consensus.core.base.bounds import Bounds, Kinds
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.state import replicated_type as base
 from swarm_consensus.features.missions.protocol.bounds import Name, Payload
 from swarm_consensus.features.missions.protocol.operations import BeginMission, CancelMission
-from swarm_consensus.features.schedules.settings import SCHEDULES_MAX
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces
 from swarm_consensus.features.tasks.protocol.operations import CancelTask
 
 if TYPE_CHECKING:
-    from swarm_consensus.core.state.replicated import ReplicatedState
+    from swarm_consensus.features.missions.protocol.table import Missions
+    from swarm_consensus.features.tasks.protocol.book import TaskBook
 
-NAME_CHARACTERS_MAX = 64
+SCHEDULES_MAX, NAME_CHARACTERS_MAX = 100, 64
 # In the year 8307, which leaves room for later occurrences in a `datetime`.
 TIME_MS_MAX = 2 * 10**14
 TimeMs = Annotated[int, Bounds(maximum=TIME_MS_MAX)]
 _Name = Annotated[str, Bounds(length_max=NAME_CHARACTERS_MAX)]
 _Perform = Callable[[Any], Any]
+
+
+class _State(Protocol):
+    """The parts of the replicated state that schedules read."""
+
+    index: int
+    tasks: TaskBook
+
+    @property
+    def missions_used(self) -> bool: ...
+
+    @property
+    def missions(self) -> Missions: ...
+
 
 # The numbers of these enums are stored in the log and in snapshots.
 
@@ -164,10 +179,10 @@ class SchedulesImage:
 def utc_text(time_ms: int) -> str:
     """Format a time as in 2026-01-05T06:15:00Z."""
     # Unlike `gmtime`, this does not depend on the leap seconds of the machine's time zone.
-    return f'{(datetime(1970, 1, 1) + timedelta(milliseconds=time_ms)):%Y-%m-%dT%H:%M:%S}Z'
+    return f'{np.datetime64(time_ms // 1000, "s")}Z'
 
 
-def is_running(state: ReplicatedState, work: str) -> bool:
+def is_running(state: _State, work: str) -> bool:
     """Return whether a task or mission with this id has not ended."""
     return work in state.tasks.live or (state.missions_used and work in state.missions.running)
 
@@ -183,7 +198,7 @@ class ScheduleTable(base.ReplicatedType):
         self.rows: dict[str, ScheduleRow] = {}
 
     def apply_in(
-        self, state: ReplicatedState, command: ScheduleCommand, perform: _Perform
+        self, state: _State, command: ScheduleCommand, perform: _Perform
     ) -> tuple[ScheduleOutcome, bool]:
         """Apply an operation, with the mission or task that it begins or cancels."""
         asked, status = command.operation, ScheduleStatus
@@ -241,13 +256,13 @@ def _restarted(row: ScheduleRow) -> ScheduleRow:
     return replace(row, phase=SchedulePhase.STARTING) if row.phase is SchedulePhase.ACTIVE else row
 
 
-def _work(state: ReplicatedState, asked: UpdateSchedule) -> str:
+def _work(state: _State, asked: UpdateSchedule) -> str:
     triggered = asked.action is ScheduleAction.TRIGGER
     return f'{asked.name}@' + (f'trigger-{state.index}' if triggered else utc_text(asked.time_ms))
 
 
 def _updated(
-    state: ReplicatedState, row: ScheduleRow, asked: UpdateSchedule, perform: _Perform
+    state: _State, row: ScheduleRow, asked: UpdateSchedule, perform: _Perform
 ) -> ScheduleRow:
     match asked.action:
         case ScheduleAction.PAUSE:

@@ -37,6 +37,7 @@ from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.tasks.client.duty import DutyReason, condition_message
 from swarm_consensus.features.tasks.client.explanations import WorkExplanation
 from swarm_consensus.features.tasks.client.places import PlaceOrName, task_place
+from swarm_consensus.features.tasks.client.state import TaskState
 from swarm_consensus.features.tasks.client.waiting import TaskRun, wait_for_task
 from swarm_consensus.features.tasks.client.worker import (
     AssignedTask,
@@ -69,7 +70,7 @@ from swarm_consensus.features.tasks.protocol.operations import (
     REASONS_WITH_PLACES,
     TaskResultStatus,
 )
-from swarm_consensus.features.tasks.protocol.record import TaskStatus, data_key
+from swarm_consensus.features.tasks.protocol.record import data_key
 from swarm_consensus.msg import Task as TaskMessage
 from swarm_consensus.msg import TaskOrder, TaskStep, WorkerCondition, WorkerState
 from swarm_consensus.msg import TaskPlace as TaskPlaceMessage
@@ -111,24 +112,6 @@ class TaskOutcome(Outcome):
     reason: str
     index: int = 0
     result: TaskResultStatus | None = None
-
-
-@value
-class TaskState:
-    """The state of a task; the fields are those of msg/TaskState.msg."""
-
-    task: str
-    status: TaskStatus
-    revision: int
-    index: int
-    award: int
-    robots: tuple[str, ...]
-    holders: tuple[str, ...]
-    failures: int
-    reason: str
-    x: float = 0.0
-    y: float = 0.0
-    z: float = 0.0
 
 
 @value

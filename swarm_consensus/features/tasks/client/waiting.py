@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.answers import Answer
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.loops import Deadline, Loop
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.features.tasks.client.state import TaskState
 from swarm_consensus.features.tasks.protocol.operations import REASONS, TaskResultStatus
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
-
-if TYPE_CHECKING:
-    from swarm_consensus.features.tasks.client.methods import TaskState
 
 POLL_S = 0.25
 
