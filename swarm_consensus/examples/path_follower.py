@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import argparse
 import asyncio
+from collections.abc import Sequence
 import math
 import sys
 
@@ -52,13 +53,13 @@ async def drive(robot: str, at: Point, goal: Point) -> bool:
         return held.phase is RoutePhase.ARRIVED
 
 
-def main() -> int:
+def main(arguments: Sequence[str] | None = None) -> int:
     """Run the example and return the exit code."""
     parser = argparse.ArgumentParser(description='drive a simulated base to a goal')
     parser.add_argument('robot')
     for flag in ('--at', '--goal'):
         parser.add_argument(flag, nargs=2, type=float, required=True, metavar=('X', 'Y'))
-    given = parser.parse_args()
+    given = parser.parse_args(arguments)
     try:
         return 0 if asyncio.run(drive(given.robot, tuple(given.at), tuple(given.goal))) else 1
     except (RobotNotFoundError, ValueError) as error:
