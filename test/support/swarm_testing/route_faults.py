@@ -228,7 +228,7 @@ class FaultRun:
         told = {each.name: world.told(each) for each in self.robots}
         held = {n: _metres(r.points[r.reached : r.held + 1]) for n, r in view.routes.items()}
         for name, (_, phase) in told.items():
-            if phase in (None, RoutePhase.CLAIMING):
+            if phase in (None, RoutePhase.NO_POSE, RoutePhase.CLAIMING, RoutePhase.CUT_OFF):
                 self._claiming.add(name)
             elif phase != RoutePhase.CONFLICT and name in self._claiming:
                 checker.carried.discard(name)
