@@ -131,6 +131,8 @@ metrics: {{first_port: {web + 1}}}
     promtool('check', 'metrics', text=get(web + 1, '/metrics')[1])
     # This panel is empty until a voter is missing.
     findings = queries.pop('Findings')
+    # This swarm has no routes.
+    del queries['Waiting for right of way']
     eventually(lambda: all(map(query, queries.values())))
     logged = {robot: len(robots.consensus(robot).output) for robot in robots.robots}
 
