@@ -2,7 +2,15 @@
 
 from functools import partial
 
-from swarm_consensus.core.graph.access import LOCAL, NameSpace, Right, Use, newest, offer
+from swarm_consensus.core.graph.access import (
+    LOCAL,
+    WRITE_HISTORY,
+    NameSpace,
+    Right,
+    Use,
+    newest,
+    offer,
+)
 from swarm_consensus.core.graph.name import IN, OUT, ChannelValues, action, service, topic
 from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
@@ -116,6 +124,7 @@ MANIFEST = Manifest(
             ReservedName(NameSpace.KEY, f'charging/{each}/...', _CHARGE)
             for each in ('chargers', 'faults', 'robots')
         ),
+        ReservedName(NameSpace.KEY, 'shift_log/...', WRITE_HISTORY),
     ),
     names=(
         topic(

@@ -35,6 +35,7 @@ from swarm_consensus.features.tasks.protocol.execution.execution import (
 )
 from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
 from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Nav2Driver, Place
+from swarm_consensus.features.tasks.protocol.execution.shift_log import ShiftLog
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 from swarm_consensus.features.tasks.protocol.itinerary import (
     APPROACH,
@@ -47,6 +48,7 @@ from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.navigation import RoadmapChassis
 from swarm_consensus.simulation.fleet.store import RuntimeStore
+from swarm_consensus.simulation.in_process import START_S
 from swarm_consensus.simulation.nav2.course import Pose
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model, Nav2State
 
@@ -120,6 +122,7 @@ class FleetRobot:
 
     :param put: passes a request to the robot's runtime.
     :ivar routes: the driver that uses `follow_path` if the site has right of way, or None.
+    :ivar clock_error_s: how far the wall clock of the worker is ahead.
     """
 
     def __init__(
@@ -144,7 +147,8 @@ class FleetRobot:
         timeout_s = settings.charge_timeout
         charging = Charging.of(name, site.site, duty, self.store, None, right_of_way, timeout_s)
         self.worker = WorkerCore(now_ns, duty, driver, body.floor.roadmap, charging)
-        self._name, self._put = name, put
+        self._name, self._put, self._now_ns, self.clock_error_s = name, put, now_ns, 0.0
+        self._shift = site.site and ShiftLog(name, self.store, self._wall_s)
         self._orders: list[tuple[int, TaskRenewal | TaskStop]] = []
         self._running: TaskRenewal | None = None
         self._approached = ''
@@ -181,11 +185,22 @@ class FleetRobot:
         if now_ns >= self._report_ns:
             self._report_ns = now_ns + REPORT_NS
             self._report(now_ns)
+            self._now_ns = now_ns
+            if self._shift:
+                self._shift.step(now_ns, self.worker)
+
+    @property
+    def has_task(self) -> bool:
+        """Whether the robot executes a task."""
+        return self._running is not None
 
     @property
     def has_goal(self) -> bool:
         """Whether the robot is on its way to the place of a task."""
         return self.routes.has_goal if self.routes else self.nav2.goal is not None
+
+    def _wall_s(self) -> float:
+        return START_S + self._now_ns / SECOND + self.clock_error_s
 
     def _on_go(self, now_ns: int, go: TaskRenewal) -> None:
         task, running = go.record.task, self._running

@@ -1,4 +1,4 @@
-"""Connects the charging of a simulated robot to the key-value store of its runtime."""
+"""Connects the worker of a simulated robot to the key-value store of its runtime."""
 
 from __future__ import annotations
 
@@ -16,20 +16,22 @@ FIRST_KEY, TIMEOUT_NS = 1 << 40, 2 * SECOND
 
 
 class RuntimeStore:
-    """Implements `ChargerStore`; only the newest read is answered."""
+    """Implements `ChargerStore`; only the newest read of each prefix is answered."""
 
     def __init__(self, put: Callable[[Input], None]) -> None:
         self._put, self._key = put, FIRST_KEY
-        self._done: Callable[[Sequence[Item]], None] | None = None
+        self._reads: dict[str, tuple[int, Callable[[Sequence[Item]], None]]] = {}
 
-    def read(self, done: Callable[[Sequence[Item]], None]) -> None:
-        self._key, self._done = self._key + 1, done
-        self._put(RangeRequest(self._key, PREFIX, prefix_end(PREFIX), 10_000, True, TIMEOUT_NS))
+    def read(self, done: Callable[[Sequence[Item]], None], prefix: str = PREFIX) -> None:
+        self._key += 1
+        self._reads[prefix] = self._key, done
+        self._put(RangeRequest(self._key, prefix, prefix_end(prefix), 10_000, True, TIMEOUT_NS))
 
     def write(self, change: Put | Delete) -> None:
         self._put(KeyValueRequest(FIRST_KEY, change, '', TIMEOUT_NS))
 
     def answer(self, response: RangeResponse) -> None:
         """Take a response of the runtime."""
-        if self._done and response.key == self._key and response.status is Status.DECIDED:
-            self._done(response.items)
+        for key, done in list(self._reads.values()):
+            if response.key == key and response.status is Status.DECIDED:
+                done(response.items)

@@ -1,4 +1,4 @@
-"""Reads and writes the keys with which robots share chargers. It implements `ChargerStore`."""
+"""Reads and writes the keys of the chargers and of the shift log. It implements `ChargerStore`."""
 
 from __future__ import annotations
 
@@ -37,12 +37,12 @@ class ChargerKeys:
         self._range, self._change, self._explain = self._clients
         self._open: deque[tuple[Client, Any]] = deque()
 
-    def read(self, done: Callable[[Sequence[Item]], None]) -> None:
+    def read(self, done: Callable[[Sequence[Item]], None], prefix: str = PREFIX) -> None:
         def answered(response: Range.Response) -> None:
             done([from_message(Item, each) for each in response.items])
 
         self._call(self._explain, ExplainWork.Request(count_max=0), self._on_workers)
-        self._call(self._range, Range.Request(prefix=PREFIX, count_max=10_000), answered)
+        self._call(self._range, Range.Request(prefix=prefix, count_max=10_000), answered)
 
     def write(self, change: Put | Delete) -> None:
         # The next read shows whether it was applied.

@@ -47,6 +47,7 @@ from swarm_consensus.features.tasks.protocol.execution.execution import (
     ExecutionResult,
 )
 from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Told
+from swarm_consensus.features.tasks.protocol.execution.shift_log import ShiftLog
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 from swarm_consensus.features.tasks.worker.calls import WorkCall
 from swarm_consensus.features.tasks.worker.charger_keys import ChargerKeys
@@ -185,6 +186,7 @@ class NavWorker(ManagedNode):
         robot = values['robot'] or self.get_namespace().rpartition('/')[2]
         self._keys, self._dock = ChargerKeys(self, group, robot), WorkDock(self, group, values)
         self._entities += self._keys.destroy, self._dock.destroy
+        self._shift = site and ShiftLog(robot, self._keys, time.time)
         dock = None if values['docking'] == 'none' else self._dock
         parks, timeout_s = values['site_right_of_way'], values['charge_timeout']
         return Charging.of(robot, site, duty, self._keys, dock, parks=parks, timeout_s=timeout_s)
@@ -395,6 +397,8 @@ class NavWorker(ManagedNode):
         if self._core.charging is not None:
             self._core.charging.lent = self._keys.lent
         result = self._core.step(self._now_ns())
+        if self._shift:
+            self._shift.step(time.monotonic_ns(), self._core, self._keys.lent)
         if not self._core.busy:
             self._steps.cancel()
         elif self._steps.is_canceled():

@@ -27,8 +27,8 @@ CUT_OFF_NS = 7 * SECOND
 class ChargerStore(Protocol):
     """The key-value store of the swarm. Requests may be lost."""
 
-    def read(self, done: Callable[[Sequence[Item]], None]) -> None:
-        """Read the keys with PREFIX linearizably; call `done` only on success."""
+    def read(self, done: Callable[[Sequence[Item]], None], prefix: str = PREFIX) -> None:
+        """Read the keys with a prefix linearizably; call `done` only on success."""
 
     def write(self, change: Put | Delete) -> None:
         """Request a change."""

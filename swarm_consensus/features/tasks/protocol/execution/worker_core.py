@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Callable
 from dataclasses import replace
 import functools
 import math
 from typing import TYPE_CHECKING, Protocol
 
+from swarm_consensus.features.tasks.protocol.execution import shift_figures as shift
 from swarm_consensus.features.tasks.protocol.execution.arrival import standing_place
 from swarm_consensus.features.tasks.protocol.execution.charging import Charging, Errand
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, TaskRefusal
@@ -37,6 +39,8 @@ PLACE_LAG_NS, PLACE_PERIOD_NS = SECOND // 2, 5 * SECOND // 2
 STALL_NS, STALL_KEPT_NS = 30 * SECOND, 120 * SECOND
 # The expected stay on a charger, by which other robots plan their routes.
 CHARGE_S = 600.0
+# A robot with a goal waits if it has neither moved nor turned for this long.
+STANDS_NS = 2 * SECOND
 
 
 class RobotDriver(Protocol):
@@ -92,6 +96,7 @@ class WorkerCore:
     :param charging: decides about charging, if the site has chargers.
     :ivar located: the robot's pose, or the reason why it is unknown.
     :ivar gate_hold: why the gate must block the robot's velocities, or ''.
+    :ivar outcomes: the tasks that were done or failed, until the shift log takes them.
     """
 
     def __init__(
@@ -104,7 +109,8 @@ class WorkerCore:
     ) -> None:
         self._roadmap, self.charging = roadmap, charging
         self._errand: tuple[Errand, _Run] | None = None
-        self._suspended = False
+        self._suspended = self._waits = False
+        self.outcomes: deque[ExecutionOutcome] = deque(maxlen=100)
         self.duty = duty
         self.located: RobotLocation | str = 'it is starting'
         self.gate_hold = ''
@@ -174,6 +180,22 @@ class WorkerCore:
         """Why the task is kept although the robot should have stopped by now, or ''."""
         return '' if self._run is None else self._run.execution.overdue
 
+    def activity(self, lent: bool = False) -> str:
+        """Return what the robot did in the last step; `lent` says that a mission has it."""
+        charging, now_ns = self.charging, self._stepped_ns
+        code = charging.status[0] if charging and charging.status else ''
+        if code == 'charging':
+            return shift.CHARGING
+        if self._suspended or self._hindrance(now_ns) or code == 'no_charger':
+            return shift.UNAVAILABLE
+        if self._waits:
+            return shift.WAITING
+        if code and not self._run:
+            return shift.QUEUEING if code == 'charger_queue' else shift.CHARGING
+        if self._run or lent or self._driver.taken_over or (charging and charging.loaded):
+            return shift.WORKING
+        return shift.UNAVAILABLE if self.duty.refusal(now_ns) else shift.IDLE
+
     def stalled_s(self, now_ns: int) -> int:
         """Return how long the robot has had goals without moving; 0 unless that is a problem."""
         stalled = self._stalled_ns >= STALL_NS and now_ns - self._stalled_at_ns <= STALL_KEPT_NS
@@ -220,7 +242,10 @@ class WorkerCore:
         work_s = CHARGE_S if stays else run.stay_ns / SECOND if run else 0.0
         self._driver.occupy(bool(run or self._run or self._held or stays), work_s)
         driving = run is not None and run.execution.under_way == DRIVE
-        self._count_stall(now_ns, driving and self._driver.waited_ns <= self._stepped_ns)
+        held_up = self._driver.waited_ns > self._stepped_ns
+        self._count_stall(now_ns, driving and not held_up)
+        stands = self._stalled_ns > STANDS_NS < now_ns - self._motion.turned_ns
+        self._waits = driving and (held_up or stands)
         if run is not None:
             for effect in run.execution.step(now_ns, self._sight(now_ns, run)):
                 if isinstance(effect, StartCall):
@@ -242,6 +267,11 @@ class WorkerCore:
             return None
         self._run = None
         result = self._report(now_ns, run, run.execution.result)
+        last_step = run.step not in (APPROACH, PICKUP)
+        if result.outcome is ExecutionOutcome.FAILED or (
+            result.outcome is ExecutionOutcome.DONE and last_step
+        ):
+            self.outcomes.append(result.outcome)
         return replace(result, untouched=run.execution.untouched)
 
     def _current(self, now_ns: int) -> _Run | None:
