@@ -1,4 +1,4 @@
-"""Pack versions, settings, findings, status and logs for a bug report, without secrets."""
+"""Pack versions, settings, findings, status and logs for a bug report, or summarize the shift."""
 
 from __future__ import annotations
 
@@ -8,11 +8,20 @@ import io
 import os
 from pathlib import Path
 import sys
+import time
+from typing import Any
 import zipfile
 
 from swarm_consensus.cli._support.examining import add_examining_arguments, examine
 from swarm_consensus.cli._support.version import version_lines
 from swarm_consensus.core.cli.arguments import file_name
+from swarm_consensus.core.cli.asking import ask
+from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.cli.silence import silence_hint
+from swarm_consensus.features.tasks.protocol.execution.shift_figures import (
+    HOURS_DEFAULT,
+    HOURS_KEPT,
+)
 
 GROUP = 'operate'
 
@@ -35,10 +44,23 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         metavar='FILE',
         help='also pack the end of this log file; may be repeated',
     )
+    parser.add_argument('--shift', action='store_true', help='print the shift instead; no archive')
+    parser.add_argument(
+        '--hours',
+        type=int,
+        metavar='N',
+        choices=range(1, HOURS_KEPT + 1),
+        help=f'with --shift: this hour and the N before it (default: {HOURS_DEFAULT})',
+    )
 
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
+    if (arguments.output or arguments.log) if arguments.shift else arguments.hours:
+        print('--hours needs --shift, which takes neither --output nor --log', file=sys.stderr)
+        return 2
+    if arguments.shift:
+        return _print_shift(arguments)
     output = Path(arguments.output or f'swarm-report-{datetime.now(UTC):%Y%m%d-%H%M%S}.zip')
     if os.path.lexists(output):
         print(f'{output} exists already; give another name with --output', file=sys.stderr)
@@ -62,3 +84,29 @@ def run(arguments: argparse.Namespace) -> int:
         return 1
     print(f'{files[0].text}wrote {output}')
     return 0
+
+
+def _print_shift(arguments: argparse.Namespace) -> int:
+    os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
+    # Imported late, as above.
+    from swarm_consensus.views.live.listener import Listener
+    from swarm_consensus.views.live.shift_reader import read_shift
+
+    with Listener(arguments.swarm) as listener:
+        # The first robot that is heard may be cut off.
+        deadline_s = time.monotonic() + arguments.timeout
+        while not (view := listener.look()).has_quorum and time.monotonic() < deadline_s:
+            time.sleep(0.1)
+        arguments.namespace = listener.namespace_of(view.to_ask)
+    if not view.to_ask:
+        print(f'no robot is heard; {silence_hint(arguments.described)}', file=sys.stderr)
+        return 1
+
+    async def request(client: Any) -> int:
+        found = await read_shift(client, view, arguments.hours or HOURS_DEFAULT, arguments.timeout)
+        print(
+            *map(escaped, found.lines()), sep='\n', file=sys.stdout if found.total else sys.stderr
+        )
+        return int(found.total is None)
+
+    return ask(arguments, request)

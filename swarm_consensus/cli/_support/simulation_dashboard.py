@@ -24,10 +24,12 @@ from swarm_consensus.views.console.scene import SimulationScene
 from swarm_consensus.views.fleet_map.floor import floor_of_grid
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.server import Dashboard, Settings
+from swarm_consensus.views.values import DutyRow, WorkerDuty
 
 if TYPE_CHECKING:
     from swarm_consensus.examples.demo.search.mission import Search
     from swarm_consensus.simulation.fleet.fleet import KinematicFleet
+    from swarm_consensus.simulation.fleet.robot import FleetRobot
 
 STEP_NS = SECOND // 4
 # The server waits this long for the interpreter after each system call. The default is 5 ms.
@@ -63,9 +65,9 @@ def watched_simulation(
         nonlocal due_s, due_ns, late_s
         now_ns = swarm.world.now_ns
         if now_ns >= due_ns or time.monotonic() >= late_s:
-            scene = survey()
-            source.show(scene)
+            scene = source.show(survey())
             for panel in dashboard.panels:
+                panel.context.scene = scene
                 panel.simulate(scene)
             late_s = time.monotonic() + refresh_s
         if now_ns >= due_ns:
@@ -125,4 +127,11 @@ def fleet_survey(fleet: KinematicFleet) -> Callable[[], SimulationScene]:
         },
         workers=tuple(name for name, robot in fleet.robots.items() if robot.on_duty),
         floor=floor,
+        duties={name: _duty(robot) for name, robot in fleet.robots.items()},
     )
+
+
+def _duty(robot: FleetRobot) -> DutyRow:
+    worker, state = robot.worker, WorkerDuty.ON if robot.on_duty else WorkerDuty.OFF
+    charging = (worker.charging and worker.charging.status) or ('', '')
+    return DutyRow(state, battery=round(robot.body.battery.level, 2), charging=charging)

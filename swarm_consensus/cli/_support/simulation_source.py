@@ -14,6 +14,7 @@ import time
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.events import Output, StatusReport
 from swarm_consensus.core.subjects.messages import DecisionMade, DecisionRepeated, DecisionsRestored
+from swarm_consensus.features.keyvalue.protocol.operations import prefix_end
 from swarm_consensus.features.missions.messages import (
     MissionNotification,
     MissionView,
@@ -24,10 +25,12 @@ from swarm_consensus.features.objects.node.convert import CONFIDENCE
 from swarm_consensus.features.objects.runtime.labels import label_scores, object_name
 from swarm_consensus.features.objects.runtime.sharing import MapSharing
 from swarm_consensus.features.routes.runtime import RouteFeature
+from swarm_consensus.features.schedules.runtime import ScheduleFeature
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.messages import TaskChanged
+from swarm_consensus.features.tasks.protocol.execution.shift_figures import HOURS
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
-from swarm_consensus.simulation.in_process import InProcessSwarm
+from swarm_consensus.simulation.in_process import START_S, InProcessSwarm
 from swarm_consensus.views.console.scene import SimulationScene
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.right_of_way import RightOfWayView, view_of_listing
@@ -60,14 +63,17 @@ class SimulationSource:
         for robot in swarm.robots:
             swarm.put(robot, MissionWatchRequest(WATCH_KEY, ''))
 
-    def show(self, scene: SimulationScene) -> None:
-        """Take the state of the world, and the changes of tasks and missions since the last."""
+    def show(self, scene: SimulationScene) -> SimulationScene:
+        """Take the state of the world, and return it with what the robots store."""
         work = work_view(self._swarm.leader, self._tasks, self._missions)
+        site = self._swarm.world.config(self._swarm.robots[0]).of(SiteSettings).site
+        work = replace(work, locations=tuple(site.locations) if site else ())
         self._routes = self._read_routes()
         with self._lock:
             self._scene = scene
             self._picture.tell_work(work)
             self._picture.tell_objects(scene.objects)
+        return self._with_stored(scene)
 
     def look(self) -> SwarmView:
         """Return the current snapshot."""
@@ -76,13 +82,26 @@ class SimulationSource:
         return replace(
             view,
             places={robot: (x, y, 0.0) for robot, (x, y, _) in scene.poses.items()},
-            duties=dict.fromkeys(scene.workers, DutyRow(WorkerDuty.ON)),
+            duties={**dict.fromkeys(scene.workers, DutyRow(WorkerDuty.ON)), **scene.duties},
             right_of_way=self._routes,
         )
 
     def namespace_of(self, robot: str) -> str:
         """Return '', because the robots have no ROS nodes."""
         return ''
+
+    def _with_stored(self, scene: SimulationScene) -> SimulationScene:
+        swarm, world = self._swarm, self._swarm.world
+        runtimes = map(world.runtime, filter(None, (swarm.leader, *swarm.robots)))
+        if (runtime := next(filter(None, runtimes), None)) is None:
+            return replace(scene, schedules=('no robot runs', ()))
+        # Loading the feature would change the run.
+        if feature := runtime.features.loaded(ScheduleFeature):
+            found = feature.listing(0, world.now_ns)
+            scene = replace(scene, schedules=(found.reason, found.schedules))
+        items = runtime.state.keyvalue.range(HOURS, prefix_end(HOURS), 10**6, 10**9).items
+        shift = tuple((each.key, each.value) for each in items)
+        return replace(scene, shift=shift, wall_s=START_S + swarm.now_s)
 
     def _read_routes(self) -> RightOfWayView | None:
         """Read the runtime directly, because a request would change the run."""

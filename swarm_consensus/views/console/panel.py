@@ -52,6 +52,7 @@ class PanelContext:
 
     :param in_process: whether the source is an in-process simulation, which has no ROS graph.
     :ivar watched: whether a page is open.
+    :ivar scene: the newest state of the in-process simulation; None for a live swarm.
     """
 
     def __init__(self, source: ViewSource, access: Access, in_process: bool = False) -> None:
@@ -61,6 +62,7 @@ class PanelContext:
         self.clients = ClientPool()
         self.map_options = FleetMapOptions()
         self.watched = False
+        self.scene = SimulationScene() if in_process else None
         self.last_view: SwarmView | None = None
 
     async def look(self) -> SwarmView:

@@ -6,8 +6,9 @@ from collections.abc import Mapping
 from dataclasses import field
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.features.schedules.listing import ScheduleState
 from swarm_consensus.views.fleet_map.floor import FloorPlan
-from swarm_consensus.views.values import ObjectLine
+from swarm_consensus.views.values import DutyRow, ObjectLine
 
 
 @value
@@ -21,6 +22,8 @@ class SimulationScene:
     :param floor: a floor plan, instead of `walls`.
     :param objects: the shared object map; the snapshot has them too.
     :param workers: robots that are on duty for tasks.
+    :param duties: the reports of workers that have more to say, such as their battery level.
+    :param shift: the keys of the shift log; these, `schedules` and `wall_s` come from the source.
     """
 
     poses: Mapping[str, tuple[float, float, float]] = field(default_factory=dict)
@@ -29,3 +32,7 @@ class SimulationScene:
     objects: tuple[ObjectLine, ...] = ()
     workers: tuple[str, ...] = ()
     floor: FloorPlan | None = None
+    duties: Mapping[str, DutyRow] = field(default_factory=dict)
+    shift: tuple[tuple[str, bytes], ...] = ()
+    schedules: tuple[str, tuple[ScheduleState, ...]] = '', ()
+    wall_s: float = 0.0

@@ -13,6 +13,7 @@ from swarm_consensus.features.tasks.protocol.execution.shift_figures import (
     ACTIVITIES,
     HOUR_S,
     HOURS,
+    HOURS_DEFAULT,
     QUEUEING,
     TOLERANCE_S,
     WAITING,
@@ -22,7 +23,7 @@ from swarm_consensus.features.tasks.protocol.execution.shift_figures import (
 if TYPE_CHECKING:
     from swarm_consensus.features.site.locations import Location
 
-HOURS_DEFAULT, PLACES_SHOWN = 8, 5
+PLACES_SHOWN = 5
 SHARES = *ACTIVITIES, 'unknown'
 
 

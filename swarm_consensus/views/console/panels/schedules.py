@@ -18,6 +18,8 @@ class SchedulesPanel(Panel):
         return [web.get('/api/schedules', self._list), change]
 
     async def _list(self, request: web.Request) -> web.StreamResponse:
+        if scene := self.context.scene:
+            return json_response({'reason': scene.schedules[0], 'schedules': scene.schedules[1]})
         _, found = await self.context.ask('', lambda client: client.schedules.list(timeout=5.0))
         return json_response({'reason': found.reason, 'schedules': found.schedules})
 

@@ -45,7 +45,7 @@ class MapView {
   // The view follows these bounds until the user moves it. They only grow, so that it stays calm.
   #bounds = null;
   #follows = true;
-  #showsLinks = true;
+  #showsAllLinks = false;
   #hovered = null;
   // The place or object at which a task is offered.
   #offered = null;
@@ -107,8 +107,9 @@ class MapView {
       this.#view.zoom(factor);
       this.#moved();
     };
-    const links = toggle('Links', true, (on) => {
-      this.#showsLinks = on;
+    const links = toggle('All links', false, (on) => {
+      this.#showsAllLinks = on;
+      this.#describe();
       this.#redraw();
     });
     const lists = toggle('List', false, (on) => {
@@ -276,7 +277,7 @@ class MapView {
     update(notes, unplacedNote(unplaced), sentences.map((text) => make('li', text)));
     update(list, list.hidden ? null : sceneTables(this.#scene));
     const known = this.#styles.size;
-    for (const style of stylesOf(this.#scene)) this.#styles.add(style);
+    for (const style of stylesOf(this.#scene, this.#showsAllLinks)) this.#styles.add(style);
     if (this.#styles.size > known) this.#theme = null;
   }
 
@@ -310,7 +311,7 @@ class MapView {
     // The floor plan and the scale must match the frame, although the user may move on meanwhile.
     const view = Object.assign(new Viewport(), this.#view);
     const settings = {
-      showsLinks: this.#showsLinks,
+      showsAllLinks: this.#showsAllLinks,
       emphasized: [selected(), this.#hovered].filter(Boolean),
       covered: [tools, scale, crowd].map((each) => (
         { left: each.offsetLeft, top: each.offsetTop, width: each.offsetWidth, height: each.offsetHeight })),

@@ -12,8 +12,9 @@ const SWATCH = [32, 18];
 export const coordinates = ({ x, y }) => `x ${x.toFixed(1)} m, y ${y.toFixed(1)} m`;
 
 /** Return the keys of the legend's entries that a scene needs. */
-export function stylesOf({ robots, tasks, objects, locations, areas, lines }) {
-  const styles = new Set([robots, tasks, objects, locations, areas, lines].flat().map(({ style }) => style));
+export function stylesOf({ robots, tasks, objects, locations, areas, lines }, showsAllLinks) {
+  const drawn = lines.filter(({ style }) => showsAllLinks || !LINES[style].sound);
+  const styles = new Set([robots, tasks, objects, locations, areas, drawn].flat().map(({ style }) => style));
   if (objects.some(({ ellipse }) => ellipse)) styles.add('ellipse');
   return styles;
 }

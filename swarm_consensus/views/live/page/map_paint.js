@@ -1,7 +1,7 @@
 // Paints one frame of the map.
 
 import { LabelSpace } from './map_labels.js';
-import { SYMBOLS, TURN, drawEllipse, drawLine, drawSymbol, isSame } from './map_symbols.js';
+import { LINES, SYMBOLS, TURN, drawEllipse, drawLine, drawSymbol, isSame } from './map_symbols.js';
 
 const GRID_PX = 110;
 // Limits for the time that a frame takes. Zooming in shows the rest.
@@ -116,7 +116,7 @@ function paintLabels(pen, theme, view, items, { emphasized, covered }) {
  * Paint a scene. `emphasized` are the {kind, id} that get a ring; `covered` are boxes without labels.
  * Returns the painted {mark, at, radius, label} from bottom to top, and how many were left out.
  */
-export function paint(pen, theme, view, scene, { showsLinks, emphasized, covered }) {
+export function paint(pen, theme, view, scene, { showsAllLinks, emphasized, covered }) {
   paintGrid(pen, theme, view);
   const visible = (marks) => marks.map((mark) => ({ mark, at: view.toScreen(mark.x, mark.y) }))
     .filter(({ at }) => view.contains(at, SYMBOLS.idle.radius));
@@ -127,7 +127,7 @@ export function paint(pen, theme, view, scene, { showsLinks, emphasized, covered
     ...tasks.filter(({ mark }) => mark.style !== 'open'), ...objects, ...robots];
   const size = items.length * CROWDED_AREA > view.width * view.height ? 0.65 : 1;
   for (const item of items) item.radius = size * (SYMBOLS[item.mark.style].radius + (item.mark.yaw == null ? 0 : 5));
-  const links = showsLinks ? scene.lines.filter(({ ends }) => ends) : [];
+  const links = scene.lines.filter(({ ends, style }) => ends && (showsAllLinks || !LINES[style].sound));
   const matters = ({ style, ends }) => ['weak', 'one_way'].includes(style)
     || emphasized.some(({ kind, id }) => kind === 'robot' && ends.includes(id));
   const drawnLinks = links.length > LINKS_MAX ? links.filter(matters) : links;

@@ -10,7 +10,7 @@ import json
 CLOCKS, HOURS = 'shift_log/clocks/', 'shift_log/hours/'
 # A robot keeps this many whole hours and the present one, each with its worst places.
 HOURS_KEPT, PLACES_KEPT = 24, 16
-HOUR_S, PERIOD_S = 3600, 60
+HOUR_S, PERIOD_S, HOURS_DEFAULT = 3600, 60, 8
 # Clocks that differ by at most this much agree.
 TOLERANCE_S = 150
 ACTIVITIES = 'working', 'waiting', 'queueing', 'charging', 'idle', 'unavailable'
