@@ -100,6 +100,21 @@ def test_swarm_status_names_the_leader_the_members_and_the_quorum(swarm, probe):
         assert all(incarnations[r] == probe.statuses[r].incarnation for r in incarnations)
 
 
+def test_read_service_is_announced_after_all_other_services(processes):
+    """A client that has found it then knows which optional services the robot has."""
+    RobotProcesses(processes, 1).start_all()
+    with SwarmProbe(['robot_1']) as probe:
+
+        def number(service: str) -> bytes:
+            """Return the entity ID of a service's writer; the IDs rise in the order of creation."""
+            topic = f'rr/robot_1/{service}Reply'
+            (writer,) = probe.wait_for(lambda: probe.node.get_publishers_info_by_topic(topic, True))
+            return bytes(writer.endpoint_gid[12:15])
+
+        optional = 'explain_work', 'list_locations', 'list_routes', 'list_schedules'
+        assert max(map(number, optional)) < number('read')
+
+
 # -- parameters -----------------------------------------------------------------------------------
 
 
@@ -156,8 +171,8 @@ def test_diagnostics_warn_while_there_is_no_quorum(swarm, probe):
     for robot in ('robot_2', 'robot_3'):
         swarm[robot].suspend()
     probe.wait_for(lambda: probe.diagnostics['robot_1'].level == warn)
-    probe.wait_for(lambda: '1 of 3 robots heard' in probe.diagnostics['robot_1'].message)
-    assert 'no quorum' in probe.diagnostics['robot_1'].message
+    texts = '1 of 3 robots heard', 'no quorum'
+    probe.wait_for(lambda: all(text in probe.diagnostics['robot_1'].message for text in texts))
     assert '2 voters needed' in probe.diagnostics['robot_1'].message
     for robot in ('robot_2', 'robot_3'):
         swarm[robot].resume()

@@ -32,7 +32,7 @@ T = TypeVar('T')
 
 # A request is not resent to a robot before it could have processed it at this rate.
 PROCESSED_BYTES_PER_S = 64 << 10
-# Once a robot is found, an optional service has this long to be discovered too.
+# A robot announces its optional services first. Those of a station get this long to follow.
 OPTIONAL_S = 1.0
 
 _NOT_EXECUTED = (bytes([CallStatus.REFUSED]), bytes([CallStatus.UNAVAILABLE]))

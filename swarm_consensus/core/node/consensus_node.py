@@ -171,6 +171,8 @@ class ConsensusNode(ManagedNode):
         ):
             if (created := make(context)) is not None:
                 self._parts.append(created)
+        # DDS announces endpoints in order, so a client that has found `read` knows all the others.
+        next(part for part in self._parts if isinstance(part, SubjectServices)).serve_read()
         self._channel = LocalChannel(context)
 
     def _open_link(self, config: RuntimeConfig, reaches: Callable[[str], bool] | None) -> FrameLink:

@@ -55,7 +55,6 @@ class SubjectServices(NodePart):
         self._depth: int = context.values['decision_depth']
         self._decisions = self._advertise(Decision, 'decision', latched_qos(self._depth))
         self._serve(Propose, 'propose', self._on_propose, partial(self._submit, StampedProposal))
-        self._serve(Read, 'read', self._on_read, partial(self._submit, StampedReading))
         action = ActionServer(
             self._node,
             Decide,
@@ -68,6 +67,10 @@ class SubjectServices(NodePart):
             cancel_callback=self._on_cancel,
         )
         self._destroyers.append(action.destroy)
+
+    def serve_read(self) -> None:
+        """Offer the service by which clients find the robot."""
+        self._serve(Read, 'read', self._on_read, partial(self._submit, StampedReading))
 
     def end(self) -> None:
         """Drop the goals; their pending requests finish on their own."""
