@@ -3,35 +3,22 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-import inspect
-import math
 
 import pytest
-from swarm_testing.client_attributes import attribute_classes
 from swarm_testing.client_paths import PATHS, only_path
-from swarm_testing.patience import WAIT_S
+from swarm_testing.patient import longer_defaults
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 from swarm_testing.swarm_processes import SHARED
 
-from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
-
-# Client timeout parameters for discovery and for responses.
-LIMITS = ('timeout', 'begin_timeout', 'discovery_timeout')
-
 
 @pytest.fixture(scope='module', autouse=True)
 def patient_clients() -> Iterator[None]:
     """Raise the default timeouts of the Python client to the tests' `WAIT_S`."""
-    features = [methods for methods, _ in attribute_classes().values()]
     with pytest.MonkeyPatch.context() as patch:
-        for kind in (SwarmClient, AsyncioSwarmClient, *features):
-            for _, method in inspect.getmembers(kind, inspect.isfunction):
-                given = method.__kwdefaults__ or {}
-                finite = [name for name in LIMITS if math.isfinite(given.get(name, math.inf))]
-                longer = given | dict.fromkeys(finite, WAIT_S)
-                patch.setattr(method, '__kwdefaults__', longer or None)
+        for method, defaults in longer_defaults():
+            patch.setattr(method, '__kwdefaults__', defaults)
         yield
 
 

@@ -9,6 +9,7 @@ from swarm_testing.browser import PHONE, SIZE, assert_accessible, console_page, 
 from swarm_testing.dashboard import EVIL, Served
 from swarm_testing.mission_robots import CODE, MissionRobots, begun
 from swarm_testing.patience import WAIT_S
+from swarm_testing.robot_processes import LONG_DUTY
 
 from swarm_consensus.client import SwarmClient
 
@@ -30,7 +31,7 @@ asyncio.run(main())
 
 
 def add_a_task_on_the_map(page, worker):
-    page.wait_for_selector('.map-empty', state='hidden')
+    page.wait_for_selector('.map-empty[hidden]', state='attached')
     page.click('.map-stage canvas', position={'x': 200, 'y': 200})
     page.click('text=Add a task here')
     place = [page.input_value(f'dialog [name={axis}]') for axis in 'xy']
@@ -106,10 +107,11 @@ def signal_a_mission_twice_and_cancel_another(page):
 
 def test_an_operator_adds_and_cancels_tasks_and_signals_a_mission(processes, tmp_path):
     code = {'missions': [f'{CODE}:retry_then_wait'], 'activities': [f'{CODE}:fail_once']}
-    MissionRobots(processes, 1, code).start_all()
+    # An expired duty or lease would add attempts.
+    MissionRobots(processes, 1, {**code, **LONG_DUTY, 'mission_lease': 600.0}).start_all()
     (tmp_path / 'worker.py').write_text(WORKER)
     worker = processes.start([sys.executable, str(tmp_path / 'worker.py')], 'worker')
-    served = Served(processes, tmp_path / 'token')
+    served = Served(processes, tmp_path / 'token', patient=True)
 
     async def begin():
         async with SwarmClient.connect('robot_1', timeout=WAIT_S) as client:

@@ -48,7 +48,7 @@ async def until(viewer: Any, wanted: Callable[[dict[str, Any]], object]) -> dict
 def test_dashboard_views_show_an_http_proposal_and_a_leader_change(
     swarm, probe, processes, tmp_path
 ):
-    served = Served(processes, tmp_path / 'token')
+    served = Served(processes, tmp_path / 'token', patient=True)
     assert stat.S_IMODE((tmp_path / 'token').stat().st_mode) == 0o600
 
     async def talk() -> None:
@@ -143,7 +143,7 @@ def test_browser_user_proposes_transfers_leadership_and_sees_the_decision(
     swarm, probe, processes, tmp_path
 ):
     find_browser()
-    served = Served(processes, tmp_path / 'token')
+    served = Served(processes, tmp_path / 'token', patient=True)
     with browser_page() as page:
         page.goto(f'{served.url}/#/consensus')
         page.wait_for_selector(ALL_ALIVE)
@@ -154,7 +154,7 @@ def test_browser_user_proposes_transfers_leadership_and_sees_the_decision(
         assert page.locator('#graph g.robot').count() == 3
         # The lines are drawn once the dashboard receives from all three robots directly.
         page.wait_for_selector('#graph line.both >> nth=2', state='attached')
-        assert page.locator('#graph line').count() == 3
+        probe.wait_for(lambda: page.locator('#graph line').count() == 3)
         assert page.locator('#graph g.robot.leader').get_attribute('data-robot') == leader
 
         page.fill('#subject', 'goal')

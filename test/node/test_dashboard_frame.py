@@ -37,7 +37,7 @@ class Console:
     def restart(self) -> None:
         """Start the dashboard again on the same port, after it has ended."""
         port = str(urlsplit(self.served.url).port)
-        self.served = Served(self.processes, self.token_file, '--port', port)
+        self.served = Served(self.processes, self.token_file, '--port', port, patient=True)
 
 
 @pytest.fixture(scope='module')
@@ -47,7 +47,7 @@ def console(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Console]:
     with shared_processes(directory) as processes:
         robots = RobotProcesses(processes, 2)
         robots.start_all()
-        served = Served(processes, directory / 'token')
+        served = Served(processes, directory / 'token', patient=True)
         with SwarmProbe(robots.names) as probe:
             probe.wait_until_ready()
             probe.proposed(probe.propose('robot_1', EVIL, EVIL))
@@ -174,4 +174,4 @@ def test_each_kind_of_lost_connection_is_shown_and_the_page_recovers(console: Co
         assert_accessible(page)
         console.restart()
         wait_until_live(page)
-        assert page.locator('#workspace.old').count() == 0
+        page.wait_for_selector('#workspace.old', state='detached')

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import os
 from pathlib import Path
 import sys
 
+from swarm_testing.patient import PATIENT_SWARM, with_support
 from swarm_testing.processes import Process, ProcessGroup
 
 # Opens a dialog, which fails the test, if a page treats it as markup.
@@ -12,14 +14,23 @@ EVIL = '<img src=x onerror=alert(1)>'
 
 
 class Served:
-    """A running `swarm dashboard`; `words` are further arguments."""
+    """
+    A running `swarm dashboard`; `words` are further arguments.
 
-    def __init__(self, processes: ProcessGroup, token_file: Path | None, *words: str) -> None:
+    :param patient: wait for late responses; for tests that send commands to running robots.
+    """
+
+    def __init__(
+        self, processes: ProcessGroup, token_file: Path | None, *words: str, patient: bool = False
+    ) -> None:
         command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'dashboard', '--port', '0']
         command += words
+        environment = processes.environment
+        if patient:
+            command[:3], environment = PATIENT_SWARM, with_support(environment or os.environ)
         if token_file is not None:
             command += ['--token-file', str(token_file)]
-        self.process: Process = processes.start(command, 'dashboard')
+        self.process: Process = processes.start(command, 'dashboard', environment)
         self.url = self.process.wait_for_output('http://127.0.0.1:').strip().rstrip('/')
         self.token = '' if token_file is None else token_file.read_text().strip()
 

@@ -4,10 +4,11 @@ from functools import partial
 import os
 import re
 import subprocess
-import sys
 
 import pytest
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, write_keys_section
+from swarm_testing.patience import WAIT_S
+from swarm_testing.patient import PATIENT_SWARM, with_support
 from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
 
 ROBOTS = ['robot_1', 'robot_2']
@@ -20,15 +21,15 @@ consensus: {membership: open, event_streams: false, election_ticks: 100}
 
 
 def run_keys(processes, directory, *options: str) -> tuple[int, str]:
-    command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'keys', 'swarm.yaml']
+    command = [*PATIENT_SWARM, 'keys', 'swarm.yaml']
     done = subprocess.run(
         [*command, *options],
         cwd=directory,
-        env=processes.environment,
+        env=with_support(processes.environment),
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
         text=True,
-        timeout=90,
+        timeout=2 * WAIT_S,
         check=False,
     )
     return done.returncode, done.stdout
@@ -40,7 +41,7 @@ def test_keys_are_admitted_and_revoked_without_a_restart(link, tmp_path):
         keys = partial(run_keys, processes, tmp_path)
 
         def as_operator(*options: str) -> tuple[int, str]:
-            return keys(*options, '--as', OPERATOR, '--timeout', '30')
+            return keys(*options, '--as', OPERATOR, '--timeout', str(WAIT_S))
 
         network = f'network: {{link: {link}, domain_id: {os.environ["ROS_DOMAIN_ID"]}}}\n'
         content = SWARM + network + write_keys_section(tmp_path, 'access', ROBOTS)
@@ -50,7 +51,7 @@ def test_keys_are_admitted_and_revoked_without_a_restart(link, tmp_path):
         robots.wait_for_quorum()
 
         admit = ('--admit', 'scout', key, '--role', 'robot')
-        code, text = keys(*admit, '--as', OBSERVER, '--timeout', '30')
+        code, text = keys(*admit, '--as', OBSERVER, '--timeout', str(WAIT_S))
         assert code == 1 and 'lacks the right `manage_keys`' in text, text
         code, text = as_operator(*admit)
         assert code == 0 and 'change 1 holds on: robot_1, robot_2\n' in text, text
@@ -72,7 +73,7 @@ def test_an_operator_replaces_and_then_revokes_her_own_key(link, tmp_path):
         keys = partial(run_keys, processes, tmp_path)
 
         def succeeds(*options: str, expected: str) -> None:
-            code, text = keys(*options, '--as', OPERATOR, '--timeout', '30')
+            code, text = keys(*options, '--as', OPERATOR, '--timeout', str(WAIT_S))
             assert code == 0 and expected in text, text
 
         network = f'network: {{link: {link}, domain_id: {os.environ["ROS_DOMAIN_ID"]}}}\n'
@@ -92,6 +93,9 @@ def test_an_operator_replaces_and_then_revokes_her_own_key(link, tmp_path):
         updated.start(['robot_2', 'robot_3'])
         updated.wait_for_quorum()
         updated.consensus('robot_3').wait_for_output('key change 1 does not hold here')
+        # A change is confirmed only by the robots in reach.
+        for robot in ROBOTS:
+            updated.consensus('robot_3').wait_for_output(f'{robot} is reachable')
         everywhere = 'holds on: robot_1, robot_2, robot_3\n'
         succeeds('--replace', OPERATOR, new, '--robot', 'robot_3', expected=f'2 {everywhere}')
         succeeds('--revoke', OPERATOR, expected=f'3 {everywhere}')

@@ -12,6 +12,7 @@ from typing import Any
 from mcp import Client, StdioServerParameters
 import pytest
 from swarm_testing.patience import WAIT_S
+from swarm_testing.patient import PATIENT_SWARM, with_support
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
@@ -40,9 +41,11 @@ def test_mcp_client_can_read_everything_but_write_only_with_a_grant(
 ) -> None:
     file = tmp_path / 'swarm.yaml'
     file.write_text(GRANTS)
-    arguments = ['-m', 'swarm_consensus.cli.main', 'mcp', str(file), '--robot', 'robot_1']
+    arguments = [*PATIENT_SWARM[1:], 'mcp', str(file), '--robot', 'robot_1']
     server = StdioServerParameters(
-        command=sys.executable, args=[*arguments, '--timeout', str(WAIT_S)], env=ros_environment
+        command=sys.executable,
+        args=[*arguments, '--timeout', str(WAIT_S)],
+        env=with_support(ros_environment),
     )
 
     async def everything() -> None:
@@ -74,7 +77,10 @@ def test_mcp_client_can_read_everything_but_write_only_with_a_grant(
             await good('cancel_task', task='clean/1', why='enough')
             assert (await good('read_missions'))['missions'] == []
             assert (await good('read_objects'))['objects'] == []
-            assert len((await good('read_events', stream='tasks', last=2))['events']) == 2
+            # Events are recorded after the response.
+            while len(events := (await good('read_events', stream='tasks', last=2))['events']) < 2:
+                await asyncio.sleep(0.1)
+            assert len(events) == 2
 
             # Only the file grants permissions, whatever a text says.
             for name, given in {
@@ -103,8 +109,10 @@ def test_mcp_client_can_read_everything_but_write_only_with_a_grant(
 def test_mcp_server_starts_without_a_robot_and_paginates_long_lists(
     processes: ProcessGroup, ros_environment: dict[str, str]
 ) -> None:
-    arguments = ['-m', 'swarm_consensus.cli.main', 'mcp', '--robot', 'robot_1', '--timeout', '1']
-    server = StdioServerParameters(command=sys.executable, args=arguments, env=ros_environment)
+    arguments = [*PATIENT_SWARM[1:], 'mcp', '--robot', 'robot_1', '--timeout', '1']
+    server = StdioServerParameters(
+        command=sys.executable, args=arguments, env=with_support(ros_environment)
+    )
     names = [f'{number:03}_{"x" * 100}' for number in range(200)]
 
     async def pages(client: Client, tool: str, **given: Any) -> list[list[Any]]:
@@ -137,8 +145,11 @@ def test_mcp_server_starts_without_a_robot_and_paginates_long_lists(
                 for number in range(5):
                     record = {'number': number, 'text': 'a' * 400_000}
                     (await swarm.log.append('reports', [record])).raise_for_status()
-            while (await client.call_tool('swarm_status', {})).is_error:
-                await asyncio.sleep(0.1)
+            # This server looks for each service for only a second.
+            first = {'swarm_status': {}, 'read_tasks': {}, 'read_events': {'stream': 'reports'}}
+            for tool, given in first.items():
+                while (await client.call_tool(tool, given)).is_error:
+                    await asyncio.sleep(0.1)
             for tool, key in (('read_tasks', 'task'), ('read_decisions', 'subject')):
                 found = await pages(client, tool)
                 assert len(found) > 1
@@ -156,7 +167,7 @@ def test_several_assistants_share_a_server_over_http(
         free.bind(('127.0.0.1', 0))
         port = free.getsockname()[1]
     command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'mcp', '--robot', 'robot_1']
-    server = processes.start([*command, '--port', str(port)], 'mcp')
+    server = processes.start([*command, '--port', str(port), '--timeout', str(WAIT_S)], 'mcp')
     url = server.wait_for_output(f'http://127.0.0.1:{port}/mcp')
 
     async def everything() -> None:
