@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
+import time
 from typing import Any
 
 from swarm_consensus.features.missions.node.activities import ActivityContext
@@ -67,12 +68,19 @@ def fail_once(context: ActivityContext, given: Any) -> object:
     return given
 
 
+def mark_seen(folder: Path, state: Any) -> None:
+    """Let one more step of a `paced` mission end, so that it cannot outrun its feedback."""
+    (folder / f'seen {state.history_length}').touch()
+
+
 def step(context: ActivityContext, given: Any) -> object:
     """Log the attempt, wait, and record the effect in one file per token."""
     folder = Path(given['folder'])
     token = context.token.replace('/', '_')
     with (folder / 'runs').open('a') as file:
         file.write(f'{os.environ.get("ROBOT", "")} {token} {context.attempt}\n')
+    while given.get('paced') and len(list(folder.glob('seen *'))) <= given['number']:
+        time.sleep(0.02)
     context.wait(given.get('takes', 0.2))
     with (folder / f'effect {token}').open('a') as file:
         file.write(f'{context.attempt}\n')

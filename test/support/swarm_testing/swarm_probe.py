@@ -174,6 +174,15 @@ class SwarmProbe(NodeProbe):
         for robot in wanted:
             self.insist_on_reading(robot, linearizable=False)
 
+    def wait_until_matched(self, robot: str) -> None:
+        """
+        Wait until a robot has matched all subscriptions and clients that this probe has now.
+
+        Until then, its responses and volatile messages are lost. DDS announces a participant's
+        readers in order, so a response to a new client confirms the older ones.
+        """
+        self.call(Read, f'/{robot}/read', Read.Request(linearizable=False), again=True)
+
     def leader(self, robots: Iterable[str] | None = None) -> str:
         """Wait until the robots report the same leader, and return it."""
         wanted = list(self.robots if robots is None else robots)
@@ -294,6 +303,7 @@ class SwarmProbe(NodeProbe):
         """Send a `Decide` goal to a robot and wait until it is accepted."""
         if robot not in self._decide:
             self._decide[robot] = ActionClient(self.node, Decide, f'/{robot}/decide')
+            self.wait_until_matched(robot)
         client = self._decide[robot]
         self.wait_for(client.server_is_ready)
         feedback: list[Any] = []

@@ -112,8 +112,8 @@ class MissionMethods(ClientMethods):
         :param timeout: seconds to wait for the end; the status is then UNKNOWN.
         :param begin_timeout: seconds to wait for the start; the status is then NO_QUORUM or
             UNKNOWN.
-        :param on_progress: called with each change of the mission, once the robot has discovered
-            this client in DDS.
+        :param on_progress: called with the state of the running mission, and then with each
+            change.
         :returns: the `MissionRun`; `RobotNotFoundError` is raised if the robot stays unreachable.
         """
         if not timeout > 0:
@@ -133,10 +133,14 @@ class MissionMethods(ClientMethods):
         """Wait for a started mission to end."""
         feedback = None
         if on_progress is not None:
-            tell = on_progress
+            tell, last = on_progress, None
 
             def feedback(message: RunMission.Feedback) -> None:
-                tell(report_from(message.state))
+                nonlocal last
+                # The robot repeats its feedback.
+                if message.state != last:
+                    last = message.state
+                    tell(report_from(last))
 
         unseen = f"mission '{goal.mission}' was not seen to end within {timeout:g} s; it may go on"
         return self._connection.run(

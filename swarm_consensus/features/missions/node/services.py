@@ -14,7 +14,9 @@ from typing import Any, ClassVar, get_args
 
 from rclpy.action import CancelResponse
 from rclpy.action.server import ServerGoalHandle
+from rclpy.clock import Clock, ClockType
 from rclpy.task import Future
+from rclpy.timer import Timer
 
 from swarm_consensus.action import RunMission
 from swarm_consensus.core.base.calls import duration_ns
@@ -93,6 +95,8 @@ class MissionServices(NodePart):
         self._threads: ActivityThreads | None = None
         self._keys = itertools.count(1)
         self._goals: dict[int, tuple[ServerGoalHandle, Future]] = {}
+        self._ages_s: dict[int, int] = {}
+        self._timer: Timer | None = None
         self._events = events
 
     def _register(self, missions: Sequence[str], activities: Sequence[str]) -> None:
@@ -247,6 +251,13 @@ class MissionServices(NodePart):
             if answer.status is Status.REFUSED:
                 return
 
+    def _repeat(self) -> None:
+        """Repeat feedback after 1, 2, 4, ... s; it is lost until DDS has matched the caller."""
+        self._ages_s = {key: self._ages_s.get(key, 0) + 1 for key in self._goals}
+        for key, (goal, _) in self._goals.items():
+            if self._driver is not None and self._ages_s[key].bit_count() == 1:
+                self._driver.put(MissionWatchRequest(key, goal.request.mission))
+
     async def _is_running(self, mission: str) -> bool:
         """Return whether a mission is known locally to be running, which saves a log write."""
         if not mission:
@@ -285,6 +296,10 @@ class MissionServices(NodePart):
         if driver is None:
             return _not_seen(goal, INACTIVE)
         self._goals[key] = (goal, future)
+        if self._timer is None:
+            clock = Clock(clock_type=ClockType.STEADY_TIME)
+            self._timer = self._node.create_timer(1.0, self._repeat, self._group, clock)
+            self._destroyers.append(partial(self._node.destroy_timer, self._timer))
         driver.put(MissionWatchRequest(key, request.mission))
         try:
             last: MissionNotification | None = await future

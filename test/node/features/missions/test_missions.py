@@ -11,7 +11,7 @@ import time
 from action_msgs.msg import GoalStatus
 import pytest
 from rclpy.action import ActionClient
-from swarm_testing.mission_code import STEPS
+from swarm_testing.mission_code import STEPS, mark_seen
 from swarm_testing.mission_robots import PARAMETERS, MissionRobots, begun, ended
 from swarm_testing.patience import WAIT_S
 from swarm_testing.swarm_probe import SwarmProbe
@@ -143,17 +143,21 @@ def test_missions_work_through_services_action_client_and_cli(swarm, tmp_path, c
 
 def test_run_mission_action_returns_the_result_and_supports_cancellation(swarm, tmp_path):
     """The action sends feedback and then the result; cancelling the goal cancels the mission."""
-    goal = json.dumps({'folder': str(tmp_path), 'takes': 0.05})
+    goal = json.dumps({'folder': str(tmp_path), 'takes': 0.05, 'paced': True})
     with SwarmProbe(swarm.names) as probe:
         probe.wait_until_ready()
         client = ActionClient(probe.node, RunMission, f'/{swarm.names[0]}/run_mission')
         probe.wait_for(client.server_is_ready)
+        probe.wait_until_matched(swarm.names[0])
 
         def send(**fields):
             told = []
-            sent = client.send_goal_async(
-                RunMission.Goal(**fields), lambda message: told.append(message.feedback.state)
-            )
+
+            def on_feedback(message):
+                told.append(message.feedback.state)
+                mark_seen(tmp_path, told[-1])
+
+            sent = client.send_goal_async(RunMission.Goal(**fields), on_feedback)
             probe.wait_for(sent.done)
             handle = sent.result()
             assert handle.accepted
@@ -170,6 +174,10 @@ def test_run_mission_action_returns_the_result_and_supports_cancellation(swarm, 
         assert result.result().status == GoalStatus.STATUS_SUCCEEDED, 'it is watched again'
         handle, result, told = send(mission='n', name='again', input=goal)
         probe.wait_for(lambda: any(state.history_length >= 5 for state in told))
+        # A reader that is matched late still gets the state of a mission that waits.
+        topic = f'/{swarm.names[0]}/run_mission/_action/feedback'
+        late = probe.collect(RunMission.Impl.FeedbackMessage, topic)
+        probe.wait_for(lambda: any(told.count(each.feedback.state) > 1 for each in late))
         handle.cancel_goal_async()
         probe.wait_for(result.done)
         answer = result.result()

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-import itertools
+from itertools import pairwise
 
 import pytest
-from swarm_testing.mission_code import STEPS
+from swarm_testing.mission_code import STEPS, mark_seen
 from swarm_testing.mission_robots import PARAMETERS, MissionRobots, ended
 from swarm_testing.patience import WAIT_S
 
@@ -43,26 +43,18 @@ async def when(condition):
             await asyncio.sleep(0.05)
 
 
-async def until_progress_arrives(client):
-    """Run failing missions until feedback arrives; it is lost before the reader is discovered."""
-    told = []
-    async with asyncio.timeout(WAIT_S):
-        for number in itertools.count():
-            await ran(client, f'first_{number}', 'ten_steps', {}, on_progress=told.append)
-            if told:
-                return
-            await asyncio.sleep(0.2)
-
-
 def test_run_mission_reports_progress_and_returns_the_result(swarm, tmp_path):
     """A mission reports every step, returns its result, and is not run again once ended."""
-    goal = {'folder': str(tmp_path), 'takes': 0.05}
+    goal = {'folder': str(tmp_path), 'takes': 0.05, 'paced': True}
     told = []
+
+    def on_progress(report):
+        told.append(report)
+        mark_seen(tmp_path, report)
 
     async def go():
         async with SwarmClient.connect(swarm.names[0]) as client:
-            await until_progress_arrives(client)
-            run = await ran(client, 'm', 'ten_steps', goal, on_progress=told.append)
+            run = await ran(client, 'm', 'ten_steps', goal, on_progress=on_progress)
             assert run.completed and run.mission.result == list(range(STEPS)), run
             assert run.raise_for_status() is run
             assert run.result is MissionResultStatus.DONE
@@ -95,8 +87,10 @@ def test_cancelling_the_call_cancels_the_mission_but_a_timeout_does_not(swarm, t
 
     async def go():
         async with SwarmClient.connect(robot) as client:
-            run = await ran(client, 'm', 'again', goal, timeout=3.0)
+            early = []
+            run = await ran(client, 'm', 'again', goal, timeout=3.0, on_progress=early.append)
             assert run.status is Status.UNKNOWN and 'within 3 s' in run.reason, run
+            assert all(one != other for one, other in pairwise(early)), 'a repeat is no change'
             told = []
             waiting = asyncio.create_task(
                 client.run_mission('m', 'again', goal, on_progress=told.append)
@@ -108,6 +102,8 @@ def test_cancelling_the_call_cancels_the_mission_but_a_timeout_does_not(swarm, t
             await asyncio.sleep(1.0)
             report = (await client.mission('m')).missions[0]
             assert report.status is MissionStatus.RUNNING and not report.cancel_requested
+            # Only an accepted goal can be cancelled, and a new client may miss the first response.
+            assert (await ran(client, 'broken', 'ten_steps', {})).status is Status.DECIDED
             told.clear()
             waiting = asyncio.create_task(
                 client.run_mission('m', 'again', goal, on_progress=told.append)
