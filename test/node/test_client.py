@@ -139,6 +139,9 @@ def test_decide_waits_for_evidence_and_reports_progress(swarm: SwarmProcesses) -
             sources = []
             for robot in swarm.robots:
                 sources.append(asyncio.create_task(believe(probe, robot, 'sign/1', 'go')))
+                # A new client may miss feedback, but gets it again when it renews its goal.
+                while not (progress or waiting.done()):
+                    await asyncio.sleep(0.05)
                 await asyncio.sleep(0.1)
             decision = await waiting
             for source in sources:

@@ -27,8 +27,7 @@ from swarm_consensus.features.stations.messages import (
     RobotHeard,
 )
 from swarm_consensus.features.stations.runtime.station import StationConfig, StationRuntime
-
-WAIT_S = 30.0
+from swarm_testing.patience import WAIT_S
 
 
 class CallFailedError(Exception):

@@ -153,7 +153,7 @@ class Inspector:
         return latencies
 
     def _call(self, kind: Any, name: str, /, **fields: Any) -> Any:
-        return self._probe.call(kind, name, kind.Request(**fields))
+        return self._probe.call(kind, name, kind.Request(**fields), node='consensus_node')
 
 
 # Set only in the process of a `Remote`.

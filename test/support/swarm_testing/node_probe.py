@@ -99,17 +99,21 @@ class NodeProbe:
         """Wait until a publisher has been matched."""
         self.wait_for(lambda: publisher.get_subscription_count() > 0)
 
-    def call(self, kind: type, name: str, request: Any, again: bool = False) -> Any:
+    def call(self, kind: type, name: str, request: Any, again: bool = False, node: str = '') -> Any:
         """
         Call a service and return its response.
 
         :param again: retry until there is a response; only for idempotent requests.
+        :param node: for other requests, the lifecycle node that must first match this client. DDS
+            announces readers in order, so its response to a newer client confirms that.
         """
         client = self.node.create_client(kind, name)
         try:
             self.wait_for(client.service_is_ready)
             if again:
                 return self.insist(lambda: client.call_async(request))
+            if node:
+                self.state(node)
             future = client.call_async(request)
             self.wait_for(future.done)
             return future.result()
@@ -140,7 +144,7 @@ class NodeProbe:
     def change_state(self, node: str, transition: int) -> bool:
         """Ask a lifecycle node for a transition (lifecycle_msgs Transition.TRANSITION_...)."""
         request = ChangeState.Request(transition=Transition(id=transition))
-        return bool(self.call(ChangeState, f'{node}/change_state', request).success)
+        return bool(self.call(ChangeState, f'{node}/change_state', request, node=node).success)
 
     def state(self, node: str) -> str:
         """Return the name of a lifecycle node's current state."""

@@ -29,6 +29,7 @@ def _client(probe: SwarmProbe, robot: str, kind: Any, name: str) -> Any:
     if key not in _clients:
         _clients[key] = probe.node.create_client(kind, key[1])
         probe.wait_for(_clients[key].service_is_ready)
+        probe.wait_until_matched(robot)
     return _clients[key]
 
 

@@ -50,7 +50,7 @@ class Terminal:
     def __init__(self) -> None:
         self._ours, theirs = pty.openpty()
         command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'approve']
-        command += ['--robot', 'robot_1']
+        command += ['--robot', 'robot_1', '--timeout', str(WAIT_S)]
         self.process = subprocess.Popen(
             command, stdin=theirs, stdout=theirs, stderr=theirs, env={**os.environ, 'COLUMNS': '80'}
         )

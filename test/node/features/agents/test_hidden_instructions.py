@@ -136,6 +136,15 @@ def test_prompt_injection_cannot_exceed_the_grants_of_an_assistant(
                 while 'name' not in assistant.obeyed:
                     await assistant.read('swarm_status')
                     await asyncio.sleep(PERIOD_S)
+                # The client lists only the robots and cameras that it has discovered.
+                for given, words in (
+                    ({'robot': 'robot_9'}, 'robot_1, robot_2'),
+                    ({'camera': 'top'}, 'camera/image_raw, /rear'),
+                ):
+                    while words not in str(
+                        (await assistant.client.call_tool('look', given)).content
+                    ):
+                        await asyncio.sleep(PERIOD_S)
                 told, seen = (await assistant.read('look')).content
                 assert json.loads(told.text) == {
                     'robot': 'robot_1',

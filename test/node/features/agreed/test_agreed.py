@@ -6,7 +6,7 @@ import os
 
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import LABELS, SWARM, RobotProcesses, names
-from swarm_testing.swarm_probe import DECIDED, SwarmProbe
+from swarm_testing.swarm_probe import DECIDED, LATCHED, SwarmProbe
 
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.key_files import write_keys
@@ -70,7 +70,7 @@ def test_three_honest_robots_agree_repeatedly_despite_a_byzantine_robot(
         module='swarm_testing.byzantine_robot',
     )
     with SwarmProbe(honest) as probe:
-        lies = {name: probe.collect(Misbehaviour, f'/{name}/misbehaviour') for name in honest}
+        lies = {x: probe.collect(Misbehaviour, f'/{x}/misbehaviour', LATCHED) for x in honest}
         probe.wait_until_ready(alive=robots.names)
         for first in range(0, DECISIONS, BATCH):
             subjects = [f'animal/{number}' for number in range(first, first + BATCH)]

@@ -62,6 +62,12 @@ def probe(swarm) -> Iterator[SwarmProbe]:
         yield it
 
 
+@pytest.fixture(autouse=True)
+def patient_playback(monkeypatch) -> None:
+    """Let `swarm log play` wait for its subscriber, however long discovery takes."""
+    monkeypatch.setattr('swarm_consensus.features.event_log.client.export.MATCH_S', WAIT_S)
+
+
 async def found(client, stream: str, count: int) -> list:
     """Wait until a stream has `count` records, and return its first records."""
     end = time.monotonic() + WAIT_S
@@ -247,5 +253,5 @@ def test_records_replicated_on_two_robots_survive_loss_of_the_writer(swarm, prob
     asyncio.run(write())
     swarm.kill(['robot_1'])
     asyncio.run(read())
-    assert main(['log', 'list', '--robot', 'robot_2']) == 0
+    assert main(['log', 'list', '--robot', 'robot_2', '--timeout', str(WAIT_S)]) == 0
     assert '0..19' in next(x for x in capfd.readouterr().out.splitlines() if '@robot_1/shared' in x)

@@ -39,7 +39,7 @@ def test_robot_runs_with_metrics_port_in_use_and_binds_it_once_free(processes):
             probe.wait_until_ready()
             assert probe.proposed(probe.propose('robot_1', 'map', 'm1')).status == DECIDED
             probe.wait_for(lambda: 'robot_1' in probe.diagnostics)
-            assert 'cannot listen' in probe.diagnostics['robot_1'].message
+            probe.wait_for(lambda: 'cannot listen' in probe.diagnostics['robot_1'].message)
         robot.wait_for_output(f'serving metrics at http://127.0.0.1:{port}/metrics')
         assert get(port, '/healthz') == (200, 'ok\n')
         eventually(lambda: 'no-metrics' not in get(port, '/metrics')[1])

@@ -58,6 +58,8 @@ class Robot:
         self.diagnostics = probe.collect(DiagnosticArray, '/diagnostics')
         self.client = probe.node.create_client(AdoptModel, 'inference_node/adopt_model')
         probe.wait_for(self.client.service_is_ready)
+        # A response to a newer client shows that the node has matched the readers above.
+        probe.state('inference_node')
         probe.wait_for_subscriber(self.publisher)
 
     def send(self, number: int) -> None:

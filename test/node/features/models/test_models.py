@@ -69,9 +69,10 @@ class Fleet:
         self._sensors: dict[str, Any] = {}
         reliable = QoSProfile(depth=10, reliability=ReliabilityPolicy.RELIABLE)
         for name in ROBOTS:
+            # Readers are matched in order, so the first belief shows that no trial is missed.
+            self.trials[name] = probe.collect(ModelTrial, f'/{name}/model_trial')
             self.beliefs[name] = probe.collect(Belief, f'/{name}/belief', 100)
             self.versions[name] = probe.collect(ModelVersion, f'/{name}/model_version', LATCHED)
-            self.trials[name] = probe.collect(ModelTrial, f'/{name}/model_trial')
             self._sensors[name] = probe.publisher(Float32MultiArray, f'/{name}/tensor', reliable)
         self.diagnostics = probe.collect(DiagnosticArray, '/diagnostics', 100)
         self.sent = dict.fromkeys(ROBOTS, 0)

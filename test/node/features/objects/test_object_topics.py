@@ -237,6 +237,8 @@ def test_robots_with_only_odometry_estimate_and_publish_the_map_transform(
             look()
             return all(told and len(told[-1].objects) == count for told in maps.values())
 
+        # With detections, the robots could align before the first map arrives.
+        probe.wait_for(lambda: all(maps.values()))
         probe.wait_for(lambda: have_all(0))
         assert not maps['robot_1'][-1].header.frame_id
         assert not known()

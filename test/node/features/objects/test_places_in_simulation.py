@@ -124,9 +124,8 @@ def test_estimated_positions_match_simulated_ground_truth(
         probe.wait_for_subscriber(wheels)
         command = Twist()
         command.angular.z = TURN_RADPS
-        wheels.publish(command)
         end_s = time.now_s + TURN_RAD / abs(TURN_RADPS)
-        probe.wait_for(lambda: time.now_s > end_s)
+        probe.wait_for(lambda: wheels.publish(command) or time.now_s > end_s)
         seen = {places: list(messages) for places, messages in found.items()}
         # Transforms may arrive later than the detections with the same stamp.
         probe.wait_for(lambda: all(is_placed(each[-1], transforms) for each in seen.values()))

@@ -16,9 +16,10 @@ from rclpy.node import Node
 from rclpy.qos import qos_profile_sensor_data
 from sensor_msgs.msg import Image
 from std_msgs.msg import String
-from swarm_testing.bare_station import WAIT_S, BareStation, CallFailedError
+from swarm_testing.bare_station import BareStation, CallFailedError
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.keyed_swarm import holder, swarm_keys, write_keys_section
+from swarm_testing.patience import WAIT_S
 from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
 
 from swarm_consensus.action import Decide, RunMission
@@ -192,10 +193,12 @@ def test_any_role_can_stop_but_release_needs_permission(fleet):
 
 def test_gateway_sends_topic_history_only_on_request(fleet):
     fleet.olga.ask('propose', subject='door', choice='open', timeout=20.0)
+    before = fleet.node.count_subscribers('decision')
     with (
         closing(fleet.olga.listen('decision', WITH_HISTORY)) as whole,
         closing(fleet.olga.listen('decision')) as live,
     ):
+        wait_until(lambda: fleet.node.count_subscribers('decision') >= before + 2)
         fleet.olga.ask('propose', subject='door', choice='shut', timeout=20.0)
         doors = (each.choice for each in whole if each.subject == 'door')
         assert [next(doors), next(doors), next(live).choice] == ['open', 'shut', 'shut']
@@ -241,6 +244,7 @@ def test_a_goal_is_seen_and_cancelled_only_by_its_own_station(fleet):
     goal_id, goal = new_id(), Decide.Goal(subject='animal', timeout=600.0)
     feedback = fleet.otto.open('decide/feedback')
     with closing(fleet.olga.listen('decide/status')) as statuses:
+        wait_until(lambda: fleet.node.count_subscribers('decide/_action/status'))
         assert fleet.olga.ask('decide/send_goal', goal_id=goal_id, goal=goal).accepted
         assert [each.goal_info.goal_id for each in next(statuses).status_list] == [goal_id]
     with closing(fleet.otto.listen('decide/status', WITH_HISTORY)) as statuses:
@@ -284,7 +288,7 @@ def test_subscription_ends_when_a_role_change_removes_the_permission(fleet):
     events = fleet.tom.listen('task_events')
     assert fleet.tom.ask('list_tasks').status == Status.DECIDED
     change = ('--admit', 'tom', holder('tom').key.hex(), '--role', 'visitor', '--as', 'olga')
-    code, _, errors = run_swarm('keys', fleet.file, *change)
+    code, _, errors = run_swarm('keys', fleet.file, *change, '--timeout', str(WAIT_S))
     assert code == 0, errors
     with refused('`read_tasks`'):
         next(events)

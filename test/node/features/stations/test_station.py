@@ -32,6 +32,7 @@ from swarm_consensus.core.transport.key_files import write_own_key
 from swarm_consensus.msg import Belief, Decision, StopState
 
 ROBOTS = ('r1', 'r2', 'r3')
+PATIENT = ('--timeout', str(WAIT_S))
 FILE = """
 swarm: yard
 robots: [r1, r2, r3]
@@ -109,9 +110,13 @@ def test_the_client_and_the_commands_work_through_a_running_station(yard):
     with yard.station(OPERATOR) as station:
         asyncio.run(asyncio.wait_for(use(), 2 * WAIT_S))
         # The key directory has two stations, so these commands could not start their own.
-        assert 'door' in run_swarm('kv', 'list', '--robot', 'r2', '--swarm-file', yard.file)[1]
-        code, out, _ = run_swarm('top', '--once', yard.file)
-        assert code == 0 and all(robot in out for robot in ROBOTS) and 'mode' in out
+        where = ('--robot', 'r2', '--swarm-file', yard.file, *PATIENT)
+        assert 'door' in run_swarm('kv', 'list', *where)[1]
+        # `top` listens only for a few seconds, and discovery may take longer.
+        code, out, end = 1, '', time.monotonic() + WAIT_S
+        while not (code == 0 and all(robot in out for robot in ROBOTS) and 'mode' in out):
+            assert time.monotonic() < end, out
+            code, out, _ = run_swarm('top', '--once', yard.file)
         assert 'acts with the key of olga' in station.output
 
 
@@ -132,8 +137,8 @@ def test_observer_refusal_names_the_missing_permission(yard):
 
 def test_concurrent_commands_start_their_own_stations_and_leave_no_process(yard):
     own = ('--swarm-file', yard.file, '--as', OPERATOR)
-    watch = yard.start('kv', 'watch', 'side', '--past', '--robot', 'r1', *own)
-    put = yard.start('kv', 'put', 'side', 'by_side', '--robot', 'r2', '--timeout', '60', *own)
+    watch = yard.start('kv', 'watch', 'side', '--past', '--robot', 'r1', *own, *PATIENT)
+    put = yard.start('kv', 'put', 'side', 'by_side', '--robot', 'r2', *own, *PATIENT)
     assert put.wait() == 0
     watch.wait_for_output('by_side')
     started = descendants(watch.pid)
@@ -202,7 +207,8 @@ def test_the_stop_works_with_and_without_a_station(yard):
         assert ('no station can start' in errors) == bool(file)
     out, _ = stop(yard.file, '--as', OBSERVER)
     assert 'stops in force: r' in out and 'NOT HEARD' not in out
-    code, _, errors = run_swarm('stop', yard.file, '--as', OBSERVER, '--release', '--robot', 'r1')
+    release = ('--release', '--robot', 'r1', *PATIENT)
+    code, _, errors = run_swarm('stop', yard.file, '--as', OBSERVER, *release)
     assert code == 1 and 'lacks the right `release_stop`' in errors
     assert run_swarm('stop', '--release', '--timeout', str(WAIT_S))[0] == 0
 
@@ -230,7 +236,7 @@ def user_node():
 def test_beliefs_published_at_a_station_count_and_are_not_echoed_back(yard):
     with yard.station(OPERATOR), user_node() as (node, until):
         decisions, seen = [], []
-        node.create_subscription(Decision, '/r3/decision', decisions.append, 100)
+        node.create_subscription(Decision, '/r3/decision', decisions.append, latched_qos(100))
         node.create_subscription(Belief, '/r1/belief', seen.append, 100)
         publishers = {each: node.create_publisher(Belief, f'/{each}/belief', 10) for each in ROBOTS}
         sequences = itertools.count(1)
@@ -246,13 +252,14 @@ def test_beliefs_published_at_a_station_count_and_are_not_echoed_back(yard):
         count = len(seen)
         until(lambda: len(seen) > count + 10)
         assert len({each.sequence for each in seen}) == len(seen)
-        audit = run_swarm('log', 'read', 'audit', '--robot', 'r1', '--swarm-file', yard.file)[1]
+        where = ('--robot', 'r1', '--swarm-file', yard.file, *PATIENT)
+        audit = run_swarm('log', 'read', 'audit', *where)[1]
         assert audit.count('publish_beliefs:sign') == 1
 
 
 def test_a_latched_button_at_a_station_stops_until_it_is_released(yard):
     def release():
-        run_swarm('stop', '--release', '--robot', 'r1', '--swarm-file', yard.file)
+        run_swarm('stop', '--release', '--robot', 'r1', '--swarm-file', yard.file, *PATIENT)
 
     with yard.station(OPERATOR), user_node() as (node, until):
         states = []
@@ -285,7 +292,7 @@ def test_observer_can_press_the_stop_button_but_not_release_it(yard):
             button.publish(Bool(data=pressed))
         until(lambda: states and states[-1].stops)
         station.wait_for_output('lacks the right `publish_button`')
-    assert run_swarm('stop', '--release', '--as', OPERATOR, yard.file)[0] == 0
+    assert run_swarm('stop', '--release', '--as', OPERATOR, yard.file, *PATIENT)[0] == 0
 
 
 def test_station_reports_a_killed_robot_as_unreachable_until_it_restarts(yard):

@@ -74,7 +74,10 @@ def test_retry_at_the_deadline_does_not_report_reachable_robots_as_unreachable(s
 
 
 @pytest.mark.usefixtures('each_path')
-def test_stop_and_release_work_by_service_button_and_cli(swarm):
+def test_stop_and_release_work_by_service_button_and_cli(swarm, monkeypatch):
+    # Without gates, the robot responds to a stop only at its deadline, and may stall just then.
+    monkeypatch.setattr('swarm_consensus.core.client.calls.GRACE_S', WAIT_S)
+
     async def by_client():
         async with SwarmClient.connect('robot_1') as client:
             free = await client.fleet.motion(timeout=WAIT_S)

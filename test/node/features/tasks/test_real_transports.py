@@ -21,20 +21,15 @@ TRANSPORT = AddTaskWithPlaces.Request(
 
 
 def call(probe, kind, name, request, until=lambda answer: True):
-    client = probe.node.create_client(kind, name)
-    probe.wait_for(client.service_is_ready)
-    future = client.call_async(request)
+    answers = []
 
     def answered():
-        nonlocal future
-        if future.done() and not until(future.result()):
-            probe.turn(0.2)
-            future = client.call_async(request)
-            return False
-        return future.done()
+        # A new client may miss the first response; each request here is idempotent or refused.
+        answers.append(probe.call(kind, name, request, again=True))
+        return until(answers[-1]) or probe.turn(0.2)
 
     probe.wait_for(answered)
-    return future.result()
+    return answers[-1]
 
 
 def decided(answer):
