@@ -107,7 +107,8 @@ def summarize_shift(
     """
     by_robot = defaultdict(ShiftFigures, {name: ShiftFigures() for name in robots})
     by_hour: dict[int, ShiftFigures] = defaultdict(ShiftFigures)
-    total, oldest, notes, outside = ShiftFigures(), int(now_s) // HOUR_S - hours, [], {}
+    outside: dict[str, int] = {}
+    total, oldest, notes = ShiftFigures(), int(now_s) // HOUR_S - hours, []
     for key, stored in items:
         robot, _, hour = key.removeprefix(HOURS).rpartition('/')
         figures = ShiftFigures.decoded(stored)
