@@ -841,6 +841,10 @@ site:
   #locations: []
   # Whether the robots agree on their routes in the log. See routes.md.
   #right_of_way: false
+  # How far a robot drives from a charger's location along its heading to dock; negative for
+  # backwards. With right of way, the robot holds that floor. See charging.md. Between -1.2 and 1.2
+  # m.
+  #dock_distance: 0.0
 
 # The program that executes each robot's tasks; parameters of nav_worker.
 worker:

@@ -191,6 +191,10 @@ class RouteFeature(Feature):
 
         site, core = self._settings.site, self._core
         assert site is not None, 'the settings refuse right of way without a map'
+        lines = [
+            (x.ahead(self._settings.dock_distance), x.point) for x in site.locations if x.charger
+        ]
+        docks = [tuple((round(x * 1000), round(y * 1000)) for x, y in each) for each in lines]
         self._agent = RouteAgent(
             core.config.robot,
             planner_of(site),
@@ -199,6 +203,7 @@ class RouteFeature(Feature):
             clearance=planner_of(site).graph.clearance,
             graph=site.graph.digest[:12],
             tolerance=max(MARGIN_MIN_M, site.margin) / 2,
+            docks=tuple(each for each in docks if each[0] != each[1]),
         )
         self._pass_goal()
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import cmath
 from collections.abc import Sequence
 import difflib
 import math
@@ -46,6 +47,11 @@ class Location:
     def point(self) -> tuple[float, float]:
         """Return x and y."""
         return self.x, self.y
+
+    def ahead(self, distance: float) -> tuple[float, float]:
+        """Return the point at a distance along the heading; without a heading, the location."""
+        step = 0j if self.heading is None else cmath.rect(distance, self.heading)
+        return self.x + step.real, self.y + step.imag
 
     def text(self) -> str:
         """Return the entry of the parameter `site_locations`."""

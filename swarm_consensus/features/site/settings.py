@@ -45,6 +45,9 @@ class SiteSettings(FeatureSettings):
     charger: true}`. As a node parameter, each is `<name> <x> <y> [heading <rad>] [charger]`."""
     right_of_way: bool = False
     """Whether the robots agree on their routes in the log. See routes.md."""
+    dock_distance: Annotated[float, Option(-1.2, 1.2, 'm')] = 0.0
+    """How far a robot drives from a charger's location along its heading to dock; negative for
+    backwards. With right of way, the robot holds that floor. See charging.md."""
     # A `Site`; that class needs SciPy, which robots without a site do not import.
     built: Annotated[Any, DERIVED] = None
 

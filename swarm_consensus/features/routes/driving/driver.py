@@ -134,8 +134,8 @@ class RouteDriver:
         ours = self._told is not None and held.goal == self._goal.number
         arrived, line = ours and held.phase is RoutePhase.ARRIVED, held.points
         # The runtime counts a point as reached a little early.
-        if len(held.floor) == 1 and (arrived or controller.approaches(held.floor[0])):
-            line = held.floor
+        if arrived or (len(held.floor) == 1 and controller.approaches(held.floor[0])):
+            line = line or held.floor[-1:]
         self.waiting = self.stopped or held.stopped or not (line and (held.points or arrived))
         working = self._told is None and now_ns - self._busy_ns < LINGER_NS
         unable = self.stopped or held.stopped or self.taken_over or not self.available

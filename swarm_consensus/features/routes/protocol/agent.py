@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker, nearest
-from swarm_consensus.features.routes.protocol.parking import in_the_way
+from swarm_consensus.features.routes.protocol.parking import can_claim, in_the_way
 from swarm_consensus.features.routes.protocol.phase import RoutePhase as RoutePhase
 from swarm_consensus.features.routes.protocol.plans import (
     FoundRoute,
@@ -90,6 +90,7 @@ class RouteAgent:
     :param clearance: the distance in mm between the centres of two robots.
     :param tolerance: a robot that is more metres than this from its path is somewhere else.
         It has reached a point within half of that.
+    :param docks: lines from a dock to its charger's location. A robot on one claims all of it.
     """
 
     def __init__(
@@ -102,6 +103,7 @@ class RouteAgent:
         clearance: int,
         graph: str = '',
         tolerance: float = 0.1,
+        docks: tuple[ops.Spots, ...] = (),
     ) -> None:
         self.robot, self.speed = robot, speed
         # The held points, also at rest; `path` has them only while the robot may drive.
@@ -111,6 +113,8 @@ class RouteAgent:
         self._planner, self._random = planner, random
         self._clearance, self._graph, self._tolerance = clearance, graph, tolerance * 1000
         self._now, self._changed, self._ticket = 0.0, 0.0, random.getrandbits(48)
+        # Whether the robot is at the charger that is its goal, and holds the line to its dock.
+        self._docks, self._docking, self._docked = docks, False, False
         self._view: RouteView | None = None
         self._effects: list[AgentEffect] = []
         self._pose: ops.Spot | None = None
@@ -232,7 +236,8 @@ class RouteAgent:
             if not self._rest or math.dist(self._pose, self._rest[0]) > self._tolerance:
                 self._rest = self._pose, now
             at_rest = now >= self._rest[1] + REST_S
-            if self._tracker and not self._tracker.follow(self._pose):
+            dock = self._dock(view, row, self._pose, at_rest)
+            if self._tracker and not (self._docked or self._tracker.follow(self._pose)):
                 self.leave_route()
             elif self._tracker and row and row.conflicts and len(row.points) > 1 and at_rest:
                 # The conflict may be on floor that this robot can give up.
@@ -240,9 +245,10 @@ class RouteAgent:
             if self._tracker and row:
                 floor = self._drive(view, row, self._tracker)
             elif at_rest and self._is_free(view):
-                self._claim(view, row, self._pose, self._clearance)
+                self._claim(view, row, self._pose, self._clearance, dock)
         if floor != self.floor:
-            self.floor, self.path = floor, floor if len(floor) > 1 else ()
+            self.floor = floor
+        self.path = self.floor if len(floor) > 1 and not self._docked else ()
         if now >= self._check:
             self._check = now + HEARTBEAT_S
         self.due = self._retry if now < self._retry < self._check else self._check
@@ -260,6 +266,8 @@ class RouteAgent:
         if conflicts := view.routes[self.robot].conflicts:
             passing = set(conflicts) <= set(view.manual)
             return AgentStatus(RoutePhase.WAITING if passing else RoutePhase.CONFLICT, conflicts)
+        if self._docking:
+            return AgentStatus(RoutePhase.ARRIVED if self._docked else RoutePhase.WAITING)
         if self._goal and not self._has_route():
             if not (failure := self._failure):
                 return AgentStatus(RoutePhase.PLANNING)
@@ -291,7 +299,7 @@ class RouteAgent:
         if row and proposal:
             start, self._serves, self._stop = proposal
             if start < 0:
-                self._tracker = PathTracker(row.points, self._tolerance, 0, 0)
+                self._tracker = PathTracker(row.points, self._tolerance, 0, row.held)
             elif old:
                 span = old.reached - start, old.offered - start
                 self._tracker = PathTracker(row.points, self._tolerance, *span)
@@ -324,7 +332,30 @@ class RouteAgent:
             elif not (at or row.lost):
                 self._effects.append(Propose(0, ops.LoseRobot(self.robot)))
 
-    def _claim(self, view: RouteView, row: RobotRoute | None, at: ops.Spot, clearance: int) -> None:
+    def _dock(self, view: RouteView, row: RobotRoute | None, at: ops.Spot, rest: bool) -> ops.Spots:
+        """Return the dock's line that the robot is on and may claim; end its route to do so."""
+        near = (x for x in self._docks if math.dist(at, nearest(at, x)) <= self._tolerance)
+        line, goal, tracker = next(near, ()), self._goal, self._tracker
+        free = line and can_claim(view, self.robot, line[0] + line[1], self._clearance)
+        self._docking = self._docked = False
+        if line and row and tracker and goal and math.dist([1000 * x for x in goal], line[1]) < 10:
+            # The robot reports no progress along the line, since that would release it.
+            self._docked = row.points == line and not (tracker.reached or self._proposed)
+            self._docking = self._docked or math.dist(at, line[1]) <= self._tolerance
+            self._wanted = line * (not self._docked) if self._docking else self._wanted
+            # Without a route, it also sends away the robots that queue behind it.
+            if rest and not self._docked and (free or (self._docking and len(row.points) > 1)):
+                self.leave_route()
+        return line if free else ()
+
+    def _claim(
+        self,
+        view: RouteView,
+        row: RobotRoute | None,
+        at: ops.Spot,
+        clearance: int,
+        dock: ops.Spots = (),
+    ) -> None:
         # Lanes and parking spots have no slack, so a localization error would cause a conflict.
         # A robot may use only its half of the margin; its neighbour has the other.
         roadmap = self._planner.roadmap
@@ -334,10 +365,11 @@ class RouteAgent:
         if row:
             near.append(nearest(at, row.points[row.reached : row.held + 1]))
         at = next((each for each in near if math.dist(each, at) <= slack), at)
+        at = dock[1] if dock else at
         self._ticket += 1
         horizon = round(1000 * max(HORIZON_MIN_M, HORIZON_S * self.speed))
         claim = ops.ClaimFloor(
-            self.robot, view.version, self._ticket, at, clearance, horizon, self._graph
+            self.robot, view.version, self._ticket, at, clearance, horizon, self._graph, dock[:1]
         )
         self._optional = False
         self._replace(claim, -1)
@@ -353,7 +385,7 @@ class RouteAgent:
             if not set(askers) <= set(self._askers):
                 self._retry, self._backoff = 0.0, RETRY_S
             self._askers = askers
-        if not (row.conflicts or row.lost) and self._is_free(view):
+        if not (row.conflicts or row.lost or self._docking) and self._is_free(view):
             self._consider(row, tracker)
         if periodic and row.wanted != self._wanted and self._awaited is None:
             self._effects.append(Propose(0, ops.WantFloor(self.robot, view.version, self._wanted)))

@@ -49,7 +49,7 @@ class RouteStatus(IntEnum):
 
 @value
 class ClaimFloor:
-    """Hold the floor under a robot at rest, and nothing else. It will hold `horizon` ahead."""
+    """Hold only the point `at`, or the line to it from `dock`. Routes will hold `horizon` ahead."""
 
     robot: str
     base: int
@@ -58,6 +58,7 @@ class ClaimFloor:
     clearance: int
     horizon: int = 3000
     graph: str = ''
+    dock: Annotated[tuple[Spot, ...], Bounds(length_max=1)] = ()
 
 
 @value

@@ -8,7 +8,7 @@ import math
 
 import numpy as np
 
-from swarm_consensus.features.routes.protocol.geometry import box_pairs, contacts
+from swarm_consensus.features.routes.protocol.geometry import box_pairs, closed_by, contacts
 from swarm_consensus.features.routes.protocol.operations import STEP_MAX, Spot
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 
@@ -33,6 +33,14 @@ def owners_near(
     return tuple(
         sorted({steps[each][0].robot for each in i[contacts(a[i].T, b[k].T, sizes[i])[0]]})
     )
+
+
+def can_claim(view: RouteView, robot: str, line: Segment, clearance: int) -> bool:
+    """Return whether a segment is neither closed nor held by another robot."""
+    others = [each for each in view.routes.values() if each.robot != robot]
+    held = [(r, step) for r in others for step in wanted_steps(r.points[r.reached : r.held + 1])]
+    closed = closed_by(view.closures.values(), np.array([line]), clearance)[0]
+    return not (closed or owners_near(held, [line], clearance))
 
 
 def in_the_way(view: RouteView, robot: str) -> tuple[str, ...]:

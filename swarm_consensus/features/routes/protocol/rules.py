@@ -43,7 +43,10 @@ def _by_robot(draft: RouteDraft, op: ops.RobotOperation, now: int) -> RouteOutco
         if not free:
             return RouteStatus.FULL
         slot, size = old.slot if old else min(free), (op.clearance, op.horizon, op.graph)
-        route = RobotRoute(op.robot, slot, number, op.tag, (op.at,), (now,), *size, now)
+        points, times = (*op.dock, op.at), (now,) * (len(op.dock) + 1)
+        route = RobotRoute(
+            op.robot, slot, number, op.tag, points, times, *size, now, 0, len(op.dock)
+        )
     elif old is None or (old.unconfirmed and isinstance(op, ops.YieldFloor)):
         return RouteStatus.UNKNOWN
     elif isinstance(op, ops.WantFloor):

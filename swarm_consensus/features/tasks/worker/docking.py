@@ -30,9 +30,10 @@ class WorkDock:
         self._clients = WorkClients(node, self._works.values(), group)
         margin_m = max(values['site_margin'], MARGIN_MIN_M)
         self._leeway_m = margin_m / 2 if values['site_right_of_way'] else math.inf
+        self._dock_m = values['site_dock_distance']
         self._call: WorkCall | None = None
         self._here: tuple[float, float] | None = None
-        self._centre, self._limit_m, self._fault = (0.0, 0.0), math.inf, ''
+        self._line, self._limit_m, self._fault = [(0.0, 0.0)], math.inf, ''
 
     def dock(self, charger: Location, told: Told) -> Callable[[], object]:
         return self._begin(DOCK, charger, told)
@@ -58,14 +59,14 @@ class WorkDock:
         self._clients.destroy()
 
     def _distance_m(self) -> float:
-        return math.inf if self._here is None else math.dist(self._here, self._centre)
+        return math.inf if self._here is None else min(math.dist(self._here, x) for x in self._line)
 
     def _begin(self, name: str, charger: Location, told: Told) -> Callable[[], object]:
         work, call = self._works.get(name), None
         if work is None:
             told(CallEnd.SUCCEEDED, '')
             return lambda: None
-        self._centre, self._fault = charger.point, ''
+        self._line, self._fault = [charger.ahead(self._dock_m * n / 20) for n in range(21)], ''
         self._limit_m = max(self._leeway_m, self._distance_m() + NOISE_M if self._here else 0.0)
 
         def ended(end: CallEnd, reason: str) -> None:

@@ -50,8 +50,8 @@ AREA = ops.CloseFloor(ops.FloorClosure('door', (6800, 3000), (7200, 5000), True)
 class Floor:
     """Three robots. Each moving robot must be on what the newest replica holds for it."""
 
-    def __init__(self, change=lambda config: config):
-        robots = settings_of(parse_swarm(f'{{swarm: a, robots: 3, site: {SITE}}}', 'a'))
+    def __init__(self, change=lambda config: config, site=SITE):
+        robots = settings_of(parse_swarm(f'{{swarm: a, robots: 3, site: {site}}}', 'a'))
         self.swarm = InProcessSwarm([replace(x, config=change(x.config)) for x in robots])
         self.world, self.site = self.swarm.world, robots[0].config.of(SiteSettings).site
         self.fleet = KinematicFleet(self.swarm, self.site.roadmap, STARTS, noise_m=0.03)
@@ -113,6 +113,17 @@ class Floor:
 
     def settle(self):
         self.run(60, lambda: all(self.held(x).phase is RoutePhase.PARKED for x in ROBOTS))
+
+
+@pytest.mark.parametrize(('distance', 'dock_x'), [(0.7, 1.3), (-0.7, 2.7)])
+def test_drive_to_a_charger_ends_at_its_location_with_the_floor_to_the_dock(distance, dock_x):
+    charger = '{c: {at: [2, 4], heading: 180 deg, charger: true}}'
+    floor = Floor(site=f'{SITE[:-1]}, dock_distance: {distance}, locations: {charger}}}')
+    floor.send(A, goals={A: (2.0, 4.0)})
+    floor.arrive(A)
+    assert floor.held(A).floor == ((dock_x, 4.0), (2.0, 4.0)) and not floor.held(A).points
+    assert floor.x(A) == pytest.approx(2.0, abs=0.2)
+    floor.settle()
 
 
 def test_robots_cross_during_a_leader_change_and_an_idle_fleet_writes_nothing():

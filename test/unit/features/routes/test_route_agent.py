@@ -1,6 +1,6 @@
 """The agent with the real table and planner, on a modelled log."""
 
-from functools import cache
+from functools import cache, partial
 import math
 
 import numpy as np
@@ -9,7 +9,7 @@ from swarm_testing.route_world import LogModel, RouteWorld
 
 from swarm_consensus.features.routes.protocol import agent as agent_module
 from swarm_consensus.features.routes.protocol import operations as ops
-from swarm_consensus.features.routes.protocol.agent import Propose, RoutePhase
+from swarm_consensus.features.routes.protocol.agent import Propose, RouteAgent, RoutePhase
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid
@@ -60,6 +60,74 @@ def run_until(world, condition, seconds=120):
     while not condition():
         assert world.now < end, [each.agent.status for each in world.robots]
         world.run(world.now + 0.05)
+
+
+CHARGER, DOCK = cell(4, 6), cell(4, 7)
+LINE = tuple((round(x * 1000), round(y * 1000)) for x, y in (DOCK, CHARGER))
+
+
+def docking_fleet(*starts):
+    world = fleet(*starts, goals=[CHARGER], agent_class=partial(RouteAgent, docks=(LINE,)))
+    world.send(0, CHARGER, work=1000)
+    return world
+
+
+def holds_dock(world):
+    held, agent = row(world), world.robots[0].agent
+    return held.points[held.reached : held.held + 1][:2] == LINE and DOCK in agent.floor
+
+
+@pytest.mark.parametrize('event', ['none', 'restart', 'restart without a goal', 'lost'])
+def test_robot_holds_the_line_to_its_dock_until_it_has_left_it(event):
+    world = docking_fleet(WEST, EAST)
+    run_until(world, lambda: phase(world) == RoutePhase.ARRIVED)
+    assert holds_dock(world) and not world.robots[0].agent.path
+    world.carry(0, DOCK)
+    # This goal is clear of the charger's location, but not of the dock.
+    world.send(1, (DOCK[0] + 0.5, DOCK[1]))
+    world.stall(0, 40)
+    if event == 'restart without a goal':
+        world.send(0, None)
+    if event == 'lost':
+        world.partition(0, 15)
+    elif event != 'none':
+        world.restart(0)
+    world.run(world.now + 35)
+    assert holds_dock(world) and not world.robots[1].done
+    assert (phase(world) == RoutePhase.ARRIVED) == (event != 'restart without a goal')
+    world.send(0, DEAD_END)
+    run_until(world, lambda: world.robots[0].done and world.robots[1].done)
+
+
+@pytest.mark.parametrize('obstacle', ['robot', 'closure'])
+def test_robot_does_not_arrive_until_the_line_to_its_dock_is_free(obstacle):
+    beside = DOCK[0] + 0.5, DOCK[1]
+    world = docking_fleet(WEST, beside if obstacle == 'robot' else EAST)
+    world.stall(1, 40)
+    if obstacle == 'closure':
+        world.submit(ops.CloseFloor(ops.FloorClosure('spill', LINE[0], LINE[0], True), 40_000))
+    world.run(35)
+    assert math.dist(world.robots[0].at, CHARGER) < 0.1
+    assert phase(world) == RoutePhase.WAITING and not holds_dock(world)
+    assert not row(world).conflicts
+    world.submit(ops.ReopenFloor('spill'))
+    world.send(1, DEAD_END)
+    run_until(world, lambda: phase(world) == RoutePhase.ARRIVED)
+    assert holds_dock(world)
+
+
+def test_robot_that_starts_at_a_charger_drives_away():
+    world = docking_fleet(CHARGER)
+    world.send(0, EAST)
+    run_until(world, lambda: world.robots[0].done)
+
+
+def test_robot_that_queues_beside_the_dock_makes_way():
+    world = docking_fleet(cell(4, 5), (DOCK[0] + 0.5, DOCK[1]))
+    world.stall(1, 10)
+    run_until(world, lambda: math.dist(world.robots[0].at, CHARGER) < 0.1)
+    world.send(1, CHARGER)
+    run_until(world, lambda: phase(world) == RoutePhase.ARRIVED)
 
 
 def test_progress_does_not_skip_a_path_that_doubles_back():

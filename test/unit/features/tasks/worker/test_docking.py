@@ -22,7 +22,8 @@ GRIP = 'grip=service:grip:std_srvs/srv/Trigger'
 
 
 def values(**given):
-    return {**asdict(NavWorkerSettings()), 'site_margin': 0.5, 'site_right_of_way': True, **given}
+    site = {'site_margin': 0.5, 'site_right_of_way': True, 'site_dock_distance': 0.0}
+    return {**asdict(NavWorkerSettings()), **site, **given}
 
 
 def at(x_m):
@@ -85,9 +86,11 @@ def test_docking_is_cancelled_off_the_held_floor(rig_of, pose, reason):
     assert rig.end(rig.dock.dock) == (CallEnd.SUCCEEDED, '')
 
 
-@pytest.mark.parametrize(('right_of_way', 'x_m'), [(True, 2.2), (False, 3.0)])
-def test_docking_may_use_its_leeway_and_can_be_cancelled(rig_of, right_of_way, x_m):
-    rig = rig_of(docking='nav2', site_right_of_way=right_of_way)
+@pytest.mark.parametrize(
+    ('right_of_way', 'dock_m', 'x_m'), [(True, 0.0, 2.2), (True, 0.7, 2.9), (False, 0.0, 3.0)]
+)
+def test_docking_may_use_its_leeway_and_can_be_cancelled(rig_of, right_of_way, dock_m, x_m):
+    rig = rig_of(docking='nav2', site_right_of_way=right_of_way, site_dock_distance=dock_m)
     rig.server.hangs = True
     cancel = rig.begin(rig.dock.dock)
     rig.probe.wait_for(lambda: rig.server.goals)
