@@ -12,8 +12,10 @@ from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.routes.listing import ClosedArea, RouteState
+from swarm_consensus.features.tasks.protocol.execution.charger_board import HOLDERS
 
 if TYPE_CHECKING:
+    from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods
     from swarm_consensus.features.routes.client import AsyncioRouteMethods
 
 GROUP = 'operate'
@@ -85,10 +87,12 @@ def run(arguments: argparse.Namespace) -> int:
     if problem := _misuse(arguments):
         print(problem, file=sys.stderr)
         return 2
-    return ask(arguments, lambda client: _ask(arguments, client.routes))
+    return ask(arguments, lambda client: _ask(arguments, client.routes, client))
 
 
-async def _ask(arguments: argparse.Namespace, routes: AsyncioRouteMethods) -> int:
+async def _ask(
+    arguments: argparse.Namespace, routes: AsyncioRouteMethods, keys: AsyncioKeyValueMethods
+) -> int:
     name, timeout = arguments.name, arguments.timeout
     if arguments.action == 'list':
         found = await routes.list(timeout=timeout)
@@ -114,7 +118,22 @@ async def _ask(arguments: argparse.Namespace, routes: AsyncioRouteMethods) -> in
     else:
         change = routes.reopen if arguments.action == 'reopen' else routes.clear
         outcome = await change(name, timeout=timeout)
+        if outcome.done and arguments.action == 'clear':
+            return await _free_chargers(keys, name, timeout)
     return _exit_code(outcome.status, outcome.reason)
+
+
+async def _free_chargers(keys: AsyncioKeyValueMethods, robot: str, timeout: float) -> int:
+    found = await keys.range(HOLDERS, timeout=timeout)
+    status, reason = found.status, found.reason
+    for item in (each for each in found.items if each.value == robot.encode()):
+        change = await keys.delete(item.key, expected_index=item.modified_index, timeout=timeout)
+        if change.done:
+            print(escaped(f'Freed {item.key.removeprefix(HOLDERS)}.'))
+        else:
+            status, reason = change.status, change.reason
+    hint = f'the floor is free, but a charger may not be (`swarm kv list {HOLDERS}`)'
+    return _exit_code(status, f'{hint}: {reason}')
 
 
 def _exit_code(status: Status, reason: str) -> int:

@@ -65,19 +65,25 @@ def test_operator_closes_reopens_and_clears(processes, tmp_path, repository, mon
         assert 'position unknown; all robots wait' in swarm('routes', *ROBOT)[1]
         assert 'position is unknown' in swarm('routes', 'auto', 'robot_1', *ROBOT)[2]
 
+        for charger, holder in (('a', 'robot_1'), ('b', 'robot_10'), ('c', 'robot_1')):
+            assert swarm('kv', 'put', f'charging/chargers/{charger}', holder, *ROBOT)[0] == 0
+        assert swarm('routes', 'clear', 'robot_10', '--yes', *ROBOT)[0] == 1
         assert '--yes' in swarm('routes', 'clear', 'robot_1', *ROBOT)[2]
         monkeypatch.setattr(sys.stdin, 'isatty', lambda: True)
         for answer, code in (('no\n', 2), ('yes\n', 0)):
             monkeypatch.setattr(sys.stdin, 'readline', lambda answer=answer: answer)
             assert swarm('routes', 'clear', 'robot_1', *ROBOT)[0] == code
         assert swarm('routes', *ROBOT)[1] == 'No robot holds floor.\n'
+        [kept] = swarm('kv', 'list', 'charging/', *ROBOT)[1].splitlines()
+        assert 'chargers/b' in kept
         # Audit records are written in the background.
         records, deadline = [], time.monotonic() + WAIT_S
         while all('station' in each for each in records) and time.monotonic() < deadline:
             code, out, errors = swarm('log', 'read', 'audit', '--json', *ROBOT)
             assert code == 0, errors
             records = [json.loads(line)['value'] for line in out.splitlines()]
-        [record] = [each for each in records if each.get('rights') == ['clear_robot']]
+        clears = [each for each in records if each.get('rights') == ['clear_robot']]
+        [record] = [each for each in clears if 'robot_10' not in each['arguments'].values()]
         assert (record['station'], record['arguments']) == (OPERATOR, {'robot': 'robot_1'})
         [own] = [each for each in records if 'station' not in each]
         assert (own['arguments'], own['outcome']) == ({'robot': 'robot_1'}, {'status': 'decided'})
