@@ -55,6 +55,7 @@ MODULES = {
     'site': 'bench.features.site.site',
     'routes': 'bench.features.routes.routes',
     'door': 'bench.features.routes.door',
+    'charging': 'bench.features.tasks.charging',
 }
 OUTPUT = Path('build/bench.json')
 BUSY_SHARE = 0.5

@@ -1,0 +1,120 @@
+"""Shifts of eight hours in the fast world, with a kill or a split every 20 minutes."""
+
+from __future__ import annotations
+
+from collections import Counter, deque
+from collections.abc import Iterator
+from concurrent.futures import ProcessPoolExecutor
+from dataclasses import dataclass
+from datetime import UTC, datetime
+from functools import partial
+from itertools import cycle, islice
+from pathlib import Path
+import sys
+import time
+from typing import Any
+
+import msgspec
+
+from bench.rows import row
+from swarm_consensus.core.base.garbage import tamed_garbage_collector
+from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.examples.demo.shift.run import (
+    EARLY_S,
+    ShiftFault,
+    ShiftResult,
+    UnattendedShift,
+)
+from swarm_consensus.features.schedules.protocol.table import ScheduleTable
+from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
+from swarm_consensus.simulation.in_process import START_S
+from swarm_consensus.simulation.node.parameters import SimulationSettings
+
+FILE = Path(__file__).parents[3] / 'worlds/shift/swarm.yaml'
+FAULT_EVERY_S = 1200
+FAULTS = ShiftFault.LEADER, ShiftFault.SPLIT, ShiftFault.KILL, ShiftFault.SPLIT
+
+
+@dataclass
+class Shift:
+    """
+    One measured shift.
+
+    :param bound: the tasks for which the energy suffices.
+    :param wrong: the occurrences that a robot lacks, or should not have.
+    :param sizes: for each hour, the most items that a robot has in each attribute.
+    """
+
+    result: ShiftResult
+    bound: float
+    wrong: set[str]
+    sizes: list[Counter[str]]
+    factor: float
+
+
+def sizes(*roots: object) -> Counter[str]:
+    """Count the items in the containers of the product's objects, by class and attribute."""
+    found: Counter[str] = Counter()
+    seen: set[int] = set()
+    work: list[tuple[str, Any]] = [('', each) for each in roots]
+    while work:
+        name, item = work.pop()
+        if id(item) in seen:
+            continue
+        seen.add(id(item))
+        if isinstance(item, dict | list | set | frozenset | tuple | deque):
+            found[name] += len(item)
+            work += [(name, x) for x in (item.values() if isinstance(item, dict) else item)]
+        elif isinstance(item, bytes | bytearray):
+            found[name] += len(item)
+        elif type(item).__module__.startswith(('swarm_consensus.core', 'swarm_consensus.feat')):
+            slots = [x for base in type(item).__mro__ for x in getattr(base, '__slots__', ())]
+            # A value belongs to the attribute that holds it.
+            frozen = isinstance(item, msgspec.Struct)
+            for key in (*slots, *getattr(item, '__dict__', ())):
+                owner = name if frozen else f'{type(item).__name__}.{key}'
+                work.append((owner, getattr(item, key, None)))
+    return found
+
+
+def _wrong_occurrences(shift: UnattendedShift, seconds: float) -> Iterator[str]:
+    for runtime in filter(None, map(shift.swarm.world.runtime, shift.swarm.robots)):
+        begun = {each.mission for each in runtime.state.missions.rows()}
+        expected = set()
+        for name, each in runtime.state.of(ScheduleTable).rows.items():
+            times = range(START_S, int(START_S - EARLY_S + seconds), each.spec.every_ms // 1000)
+            expected |= {f'{name}@{datetime.fromtimestamp(x, UTC):%FT%TZ}' for x in times}
+            if each.started != len(times):
+                yield f'{name} began {each.started} times, not {len(times)}'
+        yield from begun ^ expected
+
+
+def measure(seed: int, hours: int) -> Shift:
+    """Run one shift. A robot dies in the middle of it."""
+    file = load_swarm(FILE)
+    file = file.with_sections(simulation={**file.simulation, 'seed': seed})
+    seconds, begun = 3600 * hours, time.process_time()
+    # Half of the faults come just before an occurrence.
+    times = [x + EARLY_S - 1 - 150 * (x % 2400 > 0) for x in range(0, seconds, FAULT_EVERY_S)][1:]
+    faults = [*zip(times, islice(cycle(FAULTS), seed, None), strict=False)]
+    shift = UnattendedShift(file, [*faults, (seconds / 2 + 500, ShiftFault.DEATH)])
+    world, hourly = shift.swarm.world, []
+    with tamed_garbage_collector():
+        for _ in range(hours):
+            shift.swarm.run(3600)
+            most: Counter[str] = Counter()
+            for name, robot in shift.fleet.robots.items():
+                if world.up(name):
+                    most |= sizes(world.runtime(name), robot.worker, robot.routes)
+            hourly.append(most)
+            print(f'seed {seed}: {shift.result()}', file=sys.stderr, flush=True)
+    result, simulation = shift.result(), SimulationSettings.from_values(file.simulation)
+    chargers, robots = len(shift.fleet.chargers), len(file.robots)
+    reserve = NavWorkerSettings.from_values(file.robots[0].worker or {}).battery_reserve
+    # In full batteries: all chargers always work, and every robot ends on its reserve.
+    energy = chargers * seconds / simulation.battery_charge_time
+    energy += robots * (simulation.battery_start - reserve)
+    energy -= (robots - chargers) * seconds / simulation.battery_idle_time
+    bound = energy * simulation.battery_range / (shift.task_m / result.done)
+    wrong = set(_wrong_occurrences(shift, seconds))
+    return Shift(result, bound, wrong, hourly, seconds / (time.process_time() - begun))
