@@ -70,7 +70,8 @@ class WhileRunning(unittest.TestCase):
         while time.monotonic() < end:
             rclpy.spin_once(node, timeout_sec=0.1)
             leaders = {status.leader for status in heard.values()}
-            if len(heard) == 3 and len(leaders) == 1 and '' not in leaders:
+            quorum = all(status.has_quorum for status in heard.values())
+            if len(heard) == 3 and len(leaders) == 1 and '' not in leaders and quorum:
                 break
         node.destroy_node()
         rclpy.shutdown()

@@ -73,7 +73,7 @@ def test_permanently_dead_voter_is_replaced_by_a_learner(swarm, probe):
     swarm.kill([victim])
     rest = [robot for robot in swarm.names if robot != victim]
     probe.wait_for(lambda: all('robot_4' in voters(probe, r) for r in rest))
-    assert all(victim not in voters(probe, robot) for robot in rest)
+    probe.wait_for(lambda: all(victim not in voters(probe, robot) for robot in rest))
     swarm.start(victim)
     probe.wait_for(lambda: victim in probe.statuses[victim].learners)
     # The restarted robot may not have discovered this client yet; one response proves that it has.

@@ -164,6 +164,8 @@ def test_task_handler_in_a_ros_node_awaits_futures_and_can_be_cancelled(
         turn(lambda: 'endless' in begun)
         turn(client.tasks.cancel('endless', 'enough', timeout=WAIT_S).done)
         assert until('endless', TaskStatus.CANCELLED).reason == 'enough'
+        # The order to stop may arrive after the response.
+        turn(lambda: ends)
         assert ends == ['endless']
         serving.cancel()
         turn(serving.done)

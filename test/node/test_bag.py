@@ -82,6 +82,7 @@ def test_recording_contains_decisions_beliefs_statuses_and_frames(processes, tmp
         probe.wait_for(lambda: len(probe.statuses) == 3)
         probe.wait_for(lambda: is_recorded('/{}/decision', b'dock'))
         probe.wait_for(lambda: is_recorded('/{}/swarm_status'))
+        probe.wait_for(lambda: is_recorded('/swarm_markers', b'3 of 3 robots heard'))
     assert recorder.interrupt() == 0
     assert 'messages on' in recorder.output
     found = read(path)

@@ -395,6 +395,8 @@ def test_a_watch_outlives_the_restart_of_its_robot(own_swarm: SwarmProcesses) ->
         own_swarm.kill('robot_1')
         own_swarm.start(['robot_1'])
         own_swarm.wait_for_quorum(['robot_1'])
+        # A response to this new action client shows that the robot has matched the watches too.
+        assert (await client.decide('a')).answered
         assert (await client.propose('b', '2', timeout=WAIT_S)).answered
         # The robot has republished its log, but the watches deliver only new decisions.
         assert (await anext(watch)).choice == '2'

@@ -33,6 +33,8 @@ subjects:
 @pytest.fixture(scope='module')
 def swarm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SwarmProcesses]:
     with shared_swarm(tmp_path_factory.mktemp('swarm'), YAML) as robots:
+        # Transactions are refused until then.
+        robots.consensus('robot_1').wait_for_output('all robots support format')
         yield robots
 
 

@@ -9,6 +9,7 @@ import sys
 from swarm_testing.commands import swarm
 from swarm_testing.manual import examples
 from swarm_testing.patience import WAIT_S
+from swarm_testing.patient import PATIENT, with_support
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
@@ -55,6 +56,7 @@ def test_example_of_the_readme_runs_as_printed(processes, repository, tmp_path):
     (tmp_path / 'swarm.yaml').write_text(examples(readme, 'yaml')[0])
     up = [sys.executable, '-m', 'swarm_consensus.cli.main', 'up', str(tmp_path / 'swarm.yaml')]
     processes.start(up, 'swarm up').wait_for_output('ready after')
-    program = [sys.executable, '-c', examples(readme, 'python')[0]]
-    printed = subprocess.check_output(program, env=processes.environment, timeout=WAIT_S)
+    (program := tmp_path / 'example.py').write_text(examples(readme, 'python')[0])
+    environment = with_support(processes.environment)
+    printed = subprocess.check_output([*PATIENT, program], env=environment, timeout=WAIT_S)
     assert printed == b'DECIDED stop\n'

@@ -12,6 +12,7 @@ import numpy as np
 from std_msgs.msg import String
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
+from swarm_testing.patient import PATIENT, with_support
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.small_network import first_parameters, write_onnx
 from swarm_testing.swarm_processes import SwarmProcesses
@@ -45,8 +46,9 @@ def test_example_behaviours_react_to_a_decision_and_only_one_claims_it(
         robots = swarm.robots[:2]
         said = {robot: probe.collect(String, f'/{robot}/behaviour') for robot in robots}
         for robot in robots:
-            command = [sys.executable, '-m', 'swarm_consensus.examples.behaviour_node']
-            processes.start([*command, '--ros-args', '-r', f'__ns:=/{robot}'], f'{robot}/behaviour')
+            command = [*PATIENT, 'swarm_consensus.examples.behaviour_node']
+            command += ['--ros-args', '-r', f'__ns:=/{robot}']
+            processes.start(command, f'{robot}/behaviour', with_support(processes.environment))
 
         def both_watch() -> bool:
             return all(
@@ -90,9 +92,10 @@ def test_example_client_proposes_and_prints_decisions(
     swarm.start()
     swarm.wait_for_quorum()
     watcher = [sys.executable, '-m', 'swarm_consensus.examples.asyncio_watcher']
-    first = processes.start([*watcher, 'robot_1', '--goal', 'charger'], 'first')
+    patient, environment = [*PATIENT, watcher[-1]], with_support(processes.environment)
+    first = processes.start([*patient, 'robot_1', '--goal', 'charger'], 'first', environment)
     first.wait_for_output('goal: charger (DECIDED)')
-    second = processes.start([*watcher, 'robot_2', '--goal', 'exit'], 'second')
+    second = processes.start([*patient, 'robot_2', '--goal', 'exit'], 'second', environment)
     second.wait_for_output('goal: charger (REFUSED)')
     asyncio.run(propose('left'))
     for watching in (first, second):

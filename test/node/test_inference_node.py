@@ -311,23 +311,30 @@ def test_inference_rate_is_limited_by_the_byte_budget(processes, probe, model):
         made = [stamp.sec + 1e-9 * stamp.nanosec + latency for stamp, latency in stamps]
         return sum(moment > begun for moment in made) / took
 
+    def renew_until_reported(limit: FlowControl) -> None:
+        # A limit that is sent once may expire between two diagnostics.
+        def reported() -> bool:
+            flow.publish(limit)
+            said = counters(sensor.diagnostics).get('rate_max_of_budget_hz')
+            return said == f'{limit.belief_rate_max:g}'
+
+        probe.wait_for(reported)
+
     # Even on a loaded machine, the rate exceeds the budget that is set below.
     probe.wait_for(lambda: rate(1.0) > 4.0)
     # A limit for another robot and a NaN limit are both ignored.
     flow.publish(FlowControl(robot='robot_2', belief_rate_max=1.0))
     flow.publish(FlowControl(robot='robot_1', belief_rate_max=math.nan))
     limit = FlowControl(robot='robot_1', belief_rate_max=2.0)
-    flow.publish(limit)
-    said = sensor.wait_for_counter('rate_max_of_budget_hz', 2)
-    assert said['rate_max_hz'] == '20'
+    renew_until_reported(limit)
+    assert counters(sensor.diagnostics)['rate_max_hz'] == '20'
     assert rate(3.0, renewed=limit) <= 2.5
     # A limit above the node's own `rate_max` has no effect.
     flow.publish(FlowControl(robot='robot_1', belief_rate_max=50.0))
     probe.wait_for(lambda: rate(1.0) > 4.0)
     assert rate(1.5) <= 22.0
     # A limit that is not renewed expires.
-    flow.publish(FlowControl(robot='robot_1', belief_rate_max=0.2))
-    probe.wait_for(lambda: counters(sensor.diagnostics)['rate_max_of_budget_hz'] == '0.2')
+    renew_until_reported(FlowControl(robot='robot_1', belief_rate_max=0.2))
     probe.wait_for(lambda: rate(1.0) > 4.0)
 
 

@@ -25,7 +25,7 @@ ACTIVE = 'now active'
 
 # A node with one parameter of each kind; `fail` selects how it fails.
 SAMPLE = """
-import sys, time
+import os, signal, sys, time
 from std_msgs.msg import String
 from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.ros.executor import run
@@ -39,7 +39,7 @@ PARAMETERS = (
     Parameter('count', 3, 'Some number.', minimum=1, maximum=9, tunable=True),
     Parameter('words', [], 'Some words.', element=str),
     Parameter('weights', [1.0, 2.0], 'Some weights.', minimum=0.0, tunable=True),
-    Parameter('slow', 0.0, 'How long to take to be made.', 's'),
+    Parameter('interrupted', False, 'Whether to get SIGINT in the constructor.'),
 )
 
 
@@ -50,8 +50,9 @@ class Sample(ManagedNode):
         values = self.settings.declare(PARAMETERS)
         self.settings.warn_of_unknown()
         print('values', {k: values[k] for k in ('fraction', 'count', 'words', 'weights')})
-        print('making')
-        time.sleep(values['slow'])
+        if values['interrupted']:
+            os.kill(os.getpid(), signal.SIGINT)
+            time.sleep(1.0)
 
     def check(self, after):
         return 'count times fraction is too much' if after['count'] * after['fraction'] > 4 else ''
@@ -137,9 +138,8 @@ def test_repeated_shutdown_signals_still_exit_cleanly(start):
 
 
 def test_signal_during_node_construction_exits_cleanly(start):
-    node = start(slow=1.0)
-    node.wait_for_output('making')
-    assert node.interrupt() == 0
+    node = start(interrupted=True)
+    assert node.wait() == 0
     assert ACTIVE not in node.output
     assert 'Traceback' not in node.output
 

@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 from array import array
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 import io
 from itertools import combinations
 import math
+import threading
 from typing import Any
 
 from geometry_msgs.msg import PoseStamped, PoseWithCovarianceStamped
@@ -83,11 +87,34 @@ def crowd() -> ObjectMap:
     return message
 
 
+@contextmanager
+def publishing(repeated: list[tuple[Any, Any]]) -> Iterator[None]:
+    """Repeat messages in a thread; positions would expire while the test waits for the browser."""
+    done = threading.Event()
+
+    def repeat() -> None:
+        while not done.wait(0.2):
+            for publisher, message in repeated:
+                publisher.publish(message)
+
+    with ThreadPoolExecutor(1) as pool:
+        running = pool.submit(repeat)
+        try:
+            yield
+        finally:
+            done.set()
+            running.result()
+
+
 def test_map_page_shows_floor_plan_robots_and_objects_at_their_positions(
     swarm, processes, tmp_path
 ):
     served = Served(processes, tmp_path / 'token')
-    with NodeProbe('/') as probe, console_page(served.url, 'map', served.token) as page:
+    with (
+        NodeProbe('/') as probe,
+        console_page(served.url, 'map', served.token) as page,
+        ExitStack() as stack,
+    ):
         probe.publisher(OccupancyGrid, 'map', latched_qos(1)).publish(grid())
         for robot in swarm.names:
             probe.publisher(ObjectMap, f'{robot}/object_map', latched_qos(1)).publish(crowd())
@@ -103,7 +130,7 @@ def test_map_page_shows_floor_plan_robots_and_objects_at_their_positions(
                 'robot_3/pose': located(PoseWithCovarianceStamped, EVIL, 5.0, 5.0),
             }.items()
         ]
-        probe.node.create_timer(0.2, lambda: [each.publish(message) for each, message in repeated])
+        stack.enter_context(publishing(repeated))
         canvas = page.locator('.map-canvas')
 
         def shows(selector: str, *texts: str) -> None:

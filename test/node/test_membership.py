@@ -140,7 +140,8 @@ def guest_takes_part(processes, parameters):
         assert all(d.choice == 'wet' and d.voters == [GUEST] for d in decisions.values())
         # At other levels, the guest can neither vote nor propose.
         probe.believe(GUEST, 'dog', 'animal/1')
-        answer = probe.proposed(probe.propose(GUEST, 'goal', 'mine'))
+        # The guest may not have matched this client yet.
+        answer = probe.insist(lambda: probe.propose(GUEST, 'goal', 'mine')).decision
         assert 'guest' in answer.reason
         for robot in robots.names:
             probe.believe(robot, 'cat', 'animal/1')

@@ -8,6 +8,7 @@ import sys
 
 import pytest
 from swarm_testing.node_probe import NodeProbe
+from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.swarm_processes import SwarmProcesses
 
@@ -42,6 +43,8 @@ def swarm(processes: ProcessGroup, tmp_path: Path) -> SwarmProcesses:
 
 
 def member(processes: ProcessGroup, *arguments: str) -> Process:
+    if arguments[0] == 'propose' and '--timeout' not in arguments:
+        arguments += ('--timeout', str(WAIT_S))
     return processes.start([sys.executable, '-c', RUN, *arguments], f'dds_member {arguments[0]}')
 
 
@@ -96,7 +99,7 @@ def test_raw_dds_member_times_out_on_a_missing_robot(processes: ProcessGroup) ->
 def test_raw_dds_member_receives_beliefs_and_decisions_of_all_robots(
     swarm: SwarmProcesses, processes: ProcessGroup
 ) -> None:
-    watching = member(processes, 'watch', '--seconds', '240')
+    watching = member(processes, 'watch', '--seconds', str(4 * WAIT_S))
     with NodeProbe('/') as probe:
         publishers = {robot: probe.publisher(Belief, f'/{robot}/belief') for robot in swarm.robots}
 
@@ -123,7 +126,7 @@ def test_late_raw_dds_member_receives_past_decisions(
     swarm: SwarmProcesses, processes: ProcessGroup
 ) -> None:
     assert member(processes, 'propose', '/robot_1', 'early', 'yes').wait() == 0
-    watching = member(processes, 'watch', '--seconds', '60')
+    watching = member(processes, 'watch', '--seconds', str(4 * WAIT_S))
     for robot in swarm.robots:
         watching.wait_for_output(f'/{robot} decided early: yes')
     # Killing one robot does not affect the watcher, which still sees the others' decisions.

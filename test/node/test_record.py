@@ -100,15 +100,23 @@ def test_replay_of_a_mission_with_a_worker_kill_does_not_rerun_activities(
     swarm = MissionRobots(processes, 3, {**code, 'record': str(folder), 'voters_max': 3})
     swarm.start_all()
 
+    def allow_steps(count: int) -> None:
+        for number in range(count):
+            (target / f'seen {number}').touch()
+
     async def work(asked: str) -> str:
         async with SwarmClient.connect(asked) as client:
-            await begun(client, 'm', 'ten_steps', {'folder': str(target), 'takes': 0.1})
+            # The mission waits in its fourth step, so that it cannot end before the kill.
+            allow_steps(3)
+            goal = {'folder': str(target), 'takes': 0.1, 'paced': True}
+            await begun(client, 'm', 'ten_steps', goal)
             async with asyncio.timeout(WAIT_S):
                 while len(list(target.glob('effect *'))) < 3:
                     await asyncio.sleep(0.05)
-            (mission,) = (await client.mission('m')).missions
-            worker = mission.worker
+                while not (worker := (await client.mission('m')).missions[0].worker):
+                    await asyncio.sleep(0.05)
         swarm.kill([worker])
+        allow_steps(10)
         (rest,) = [robot for robot in swarm.names if robot not in (worker, asked)][:1]
         async with SwarmClient.connect(rest if worker == asked else asked) as client:
             assert (await ended(client, 'm')).missions[0].status.name == 'COMPLETED'
@@ -128,7 +136,7 @@ def test_replay_of_a_mission_with_a_worker_kill_does_not_rerun_activities(
     assert (target / 'runs').read_text() == runs
     assert sorted(path.name for path in target.iterdir()) == effects
     # Each lease that expires on busy cores repeats a step.
-    assert len(effects) == 11 and len(runs.splitlines()) >= 10
+    assert len(list(target.glob('effect *'))) == 10 and len(runs.splitlines()) >= 10
 
 
 @pytest.mark.parametrize(

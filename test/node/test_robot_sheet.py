@@ -102,8 +102,12 @@ def test_the_sheet_shows_a_robot_and_subscribes_to_its_camera_only_while_open(pr
         page.fill('#token', served.token)
         page.press('#token', 'Enter')
         shows('battery low', '10 %', 'Taken', 'With boxes', f'wheel {EVIL}')
-        on_box, elsewhere = sheet.locator('canvas').evaluate(COLOURED)
-        assert on_box > 30 > elsewhere
+
+        def has_box() -> bool:
+            on_box, elsewhere = sheet.locator('canvas').evaluate(COLOURED)
+            return on_box > 30 > elsewhere
+
+        probe.wait_for(has_box)
         assert sheet.locator('img').count() == 0
         keep_screenshot(page, 'robot')
         assert_accessible(page)

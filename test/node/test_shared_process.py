@@ -17,6 +17,7 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import mean_colour_model
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
+from swarm_testing.swarm_probe import LATCHED
 
 from swarm_consensus.core.processes.node_commands import node_commands
 from swarm_consensus.core.processes.supervision import Patience, ProcessEvent, Respawn
@@ -66,7 +67,8 @@ class Camera(NodeProbe):
     def __init__(self) -> None:
         super().__init__('/a')
         self._images = self.publisher(Image, 'eye')
-        self._decisions = self.collect(Decision, 'answer')
+        # A restarted robot may decide before it has matched this subscription.
+        self._decisions = self.collect(Decision, 'answer', LATCHED)
 
     def show(self, name: str) -> None:
         image = Image(width=2, height=2, step=6, encoding='rgb8', data=[255, 0, 0] * 4)

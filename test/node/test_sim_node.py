@@ -39,6 +39,12 @@ def start(processes: ProcessGroup, **parameters: Any) -> Process:
     return start_world(processes, values)
 
 
+def wait_until_matched(probe: NodeProbe, *clients: ActionClient) -> None:
+    """Wait until both sides have matched; a response to a newer client confirms the older ones."""
+    probe.wait_for(lambda: all(each.server_is_ready() for each in clients))
+    probe.state('/sim_node')
+
+
 def test_sim_node_offers_gazebo_bridge_topics_and_simulates_motion_and_cameras(
     processes: ProcessGroup, repository: Path
 ) -> None:
@@ -62,13 +68,14 @@ def test_sim_node_offers_gazebo_bridge_topics_and_simulates_motion_and_cameras(
         ahead = scans[-1].ranges[180]
         command = Twist()
         # Drive slowly, so that the robot stays clear of the wall even if this process stalls.
-        command.linear.x = 0.2
-        drive.publish(command)
-        probe.wait_for(lambda: odometry[-1].pose.pose.position.x > 0.5)
+        command.linear.x = 0.1
+        # The world may not have matched this publisher yet.
+        probe.wait_for(lambda: drive.publish(command) or odometry[-1].pose.pose.position.x > 0.5)
         probe.wait_for(lambda: scans[-1].ranges[180] < ahead - 0.4)
         command.linear.x = float('nan')
-        drive.publish(command)
-        processes.processes[0].wait_for_output('cmd_vel of a is not finite')
+        world = processes.processes[0]
+        probe.wait_for(lambda: drive.publish(command) or 'of a is not finite' in world.output)
+        assert 'cmd_vel of a is not finite' in world.output
         at = odometry[-1].pose.pose.position.x
         probe.wait_for(lambda: odometry[-1].pose.pose.position.x > at + 0.1)
         where = still[-1].pose.pose.position
@@ -89,6 +96,7 @@ def test_sim_node_offers_gazebo_bridge_topics_and_simulates_motion_and_cameras(
             if entry['direction'] == 'GZ_TO_ROS'
         }
         node = probe.node
+        probe.wait_for(lambda: ('sim_node', '/') in node.get_node_names_and_namespaces())
         found = {
             (topic, kinds[0])
             for topic, kinds in node.get_publisher_names_and_types_by_node('sim_node', '/')
@@ -113,8 +121,8 @@ def test_sim_node_publishes_floor_plan_poses_and_routes(processes: ProcessGroup)
         goal = NavigateToPose.Goal()
         goal.pose.header.frame_id = 'map'
         goal.pose.pose.position.x, goal.pose.pose.position.y = 9.0, 1.0
-        probe.wait_for(navigator.server_is_ready)
-        probe.insist(lambda: navigator.send_goal_async(goal))
+        wait_until_matched(probe, navigator)
+        probe.wait_for(navigator.send_goal_async(goal).done)
         probe.wait_for(lambda: floors and poses and plans)
         info, place = floors[0].info, poses[0].pose.pose.position
         route = [(each.pose.position.x, each.pose.position.y) for each in plans[0].poses]
@@ -135,7 +143,7 @@ def test_navigator_feeds_the_gate_and_can_be_deactivated(processes: ProcessGroup
         navigator = ActionClient(probe.node, NavigateToPose, 'navigate_to_pose')
         goal = NavigateToPose.Goal()
         goal.pose.pose.position.x, goal.pose.pose.position.y = 9.0, 1.0
-        probe.wait_for(navigator.server_is_ready)
+        wait_until_matched(probe, navigator)
         for _ in range(2):
             sent = navigator.send_goal_async(goal, feedback.append)
             probe.wait_for(sent.done)
@@ -159,8 +167,7 @@ def test_follow_path_drives_and_the_last_caller_wins(processes: ProcessGroup) ->
         navigator = ActionClient(probe.node, NavigateToPose, 'navigate_to_pose')
 
         def send(client, goal):
-            probe.wait_for(client.server_is_ready)
-            accepted = probe.insist(lambda: client.send_goal_async(goal, feedback.append))
+            accepted = probe.wait_for(client.send_goal_async(goal, feedback.append).result)
             return accepted.get_result_async()
 
         def follow(steps, frame='map', **ids):
@@ -178,6 +185,7 @@ def test_follow_path_drives_and_the_last_caller_wins(processes: ProcessGroup) ->
         far = NavigateToPose.Goal()
         far.pose.header.frame_id = 'map'
         far.pose.pose.position.x, far.pose.pose.position.y = 9.0, 1.0
+        wait_until_matched(probe, controller, navigator)
         navigating = send(navigator, far)
         assert end(follow(0)) == (6, 103)
         assert end(navigating) == (6, 0)
@@ -263,10 +271,11 @@ def test_sim_time_pauses_while_inactive_and_follows_the_speed_parameter(
         probe.wait_for(lambda: said() and float(said().split()[0]) > 2.5)
         # Cleanup and configure restart the clock from zero.
         before = probe.wait_for(lambda: max(0, clock[-1].clock.sec - 2))
+        # The new clock must not pass `before` until its publisher is matched.
+        assert probe.set_parameter('/sim_node', 'real_time_factor', 0.05).successful
         heard = len(clock)
         for transition in ('DEACTIVATE', 'CLEANUP', 'CONFIGURE', 'ACTIVATE'):
             assert probe.change_state('/sim_node', getattr(Transition, f'TRANSITION_{transition}'))
-        # Check all messages: the clock may pass `before` again before the last transition returns.
         probe.wait_for(lambda: any(each.clock.sec < before for each in clock[heard:]))
 
 

@@ -5,6 +5,7 @@ from __future__ import annotations
 from importlib.util import find_spec
 
 import pytest
+from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.quorum_checks import without_quorum
 from swarm_testing.robot_processes import RobotProcesses
@@ -16,6 +17,26 @@ pytestmark = pytest.mark.skipif(find_spec('mujoco') is None, reason='needs the e
 FACTOR = 3.0
 # The election timeout is far longer than frame delays on a busy machine at three times real time.
 PARAMETERS = {'use_sim_time': True, 'election_ticks': 60, 'name_probe': 0.3}
+
+
+def pause_between_elections(probe: SwarmProbe, world_time: WorldTime) -> str:
+    """Pause the time while all robots follow one leader, and return it."""
+
+    def is_settled() -> bool:
+        probe.wait_until_ready()
+        world_time.stop()
+        # An election that has begun needs no timers; each round lets it take one more step.
+        for robot in 6 * probe.robots:
+            probe.insist_on_reading(robot, linearizable=False)
+        views = {(each.leader, each.term) for each in probe.statuses.values()}
+        if len(views) == 1 and all(each.leader for each in probe.statuses.values()):
+            return True
+        world_time.go_on()
+        return False
+
+    probe.wait_for(lambda: world_time.now_s)
+    probe.wait_for(is_settled)
+    return probe.leader()
 
 
 def test_robots_follow_sim_time_and_hold_no_election_while_it_is_paused(
@@ -34,13 +55,14 @@ def test_robots_follow_sim_time_and_hold_no_election_while_it_is_paused(
     with SwarmProbe(robots.names) as probe:
         world_time = WorldTime(probe)
         probe.wait_until_ready()
-        assert probe.proposed(probe.propose('robot_1', 'map', 'm1')).status == DECIDED
+        assert (
+            probe.proposed(probe.propose('robot_1', 'map', 'm1', timeout=WAIT_S)).status == DECIDED
+        )
         # A follower may learn of the commit only with the next heartbeat, which needs time to run.
         probe.wait_for_decision('map')
 
         # Kill the leader while time is paused: no robot notices until time resumes.
-        world_time.stop()
-        leader = probe.leader()
+        leader = pause_between_elections(probe, world_time)
         term = probe.statuses[leader].term
         left = [robot for robot in robots.names if robot != leader]
         robots.kill([leader])
@@ -56,7 +78,7 @@ def test_robots_follow_sim_time_and_hold_no_election_while_it_is_paused(
         world_time.go_on()
         probe.wait_for(lambda: probe.leader(left) in left)
         assert all(probe.statuses[robot].term > term for robot in left)
-        assert probe.proposed(probe.propose(left[0], 'map', 'm2')).status == DECIDED
+        assert probe.proposed(probe.propose(left[0], 'map', 'm2', timeout=WAIT_S)).status == DECIDED
 
         # Deadlines also use simulated time.
         robots.kill([left[1]])
