@@ -35,6 +35,8 @@ HEARTBEAT_S = 1.0
 REST_S = 1.0
 # A released robot waits this long for its next goal before it parks.
 LINGER_S = 1.0
+# A robot without a goal stays this long in a corridor before it looks for a better spot.
+CORRIDOR_S = 20.0
 # A robot that holds fewer steps than AHEAD looks for a faster route at this interval. Each
 # failure doubles it in a fleet above LARGE_FLEET, where more robots wait and a search costs more.
 IMPROVE_S, LARGE_FLEET, GAIN_S, AHEAD = 2.0, 40, 2.0, 2
@@ -404,12 +406,15 @@ class RouteAgent:
 
     def _consider(self, row: RobotRoute, tracker: PathTracker) -> None:
         """Ask for a plan if the route does not serve, or if the robot must wait."""
-        goal, self._optional = self._goal, False
+        goal, self._optional, stays_long = self._goal, False, False
         must = bool(self._proposed or self._askers) or row.cut
         if not goal or self._park_next or (self._failure and self._failure.reason in _FINAL):
             goal, self._park_next = None, False
             outdated = tracker.reached < self._stop
-            if not (must or outdated) and self._planner.is_parking_spot(row.points[-1]):
+            idle = not self._goal and self._now >= max(self._ordered + CORRIDOR_S, self._improve)
+            if stays_long := idle and self._planner.is_corridor_spot(row.points[-1]):
+                self._improve = self._now + CORRIDOR_S
+            elif not (must or outdated) and self._planner.is_parking_spot(row.points[-1]):
                 if self._failure:
                     self._back_off()
                 return
@@ -429,6 +434,7 @@ class RouteAgent:
             gain_s=GAIN_S * self._optional,
             age_s=self._now - self._changed,
             last=self._refusals >= 2 and not self._optional,
+            stays_long=stays_long,
         )
         self._effects.append(PlanWanted(self._ticket, self._query))
 

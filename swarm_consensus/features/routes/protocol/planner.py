@@ -31,7 +31,7 @@ from swarm_consensus.features.routes.protocol.plans import (
 from swarm_consensus.features.routes.protocol.rules import execute
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 from swarm_consensus.features.site.graph.roadmap import Roadmap
-from swarm_consensus.features.site.graph.waypoints import PASSAGE
+from swarm_consensus.features.site.graph.waypoints import CORRIDOR, PASSAGE
 
 # The detours in mm that are preferred to asking a robot to make way, and to waiting for a lost one.
 _IDLE, _LOST = 1e5, 1e8
@@ -52,11 +52,15 @@ class RoutePlanner:
     ) -> None:
         self.roadmap, self.graph, self.pause = roadmap, PlannerGraph(roadmap), pause
         self.spots = np.array(roadmap.parking_spots(keep_free, corridors=True), np.int64)
-        self._spots = {self.graph.points[each] for each in self.spots}
+        self._spots = {self.graph.points[x]: roadmap.graph.kinds[x] for x in self.spots}
 
     def is_parking_spot(self, point: Spot) -> bool:
         """Return whether a point in mm is a parking spot."""
         return point in self._spots
+
+    def is_corridor_spot(self, point: Spot) -> bool:
+        """Return whether a robot that parks on a point takes up a lane of a corridor."""
+        return bool(self._spots.get(point) == CORRIDOR)
 
     def plan(self, view: RouteView, query: RouteQuery) -> FoundRoute | NoRoute:
         """Return a route that by the estimates delays only `query.passes`, or why there is none."""
@@ -70,7 +74,7 @@ class RoutePlanner:
     def _ahead(
         self, view: RouteView, query: RouteQuery, plain: FoundRoute | NoRoute
     ) -> FoundRoute | None:
-        """Return a route ahead of `query.passes`, if the table takes it and it arrives earlier."""
+        """Plan ahead of less urgent robots; None unless that route is valid and faster."""
         found, now = _Plan(self, view, query).run(), view.time_ms + round(query.age_s * 1000)
         if isinstance(found, NoRoute):
             return None
@@ -236,6 +240,8 @@ class _Plan:
         good, free = good[: len(kinds)], free[: len(kinds)]
         choices = [spots[good[spots]], np.flatnonzero(good & (kinds != PASSAGE))]
         choices.append(np.flatnonzero(good if self._goal is None else free))
+        if self._query.stays_long:
+            choices.insert(0, spots[good[spots] & (kinds[spots] != CORRIDOR)])
         return [each.tolist() for each in choices if len(each)]
 
     def _blocked(self, targets: list[int]) -> NoRoute:

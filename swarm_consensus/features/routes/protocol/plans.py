@@ -29,6 +29,7 @@ class RouteQuery:
     gain_s: float = 0.0
     age_s: float = 0.0  # Since the view changed; its time stands still while all robots wait.
     passes: tuple[str, ...] = ()  # The robots whose routes it may delay, beyond what they hold.
+    stays_long: bool = False  # Prefer a parking spot outside the corridors, however far.
 
 
 @value

@@ -212,6 +212,22 @@ def test_robot_stays_at_its_goal_until_released_and_then_parks():
     assert world.entries['ProposeRoute'] == 1
 
 
+@pytest.mark.parametrize('others_taken', [False, True])
+def test_idle_robot_leaves_a_corridor_if_another_spot_is_free(others_taken):
+    walls = np.ones((100, 240), bool)
+    walls[2:98, 2:100] = walls[30:68, 100:238] = False
+    site = load_roadmap(FloorGrid(walls, 0.05), 0.25)
+    in_room = site.parking_spots()
+    in_corridor = max(site.parking_spots(corridors=True), key=lambda x: site.graph.points[x][0])
+    starts = [tuple(site.graph.points[x]) for x in (in_corridor, *in_room * others_taken)]
+    world = RouteWorld(site, starts).run(15)
+    assert world.planner.is_corridor_spot(row(world).points[-1])
+    world.run(60)
+    assert phase(world) == RoutePhase.PARKED
+    assert world.planner.is_corridor_spot(row(world).points[-1]) == others_taken
+    assert world.entries['ProposeRoute'] == (not others_taken)
+
+
 def test_robots_of_different_speeds_queue_for_a_goal_in_a_dead_end():
     world = fleet(*range(5), speeds=[0.3, 0.5, 0.7, 1.0, 1.5], noise=0.02)
     for index in range(5):
