@@ -97,14 +97,23 @@ class PathController:
                 return last
             if now_ns >= self._due_ns:
                 self._send(now_ns, [(*here, heading)], end)
-        elif now_ns >= (self._sent_ns + SETTLE_NS if done and not self._turns else self._due_ns):
-            if done and not self._turns:
-                short_m = left_m * math.cos(bearing(here, end) - self._yaw)
-                self._extension_m = min(EXTENSION_MAX_M, max(0.0, self._extension_m + short_m))
-            # The controller's yaw tolerance may be larger than TURN_RAD.
-            turned = self._succeeded and self._turns and angle(yaw, self._yaw) < TURN_RAD
-            self._start(now_ns, pose, leg, yaw, math.inf if turned else TURN_RAD)
+        else:
+            self._resume(now_ns, pose, leg, yaw, stopped_short=done and not self._turns)
         return False
+
+    def _resume(
+        self, now_ns: int, pose: Pose, leg: list[Point], yaw: float, stopped_short: bool
+    ) -> None:
+        """Send the next goal when it is due; extend later paths if the last one ended early."""
+        if now_ns < (self._sent_ns + SETTLE_NS if stopped_short else self._due_ns):
+            return
+        if stopped_short:
+            here, end = pose[:2], leg[-1]
+            short_m = math.dist(here, end) * math.cos(bearing(here, end) - self._yaw)
+            self._extension_m = min(EXTENSION_MAX_M, max(0.0, self._extension_m + short_m))
+        # The controller's yaw tolerance may be larger than TURN_RAD.
+        turned = self._succeeded and self._turns and angle(yaw, self._yaw) < TURN_RAD
+        self._start(now_ns, pose, leg, yaw, math.inf if turned else TURN_RAD)
 
     def _leg(self, line: Sequence[Point], here: Point) -> Sequence[Point]:
         """Return the present leg, although the held path may still begin before it."""

@@ -99,7 +99,7 @@ def test_docking_may_use_its_leeway_and_can_be_cancelled(rig_of, right_of_way, d
     assert rig.end()[0] is CallEnd.CANCELLED
 
 
-def test_entry_of_works_docks_and_needs_no_undock(rig_of):
+def test_docking_by_works_does_not_require_an_undock_entry(rig_of):
     rig = rig_of(docking='works', works=[DIRECT])
     assert rig.end(rig.dock.dock) == rig.end(rig.dock.undock) == (CallEnd.SUCCEEDED, '')
     assert [goal.dock_id for goal in rig.server.goals] == ['at_charger_1']
