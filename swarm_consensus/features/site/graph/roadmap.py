@@ -137,7 +137,7 @@ class Roadmap:
         """Return each waypoint's distance to a goal and its successor; the goal is an extra one."""
         waypoints, gaps = zip(*self._entries(x, y), strict=True)
         old, goal = self._reverse, len(self.graph.points)
-        rows = np.append(old.indptr, old.nnz + len(gaps))
+        rows = np.concatenate((old.indptr, [old.nnz + len(gaps)]))
         matrix = csr_matrix(
             (np.append(old.data, gaps), np.append(old.indices, waypoints), rows), (goal + 1,) * 2
         )

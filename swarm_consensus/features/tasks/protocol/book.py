@@ -23,6 +23,7 @@ from __future__ import annotations
 from collections import OrderedDict
 from collections.abc import Iterable, Mapping, Set
 from dataclasses import asdict
+from functools import lru_cache
 import heapq
 from typing import Annotated, Any
 
@@ -205,8 +206,7 @@ class TaskBook:
         task = record.task
         if self.step_of(task.task) not in (APPROACH, PICKUP):
             return task
-        fields: dict[str, Any] = asdict(task) | {'work': min(2 * task.work, NUMBER_MAX)}
-        return PlannedTask(**fields, destination=self.itineraries[task.task].places[1].position)
+        return _transport(task, self.itineraries[task.task].places[1].position)
 
     # -- operations -------------------------------------------------------------------------------
 
@@ -643,3 +643,9 @@ def _absolute(time_ms: int, now_ms: int) -> int:
 
 def _too_late(task: Task, now_ms: int) -> bool:
     return 0 < task.closes_ms < now_ms or 0 < task.deadline_ms <= now_ms
+
+
+@lru_cache(256)
+def _transport(task: Task, destination: tuple[float, float, float]) -> PlannedTask:
+    fields: dict[str, Any] = asdict(task) | {'work': min(2 * task.work, NUMBER_MAX)}
+    return PlannedTask(**fields, destination=destination)

@@ -35,6 +35,7 @@ MISSION_CODE = 'mission'
 NAMED_MAX = 5
 
 _Cause = tuple[TaskCause, str, Collection[str]]
+_CHARGING = ('charger_queue', 'to_charger', 'charging')
 
 
 class WorkExplainer:
@@ -107,6 +108,11 @@ class WorkExplainer:
             return WorkerActivity.UNKNOWN, 'no_duty', 'it has no duty in the log'
         busy = busy or told.code == MISSION_CODE
         return WorkerActivity.BUSY if busy else WorkerActivity.IDLE, told.code, told.reason
+
+    def charges(self, robot: str) -> bool:
+        """Return whether a robot is reachable, and charges or is about to."""
+        summary = self._summaries.get(robot)
+        return robot in self._alive and summary is not None and summary.code in _CHARGING
 
     def _suspicion(self, row: RosterRow) -> str:
         done = [f"'{each.task}'" for each in row.setbacks if each.confirmed]

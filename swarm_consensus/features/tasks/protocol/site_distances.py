@@ -118,7 +118,7 @@ class SiteDistances(TaskDistances):
         self._spend(self._size)
         # The position is an additional, last waypoint.
         waypoints, first = np.unique(waypoints, return_index=True)
-        ends = np.append(edges.indptr, edges.nnz + len(first))
+        ends = np.concatenate((edges.indptr, [edges.nnz + len(first)]))
         parts = np.append(edges.data, lengths[first]), np.append(edges.indices, waypoints), ends
         graph = csr_matrix(parts, shape=(self._size + 1,) * 2)
         found: Floats = dijkstra(graph, indices=self._size)

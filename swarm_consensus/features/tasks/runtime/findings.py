@@ -70,7 +70,8 @@ class TaskFindings:
         for name in filter(state.tasks.carried, state.tasks.live):
             record, trip = state.tasks.live[name], state.tasks.itineraries[name]
             waited_s = (state.keyvalue.leases.time_ms - record.changed_ms) / 1000
-            excused = trip.resumable and (waited_s < LOAD_WAIT_S or self._core.interlock.stopped)
+            away = self._core.interlock.stopped or explainer.charges(trip.carrier)
+            excused = trip.resumable and (waited_s < LOAD_WAIT_S or away)
             if record.failures >= record.attempts_max or not (record.holders or excused):
                 failed = f'; it has failed {record.failures} times' * (record.failures > 1)
                 found[name] = explainer.explain(record).text + failed

@@ -149,4 +149,4 @@ def test_robot_that_runs_low_in_a_pickup_finishes_it_charges_and_delivers():
     shift.run(100, lambda: 'robot_1' in shift.on_power)
     assert book.carried(name)
     shift.run(100, lambda: shift.records[name].status.ended)
-    assert not shift.failed
+    assert not shift.failed and 'load-waiting' not in shift.codes

@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 EARLY, FULL, GAIN, RISE, PROOF = 0.7, 0.95, 0.3, 0.005, 0.02
 # Factor on distances, for detours and errors of the measurement.
 DETOUR = 1.25
+# The distances to the chargers are computed again after this far.
+WAYS_M = 1.0
 # Without a task for SETTLE_NS, no further step of one follows; after IDLE_NS, there is little work.
 SETTLE_NS, IDLE_NS = 3 * SECOND, 15 * SECOND
 ATTEMPTS, RETRY_NS, DOCK_NS = 3, 5 * SECOND, 120 * SECOND
@@ -94,6 +96,7 @@ class Charging:
         self._level: float | None = None
         self._here: tuple[float, float] | None = None
         self._ways_m: dict[str, float] = {}
+        self._ways_from = math.inf, math.inf
         self._farthest: tuple[list[str], float] = [], 0.0
         self._busy_ns: int | None = None
         self._sampled_ns = self._retry_ns = self._deadline_ns = self._failures = 0
@@ -211,11 +214,17 @@ class Charging:
         if not isinstance(at, str) and (now_ns - self._sampled_ns >= SECOND or not self._ways_m):
             self._sampled_ns, way_m = now_ns, self._site.roadmap.distance
             self.consumption.sample(None if self._near(DOCKED_M) else level, at.smooth[:2])
-            self._ways_m = {k: way_m((at.x_m, at.y_m), v.point) for k, v in self.chargers.items()}
+            if math.dist(here := (at.x_m, at.y_m), self._ways_from) > WAYS_M:
+                self._ways_from = here
+                self._ways_m = {k: way_m(here, v.point) for k, v in self.chargers.items()}
+                if math.inf in self._ways_m.values():
+                    self._ways_from = math.inf, math.inf
         if level is not None and self._ways_m:
             self._watch(now_ns, level, able)
         board = self.board
-        active = self._queued or board.robot in board.holders.values()
+        # While a robot must stay on its charger, nothing that it reads is urgent.
+        stays = self._plugged is not None and self.off_duty and not board.faults
+        active = self._queued or (board.robot in board.holders.values() and not stays)
         if board.poll(now_ns, SECOND if active else RENEW_NS):
             self._coordinate(now_ns, able and level is not None and not self._stuck)
         # Before the first read, the robot cannot know whether it holds the charger that it is on.
