@@ -148,6 +148,7 @@ class InProcessSwarm:
     :param loss: fraction of IP packets that the radio loses.
     :param reach: see `SlottedRadio`; None puts all robots in range of each other.
     :param observer: receiver of all simulation events.
+    :param slot_ns: frames arrive at the end of a slot of this length; longer ones save CPU time.
     :ivar world: the clock and the robots; use it to inject crashes, stalls and clock skew.
     :ivar radio: the network; use it to partition the swarm.
     :ivar clock_errors_s: how far the wall clock of each robot is ahead; only schedules read it.
@@ -161,6 +162,7 @@ class InProcessSwarm:
         loss: float = 0.0,
         reach: Callable[[str, str], bool] | None = None,
         observer: Observer | None = None,
+        slot_ns: int = SLOT_NS,
     ) -> None:
         self._listeners: list[Listener] = []
         self._statuses: dict[str, StatusReport] = {}
@@ -175,7 +177,7 @@ class InProcessSwarm:
             overhear=False,
             keys={each.config.robot: each.keys for each in robots if each.keys is not None},
             missions=registries.__getitem__,
-            slot_ns=SLOT_NS,
+            slot_ns=slot_ns,
             codec=CachingCodec(),
             commands=CachingCommandCodec(),
         )

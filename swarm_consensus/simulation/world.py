@@ -264,6 +264,10 @@ class World:
         """Pass an input to a robot now; it is dropped if the robot is down."""
         self._step(self._hosts[robot], [item])
 
+    def put_in_slot(self, robot: str, item: Input) -> None:
+        """Pass an input at the end of the slot, together with its frames; this saves a step."""
+        self._deliver(self._hosts[robot], item, self.now_ns)
+
     # -- time -----------------------------------------------------------------------------------
 
     def at(self, time_ns: int, action: Callable[[], None]) -> None:
@@ -307,7 +311,7 @@ class World:
         """Return whether delivery can be skipped because the frame is for another robot."""
         return to not in ('', robot) and not self._overhear and to[0] != FORMAT_MARK
 
-    def _deliver(self, host: Host, arrival: FrameArrived, time_ns: int) -> None:
+    def _deliver(self, host: Host, arrival: Input, time_ns: int) -> None:
         """Schedule an arrival for a time, or for the end of that time's slot."""
         if not self._slot_ns:
             self.at(time_ns, partial(self._step, host, [arrival]))
@@ -331,7 +335,7 @@ class World:
         host.planned_ns = -1
         if host.due_ns > self.now_ns:
             self._plan(host)
-        else:
+        elif self._slot_ns < host.config.tick_ns or time_ns not in host.arriving:
             self._step(host, [])
 
     def _sleep(self, host: Host) -> None:

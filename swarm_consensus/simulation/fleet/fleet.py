@@ -103,8 +103,8 @@ class KinematicFleet:
         return merged(found)
 
     def _boot(self, name: str, body: KinematicBody) -> None:
-        put, settings = partial(self._swarm.put, name), self._workers.get(name, NavWorkerSettings())
-        world = self._swarm.world
+        world, settings = self._swarm.world, self._workers.get(name, NavWorkerSettings())
+        put = partial(world.put_in_slot, name)
         site = world.config(name).of(SiteSettings)
         self.robots[name] = FleetRobot(name, body, put, world.now_ns, settings, site)
 

@@ -52,7 +52,8 @@ from swarm_consensus.simulation.in_process import START_S
 from swarm_consensus.simulation.nav2.course import Pose
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model, Nav2State
 
-STEP_NS = SECOND // 10
+# As in nav_worker, a robot with nothing to do steps less often.
+STEP_NS, IDLE_STEP_NS = SECOND // 10, SECOND // 2
 # The defaults of `tasks.serve`: the report period and the time to stop.
 REPORT_NS = STOP_NS = SECOND
 _ENDS = {
@@ -155,6 +156,7 @@ class FleetRobot:
         self._ended: dict[int, TaskEnded] = {}
         self._stop_reason, self.on_duty = '', False
         self._valid_until_ns = self._report_ns = now_ns
+        self._stepped_ns = now_ns - IDLE_STEP_NS
 
     def order(self, now_ns: int, order: TaskRenewal | TaskStop) -> None:
         """Queue an order for the next step, since the runtime is still in its own."""
@@ -162,8 +164,13 @@ class FleetRobot:
 
     def step(self, now_ns: int) -> None:
         """Advance by STEP_NS."""
+        body, routes = self.body, self.routes
+        resting = not (self.worker.busy or self._orders or any(body.velocity))
+        resting &= self.nav2.goal is None and not (routes and routes.held.points)
+        if resting and now_ns - self._stepped_ns < IDLE_STEP_NS:
+            return
+        self._stepped_ns = now_ns
         # As behind a gate, the robot stands when Nav2 is silent or the worker holds it.
-        body = self.body
         velocity = self.nav2.step(now_ns / SECOND)
         # Nav2's recovery does not back up into an obstacle.
         behind = velocity and velocity[0] < 0.0 and not body.is_clear(body.at[2] + math.pi, 0.1)
@@ -171,8 +178,8 @@ class FleetRobot:
         body.move((0.0, 0.0) if velocity is None or held else velocity, STEP_NS / SECOND)
         self._client.poll(now_ns)
         self.worker.locate(now_ns, at := RobotLocation(now_ns, *body.estimate, body.at))
-        if self.routes:
-            self.routes.step(now_ns, at)
+        if routes:
+            routes.step(now_ns, at)
         orders, self._orders = self._orders, []
         for sent_ns, order in orders:
             if isinstance(order, TaskStop):

@@ -24,11 +24,58 @@ from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
 from swarm_consensus.simulation.in_process import InProcessSwarm
+from swarm_consensus.simulation.nav2.course import Place
 from swarm_consensus.simulation.node.parameters import SimulationSettings
 from swarm_consensus.simulation.robot_settings import settings_of
 
 # The work at each end of a transport, and the timeout of the request that adds it.
 WORK_S, ADD_NS = 2.0, 3 * SECOND
+
+
+def parking_places(site: Site) -> list[Place]:
+    """Return the parking spots from which the site's locations can be reached."""
+    named = [each.point for each in site.locations]
+    # Closed rooms have parking spots too.
+    cut_off = unreachable_floor(site.roadmap, named[0] if named else None)
+    parking = site.graph.points[list(site.roadmap.parking_spots(named))].tolist()
+    return [(x, y) for x, y in parking if not cut_off[site.floor.cell((x, y))]]
+
+
+def fleet_of(
+    swarm: InProcessSwarm,
+    file: Swarm,
+    site: Site,
+    random: Random,
+    solid: bool = True,
+    body_class: type[KinematicBody] = KinematicBody,
+) -> KinematicFleet:
+    """
+    Give all robots of a file a body and a worker. By default they start on random parking spots.
+
+    :raises ValueError: the site has too few parking spots, or a start is invalid.
+    """
+    settings, spots = SimulationSettings.from_values(file.simulation), parking_places(site)
+    count = len(swarm.robots)
+    starts = settings.starts or [
+        number for spot in random.sample(spots, len(spots))[:count] for number in (*spot, 0)
+    ]
+    if len(starts) != 3 * count:
+        raise ValueError(
+            f'{count} robots need {3 * count} numbers in simulation.starts, not {len(starts)}'
+            if settings.starts
+            else f'the site has parking spots for {len(spots)} robots, not {count}'
+        )
+    poses = zip(starts[::3], starts[1::3], starts[2::3], strict=True)
+    return KinematicFleet(
+        swarm,
+        site.roadmap,
+        dict(zip(swarm.robots, poses, strict=True)),
+        settings,
+        workers={x.name: NavWorkerSettings.from_values(x.worker or {}) for x in file.robots},
+        solid=solid,
+        body_class=body_class,
+        chargers=[each.point for each in site.locations if each.charger],
+    )
 
 
 class TransportShift:
@@ -48,50 +95,19 @@ class TransportShift:
     body_class = KinematicBody
 
     def __init__(self, file: Swarm, site: Site, loss: float = 0.0, solid: bool = True) -> None:
-        settings = SimulationSettings.from_values(file.simulation)
-        self.swarm = swarm = InProcessSwarm(settings_of(file), settings.seed, loss=loss)
-        self._random, count = Random(f'{settings.seed}/shift'), len(swarm.robots)
-        named = [(each.x, each.y) for each in site.locations]
-        # Closed rooms have parking spots too.
-        cut_off = unreachable_floor(site.roadmap, named[0] if named else None)
-        parking = site.graph.points[list(site.roadmap.parking_spots(named))].tolist()
-        spots = [(x, y) for x, y in parking if not cut_off[site.floor.cell((x, y))]]
-        starts = settings.starts or [
-            number
-            for spot in self._random.sample(spots, len(spots))[:count]
-            for number in (*spot, 0)
-        ]
-        if len(starts) != 3 * count:
-            raise ValueError(
-                f'{count} robots need {3 * count} numbers in simulation.starts, not {len(starts)}'
-                if settings.starts
-                else f'the site has parking spots for {len(spots)} robots, not {count}'
-            )
+        seed = SimulationSettings.from_values(file.simulation).seed
+        self.swarm = swarm = InProcessSwarm(settings_of(file), seed, loss=loss)
+        self._random = Random(f'{seed}/shift')
+        self.fleet = fleet_of(swarm, file, site, self._random, solid, self.body_class)
         self._places = [
             TaskPlace(each.x, each.y, 0.0, each.name, each.heading is not None, each.heading or 0.0)
             for each in site.locations
             if not each.charger
         ]
         if len(self._places) < 2:
-            self._places = [TaskPlace(*each) for each in spots]
+            self._places = [TaskPlace(*each) for each in parking_places(site)]
         if len(self._places) < 2:
             raise ValueError('transports need two locations or parking spots: add site.locations')
-        self.fleet = KinematicFleet(
-            swarm,
-            site.roadmap,
-            dict(
-                zip(
-                    swarm.robots,
-                    zip(starts[::3], starts[1::3], starts[2::3], strict=True),
-                    strict=True,
-                )
-            ),
-            settings,
-            workers={x.name: NavWorkerSettings.from_values(x.worker or {}) for x in file.robots},
-            solid=solid,
-            body_class=self.body_class,
-            chargers=[(each.x, each.y) for each in site.locations if each.charger],
-        )
         self.records: dict[str, TaskRecord] = {}
         # The transports that are not in the log yet, and when each is requested again.
         self._adding: dict[str, tuple[AddTaskWithPlaces, int]] = {}
