@@ -558,6 +558,10 @@ consensus:
   # Time for a multi-robot task to find its team, after which it is ignored for the same time. 0: no
   # limit. Between 0 and 86400 s.
   #tasks_patience: 60.0
+  # Among tasks of one priority, those that have waited for more periods of this length go first. 0:
+  # only worth and distance count, so a far task waits as long as nearer ones arrive. Between 0 and
+  # 86400 s.
+  #tasks_aging: 0.0
   # Track the objects that `detections_3d` reports, and publish the tracks on `tracks`.
   #tracks: false
   # Track objects as with `tracks`, share the tracks with the other robots, and publish the shared

@@ -69,13 +69,16 @@ class TaskSettings(FeatureSettings):
     patience_ns: Annotated[int, Option(0.0, 86_400.0, 's')] = 60 * SECOND
     """Time for a multi-robot task to find its team, after which it is ignored for the same time. 0:
     no limit."""
+    aging_ns: Annotated[int, Option(0.0, 86_400.0, 's', alike=True)] = 0
+    """Among tasks of one priority, those that have waited for more periods of this length go first.
+    0: only worth and distance count, so a far task waits as long as nearer ones arrive."""
 
     def __post_init__(self) -> None:
         if min(self.renew_ns, self.stop_ns, self.silence_ns, self.compare_ns) <= 0:
             raise ValueError('renew, stop, silence and compare must be above 0 s')
         least = min(self.settle_ns, self.rebid_ns, self.patience_ns, self.relay_ns, self.leave_ns)
-        if least < 0:
-            raise ValueError('settle, rebid, patience, relay and leave must not be negative')
+        if min(least, self.aging_ns) < 0:
+            raise ValueError('settle, rebid, patience, aging, relay and leave must not be negative')
         if not 0 <= self.drift_percent < 50:
             raise ValueError(f'drift_percent is {self.drift_percent}, give 0..49')
         if self.duty_ns // MILLISECOND > TTL_MS_MAX:

@@ -47,6 +47,7 @@ class WorkExplainer:
     :param members: the members of the swarm; the workers of former members are omitted.
     :param complete: whether all robots describe their workers, which older releases do not.
     :param distances: the distances by this robot's map.
+    :param aging_ms: see `task_ranks`.
     :ivar workers: all known workers, sorted by robot.
     """
 
@@ -59,8 +60,9 @@ class WorkExplainer:
         members: Collection[str],
         complete: bool,
         distances: TaskDistances = STRAIGHT,
+        aging_ms: int = 0,
     ) -> None:
-        self._distances = distances
+        self._distances, self._aging_ms = distances, aging_ms
         self._book, self._roster, self._now_ms = book, roster, now_ms
         self._alive, self._complete = alive, complete
         rows = {name: row for name, row in roster.rows.items() if name in members or name in alive}
@@ -157,17 +159,17 @@ class WorkExplainer:
         return TaskExplanation(*head, tuple(robots), failed_by, since, *bids)
 
     @cached_property
-    def _ranks(self) -> tuple[dict[str, int], list[int]]:
+    def _ranks(self) -> tuple[dict[str, float], list[float]]:
         book = self._book
         waiting = [x for x in book.live.values() if not (x.holders or book.carried(x.name))]
         names = [each.name for each in waiting if not book.blocked(each.task)]
-        ranks = task_ranks(book, names, self._now_ms)
+        ranks = task_ranks(book, names, self._now_ms, self._aging_ms)
         return ranks, sorted(ranks.values())
 
     def _order(self, name: str) -> str:
         ranks, ascending = self._ranks
         rank = ranks.get(name, 0)
-        text = '; it has a turn ahead of urgent work' * (rank > priority_of(self._book, name))
+        text = '; it has a turn ahead of urgent work' * (rank >= priority_of(self._book, name) + 1)
         ahead = len(ascending) - bisect_right(ascending, rank)
         return text + f'; open tasks that go first: {ahead}' * bool(ahead)
 

@@ -1,5 +1,5 @@
 """
-The ranks by which robots choose among the open tasks: priorities, and turns for passed-over tasks.
+The ranks by which robots choose among open tasks: priorities, age, and turns of lower priorities.
 
 Ranks follow from the replicated state alone, so they are equal on all robots and survive restarts.
 """
@@ -25,13 +25,24 @@ def priority_of(book: TaskBook, name: str) -> int:
     return book.itineraries[name].priority if name in book.itineraries else 0
 
 
-def task_ranks(book: TaskBook, names: Iterable[str], now_ms: int) -> dict[str, int]:
+def task_ranks(
+    book: TaskBook, names: Iterable[str], now_ms: int, aging_ms: int = 0
+) -> dict[str, float]:
     """
-    Return the ranks above 0 of the tasks that robots bid for; none unless one has a priority.
+    Return the ranks above 0 of the tasks that robots bid for.
 
     A task that opens later has no rank yet, since its robot would stay idle until then. A name that
     is not in the book is a mission's search for a robot, and ranks with the highest priority.
+
+    :param aging_ms: a task's rank rises with each full period of this length that it has waited,
+        but stays below the next priority. All ranks change at the same committed times.
     """
+
+    def aged(record: TaskRecord) -> float:
+        since_ms = max(record.added_ms, record.task.opens_ms)
+        periods = max(0, now_ms // aging_ms - since_ms // aging_ms - 1) if aging_ms else 0
+        return periods / (periods + 1)
+
     waiting: dict[int, list[TaskRecord]] = {}
     searches = []
     for name in names:
@@ -39,9 +50,10 @@ def task_ranks(book: TaskBook, names: Iterable[str], now_ms: int) -> dict[str, i
             searches.append(name)
         elif record.task.opens_ms <= now_ms:
             waiting.setdefault(priority_of(book, name), []).append(record)
-    if not (highest := max(waiting, default=0)):
+    highest = max(waiting, default=0)
+    if not (top := highest + max(map(aged, waiting.get(highest, ())), default=0.0)):
         return {}
-    ranks = dict.fromkeys(searches, highest)
+    ranks = dict.fromkeys(searches, top)
     # The retries of a task that keeps failing must not use up all turns.
     held = [each for each in book.live.values() if each.award and not each.failures]
     held.sort(key=_served_at, reverse=True)
@@ -50,8 +62,8 @@ def task_ranks(book: TaskBook, names: Iterable[str], now_ms: int) -> dict[str, i
         for each in records:
             if each.added_index < before:
                 ranks[each.name] = TURN_RANK - each.added_index
-            elif priority:
-                ranks[each.name] = priority
+            elif rank := priority + aged(each):
+                ranks[each.name] = rank
     return ranks
 
 

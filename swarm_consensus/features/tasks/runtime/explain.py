@@ -7,12 +7,14 @@ from dataclasses import replace
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.proposals import OperationKind
+from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.tasks.protocol.explainer import WorkExplainer
 from swarm_consensus.features.tasks.protocol.explanations import TaskCause
 from swarm_consensus.features.tasks.protocol.operations import TaskResult
 from swarm_consensus.features.tasks.protocol.roster import ROSTER_FORMAT
 from swarm_consensus.features.tasks.runtime.distances import distances_of
+from swarm_consensus.features.tasks.settings import TaskSettings
 
 
 def explainer(core: Core, now_ns: int) -> WorkExplainer:
@@ -21,8 +23,9 @@ def explainer(core: Core, now_ns: int) -> WorkExplainer:
     alive = {core.config.robot, *core.members.alive(now_ns)}
     now_ms = state.keyvalue.leases.time_ms
     members, complete = core.log_members.robots, state.format >= ROSTER_FORMAT
+    aging_ms = core.config.of(TaskSettings).aging_ns // MILLISECOND
     return WorkExplainer(
-        state.tasks, state.roster, now_ms, alive, members, complete, distances_of(core)
+        state.tasks, state.roster, now_ms, alive, members, complete, distances_of(core), aging_ms
     )
 
 

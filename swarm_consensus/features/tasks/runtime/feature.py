@@ -157,7 +157,7 @@ class TaskFeature(Feature):
         self._reserved_index = 0
         self._suspended = False
         # The ranks that the bidder has, and the committed time at which they are computed again.
-        self._ranks: dict[str, int] = {}
+        self._ranks: dict[str, float] = {}
         self._rank_at_ms: float = 0
         self._urgent: set[str] = set()
 
@@ -402,9 +402,11 @@ class TaskFeature(Feature):
         before, self._ranks, self._rank_at_ms = self._ranks, {}, math.inf
         names = self.bidder.tasks
         self._urgent = {name for name in self._urgent if name in names}
-        if self._urgent:
-            self._ranks = task_ranks(book, names, now_ms)
-            opens = (each.task.opens_ms for each in book.live.values())
+        aging_ms = self._settings.aging_ns // MILLISECOND
+        if self._urgent or aging_ms:
+            self._ranks = task_ranks(book, names, now_ms, aging_ms)
+            opens = [each.task.opens_ms for each in book.live.values()]
+            opens += [(now_ms // aging_ms + 1) * aging_ms] if aging_ms else []
             self._rank_at_ms = min((each for each in opens if each > now_ms), default=math.inf)
         changed = {name for name, _ in before.items() ^ self._ranks.items() if name in names}
         self.bidder.add_tasks([self._ranked(names[name]) for name in sorted(changed)])

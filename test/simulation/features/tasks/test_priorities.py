@@ -5,6 +5,7 @@ from random import Random
 import pytest
 from swarm_testing.transport_world import PICKUP, TransportWorld
 
+from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.core.transport.codec import Codec
@@ -13,6 +14,7 @@ from swarm_consensus.features.tasks.protocol import priorities
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces, Itinerary
 from swarm_consensus.features.tasks.protocol.operations import AddTask
+from swarm_consensus.features.tasks.settings import TaskSettings
 
 
 def paused_world(**settings):
@@ -130,3 +132,17 @@ def test_priority_0_is_not_encoded():
         plain, urgent = (codec.encode(make(each)) for each in (0, 9))
         assert len(plain) == len(urgent) - 1
         assert (codec.decode(plain), codec.decode(urgent)) == (make(0), make(9))
+
+
+@pytest.mark.parametrize(
+    ('aging_s', 'order'), [(0, ['urgent', 'new', 'old']), (20, ['urgent', 'old', 'new'])]
+)
+def test_aging_lets_an_old_task_go_before_a_better_one_but_not_before_urgent_work(aging_s, order):
+    site = paused_world(tasks=TaskSettings(aging_ns=aging_s * SECOND))
+    site.add('old', worth=1)
+    site.run(41)
+    site.add('new', worth=100)
+    site.add('urgent', priority=1)
+    site.workers['r1'].paused = False
+    site.run(25)
+    assert done(site) == order

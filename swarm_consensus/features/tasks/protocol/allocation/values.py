@@ -101,7 +101,7 @@ class PlannedTask(Task):
     """
 
     destination: tuple[float, float, float] | None = None
-    rank: int = 0
+    rank: float = 0
 
 
 def destination_of(task: Task) -> tuple[float, float, float] | None:
