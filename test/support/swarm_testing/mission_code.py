@@ -28,7 +28,7 @@ async def ten_steps(mission: Mission, goal: Any) -> object:
 async def until_told(mission: Mission, goal: Any) -> object:
     """Run a step, and undo it unless the `go` signal arrives."""
     await mission.activity('step', {**goal, 'number': 0})
-    mission.compensate('step', {**goal, 'number': 'undone'})
+    mission.compensate('step', {**goal, 'number': 'undone', 'paced': False})
     return await mission.wait_signal('go')
 
 

@@ -8,7 +8,7 @@ from swarm_consensus.features.tasks.protocol.execution.shift_figures import (
     HOURS_DEFAULT,
     HOURS_KEPT,
 )
-from swarm_consensus.features.tasks.protocol.shift_summary import summarize_shift
+from swarm_consensus.features.tasks.shift_summary import summarize_shift
 from swarm_consensus.views.console.panel import Panel
 from swarm_consensus.views.console.web_requests import json_response, refusal
 from swarm_consensus.views.live.shift_reader import read_shift

@@ -13,7 +13,7 @@ from swarm_consensus.features.tasks.protocol.execution.execution import SECOND, 
 from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
 from swarm_consensus.features.tasks.protocol.execution.shift_figures import HOURS
 from swarm_consensus.features.tasks.protocol.execution.shift_log import ShiftLog
-from swarm_consensus.features.tasks.protocol.shift_summary import SHARES, summarize_shift
+from swarm_consensus.features.tasks.shift_summary import SHARES, summarize_shift
 
 START_S, HOUR = 1_767_592_800, 3600
 
