@@ -39,6 +39,9 @@ _IDLE, _LOST = 1e5, 1e8
 _STATES_FOR_GAIN = 600
 # A route goes ahead of others only to gain this many ms. It plans as if they came an hour later.
 _PASS_GAIN, _PASSED = 2000, 3_600_000
+# After work of this many ms, a route goes around the other locations. A robot that wants to stay
+# on one of them would otherwise wait until that work has ended.
+_LONG_WORK = 60_000
 
 
 class RoutePlanner:
@@ -51,6 +54,8 @@ class RoutePlanner:
         pause: Callable[[], None] = lambda: None,
     ) -> None:
         self.roadmap, self.graph, self.pause = roadmap, PlannerGraph(roadmap), pause
+        keep_free = list(keep_free)
+        self.locations = [(round(x * 1000), round(y * 1000)) for x, y in keep_free]
         self.spots = np.array(roadmap.parking_spots(keep_free, corridors=True), np.int64)
         self._spots = {self.graph.points[x]: roadmap.graph.kinds[x] for x in self.spots}
 
@@ -148,6 +153,12 @@ class _Plan:
         if gain:
             latest = times.arrivals[self._query.robot][self._old.goal] - gain
             search.states_left = _STATES_FOR_GAIN
+        onward = [search]
+        if goal is not None and self._work >= _LONG_WORK:
+            others = [each * 2 for each in self._planner.locations if each != self._points[goal]]
+            closed = {**dict.fromkeys(self._under(others), True), **self._closed}
+            common = self._speed, self._planner.pause
+            onward.insert(0, IntervalSearch(times, self._links, self._part, closed, *common))
         for ends in choices:
             to_end = self._remaining(ends, weights)
             if to_end[source] == math.inf:
@@ -160,8 +171,9 @@ class _Plan:
             # If the robot cannot leave the goal in one gap, it tries the later ones.
             while arrival := search.reach(first, goal, to_goal, self._work, after, latest):
                 leave, after = Visit(goal, arrival.time + self._work, arrival.until), arrival.until
-                if end := search.park(leave, ends, to_end):
-                    return self._proposal(times, kept, arrival, end)
+                for each in onward:
+                    if end := each.park(leave, ends, to_end):
+                        return self._proposal(times, kept, arrival, end)
             if not after:
                 break
         if gain:

@@ -11,6 +11,7 @@ from swarm_consensus.features.routes.protocol import agent as agent_module
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent import Propose, RouteAgent, RoutePhase
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker
+from swarm_consensus.features.routes.protocol.planner import RoutePlanner
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid
 
@@ -226,6 +227,21 @@ def test_idle_robot_leaves_a_corridor_if_another_spot_is_free(others_taken):
     assert phase(world) == RoutePhase.PARKED
     assert world.planner.is_corridor_spot(row(world).points[-1]) == others_taken
     assert world.entries['ProposeRoute'] == (not others_taken)
+
+
+def test_route_after_long_work_keeps_clear_of_the_other_locations():
+    walls = np.ones((60, 200), bool)
+    walls[2:-2, 2:-2] = False
+    site = load_roadmap(FloorGrid(walls, 0.05), 0.25)
+    first, second = (0.7, 0.7), (2.5, 0.7)
+    planner = RoutePlanner(site, [first, second])
+    # The straight way to the only parking spots leads over the second location.
+    planner.spots = planner.spots[(site.graph.points[planner.spots] * (1, -9)).sum(axis=1) > -2]
+    world = RouteWorld(site, [(0.7, 2.2), (5.0, 2.2)], planner=planner)
+    world.send(0, first, work=600)
+    world.run(10).send(1, second, work=600)
+    world.run(40)
+    assert phase(world, 0) == phase(world, 1) == RoutePhase.ARRIVED
 
 
 def test_robots_of_different_speeds_queue_for_a_goal_in_a_dead_end():
