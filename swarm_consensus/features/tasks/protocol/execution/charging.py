@@ -285,7 +285,8 @@ class Charging:
         if self._charger is None:
             way = DETOUR * self._way_m() / self._full_m if self._full_m else 0.0
             # Without a range, only a well charged robot takes the tasks by which it learns one.
-            low = reserve + way if self._full_m else charged
+            # After a restart, the first read brings back the range.
+            low = reserve + way if self._full_m or self.board.read_ns is None else charged
             if self._idle:
                 low = max(low, (reserve + charged) / 2)
             self._critical = self._duty.needs_charge or level < min(reserve / 2 + way, self._early)

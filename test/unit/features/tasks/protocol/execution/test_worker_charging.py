@@ -138,6 +138,16 @@ def test_range_for_tasks_leaves_the_way_back_and_survives_a_restart():
     assert 5 < robot.core.range_m(1e9) < 0.6 * 50 - back_m
 
 
+def test_restart_below_battery_charged_does_not_make_charging_urgent():
+    hall = Hall(1, 0.8, 0.1)
+    robot = hall.robots[0]
+    robot.charging.consumption.range_m = 500.0
+    hall.run(7)
+    robot.level = 0.45
+    robot.boot()
+    assert hall.run(5) == ['', 'charging']
+
+
 def test_robot_without_a_measurement_works_only_when_well_charged():
     hall = Hall(1, 0.55, 0.45)
     hall.run(1)
