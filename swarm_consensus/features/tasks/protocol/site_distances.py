@@ -31,6 +31,8 @@ STEP_WORK, LINK_WORK = 60_000, 5_000
 # Each position has this many links to waypoints; they repeat if there are fewer.
 LINKS = 8
 POSITIONS_CACHED, SEARCH_BYTES_CACHED = 2**15, 2**25
+# `trim` empties a cache above this many entries, plus some for each task.
+TRIM_ABOVE, TRIM_PER_TASK = 2000, 20
 
 
 class SiteDistances(TaskDistances):
@@ -56,6 +58,12 @@ class SiteDistances(TaskDistances):
             yield
         finally:
             self._work_left = math.inf
+
+    def trim(self, tasks: int) -> None:
+        """See `TaskDistances`."""
+        for cache in (self._links, self._distances):
+            if cache.cache_info().currsize > TRIM_ABOVE + TRIM_PER_TASK * tasks:
+                cache.cache_clear()
 
     def between(self, start: Position, goal: Position) -> float:
         """See `TaskDistances`."""

@@ -229,6 +229,7 @@ class TaskFeature(Feature):
             TasksRequest(0, request.name, False, request.prefix, request.after, request.count_max)
         )
         work = explainer(self._core, now_ns)
+        self._distances.trim(len(self._state.tasks.live))
         with self._distances.limited(EXPLAIN_STEPS):
             tasks = tuple([work.explain(each) for each in page.records if not each.status.ended])
         known = self._state.tasks.itineraries

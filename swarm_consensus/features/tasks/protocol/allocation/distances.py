@@ -52,6 +52,9 @@ class TaskDistances:
         """Return the distances from a position to `positions`, or from them if `inbound`."""
         return lambda position: np.sqrt(np.square(positions - position).sum(axis=1))
 
+    def trim(self, tasks: int) -> None:
+        """Limit the caches to what this many tasks need; they fill up with past robot positions."""
+
     def obstacle(self, task: Task) -> str:
         """Return why a task is unreachable wherever the robots are, or ''."""
         return ''

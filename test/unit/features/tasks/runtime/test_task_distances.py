@@ -167,3 +167,14 @@ def test_a_failed_task_is_not_reserved_for_a_robot_without_a_path(roadmap):
     swarm.says['r2'], swarm.ends['r1'] = [WorkerUpdate(Worker('r2', 13.5, 0.0))], ReportKind.FAILED
     swarm.add('t', 8, x=6.0)
     assert swarm.tried[:2] == ['r1', 'r1']
+
+
+def test_past_positions_of_a_robot_do_not_stay_in_the_caches(roadmap, monkeypatch):
+    monkeypatch.setattr(site_distances, 'TRIM_ABOVE', 10)
+    distances, goal = SiteDistances(roadmap), (6.0, 0.0, 0.0)
+    ways = [distances.between((1.0 + step / 10, 0.0, 0.0), goal) for step in range(25)]
+    distances.trim(tasks=1)
+    assert distances._links.cache_info().currsize == 26
+    distances.trim(tasks=0)
+    assert distances._links.cache_info().currsize == distances._distances.cache_info().currsize == 0
+    assert distances.between((1.0, 0.0, 0.0), goal) == ways[0]
