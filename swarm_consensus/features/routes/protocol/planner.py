@@ -156,7 +156,8 @@ class _Plan:
         onward = [search]
         if goal is not None and self._work >= _LONG_WORK:
             others = [each * 2 for each in self._planner.locations if each != self._points[goal]]
-            closed = {**dict.fromkeys(self._under(others), True), **self._closed}
+            closed: dict[Part, bool] = dict.fromkeys(self._under(others), True)
+            closed.update(self._closed)
             common = self._speed, self._planner.pause
             onward.insert(0, IntervalSearch(times, self._links, self._part, closed, *common))
         for ends in choices:
