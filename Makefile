@@ -46,7 +46,7 @@ unexport PYTHONDONTWRITEBYTECODE
 SET_UP = python=$$(sh build_support/find_python.sh) && \
 	"$$python" build_support/set_up.py $(VENV)
 
-.PHONY: help demo demo-search demo-gazebo gazebo test check bench evaluation soak fuzz lint docs set-up clean
+.PHONY: help demo demo-search demo-shift demo-gazebo gazebo test check bench evaluation soak fuzz lint docs set-up clean
 
 help:  ## this list
 	@echo 'make <target> [ROS=jazzy] [PYTHON=/path/to/python3]'
@@ -63,6 +63,10 @@ demo:  ## five robots read road signs together; the leader is killed half-way
 demo-search:  ## five robots with cameras search four rooms in a simulation, in one process
 	@$(SET_UP) demo sim $(if $(WATCH),view)
 	@$(BIN)/swarm sim --robots 5 --headless $(WATCH)
+
+demo-shift:  ## ten robots work and charge for an hour without an operator, through three faults
+	@$(SET_UP) demo $(if $(WATCH),view)
+	@$(BIN)/swarm sim worlds/shift/swarm.yaml --shift $(if $(WATCH),$(WATCH) --factor 20)
 
 demo-gazebo: gazebo  ## three robots search in Gazebo; the leader is killed half-way (SEED=n, GUI=1, LOGS=1)
 	@$(BIN)/swarm sim --gazebo $(if $(SEED),--seed $(SEED)) $(if $(filter-out 0,$(GUI)),--gui) \

@@ -56,6 +56,7 @@ MODULES = {
     'routes': 'bench.features.routes.routes',
     'door': 'bench.features.routes.door',
     'charging': 'bench.features.tasks.charging',
+    'shift': 'bench.features.tasks.shift',
 }
 OUTPUT = Path('build/bench.json')
 BUSY_SHARE = 0.5

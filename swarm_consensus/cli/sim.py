@@ -63,7 +63,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
             f'--{name}', type=file_name, default='', help=f'with FILE --gazebo: your own {what}'
         )
     parser.add_argument(
-        '--animation', type=Path, help='with --gazebo and no file: record the search as this GIF'
+        '--shift',
+        action='store_true',
+        help='run the schedules of the file with faults, with and without right of way',
+    )
+    parser.add_argument(
+        '--animation', type=Path, help='with --shift, or --gazebo and no file: record this GIF'
     )
     parser.add_argument(
         '--factor',
@@ -84,8 +89,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         '--seconds',
         type=seconds,
-        help='virtual run time with a file (default: 30, or 300 with a site), or time limit of a '
-        'search (default: 240)',
+        help='virtual run time with a file (default: 30, 300 with a site, 3600 with --shift), or '
+        'time limit of a search (default: 240)',
     )
     parser.add_argument('--objects', type=int, help='number of objects (default: 8)')
     parser.add_argument(
@@ -112,9 +117,14 @@ def run(arguments: argparse.Namespace) -> int:
         print(f'--seconds is {limit_s:g}, give up to 86400', file=sys.stderr)
         return 2
     try:
+        if arguments.shift:
+            others = 'ros gazebo loss split objects moving'
+            _refuse(arguments, others, 'cannot be combined with --shift')
         if arguments.gazebo:
             return _gazebo(arguments)
-        _refuse(arguments, 'gui logs world model bridge animation', 'requires --gazebo')
+        _refuse(arguments, 'gui logs world model bridge', 'requires --gazebo')
+        if not arguments.shift:
+            _refuse(arguments, 'animation', 'requires --gazebo or --shift')
         if arguments.ros:
             return _ros(arguments)
         if arguments.factor is not None and not arguments.dashboard:
@@ -123,6 +133,8 @@ def run(arguments: argparse.Namespace) -> int:
             )
         if arguments.tasks:
             raise ValueError('--tasks requires --ros or --gazebo: the search has its own tasks')
+        if arguments.shift:
+            return _shift(arguments)
         if arguments.file is None:
             return _search(arguments)
         return _file(arguments)
@@ -309,7 +321,7 @@ def _file(arguments: argparse.Namespace) -> int:
         swarm = resized(swarm, arguments.robots)
     settings = settings_of(swarm)
     if site := settings[0].config.of(SiteSettings).site:
-        return _shift(arguments, site)
+        return _transports(arguments, site)
     robots = InProcessSwarm(settings, _seed(arguments), loss=arguments.loss or 0.0)
     with _watched(arguments, robots), tamed_garbage_collector():
         report = watch(
@@ -335,7 +347,20 @@ def _file(arguments: argparse.Namespace) -> int:
     return 1 if report.contradictions else 0
 
 
-def _shift(arguments: argparse.Namespace, site: Site) -> int:
+def _shift(arguments: argparse.Namespace) -> int:
+    from swarm_consensus.examples.demo.shift.comparison import compare
+
+    if arguments.file is None:
+        raise ValueError('--shift runs a swarm.yaml: name it, such as worlds/shift/swarm.yaml')
+    return compare(
+        _swarm(arguments, arguments.file),
+        arguments.seconds or 3600.0,
+        arguments.animation,
+        lambda shift: _watched(arguments, shift.swarm, fleet=shift.fleet),
+    )
+
+
+def _transports(arguments: argparse.Namespace, site: Site) -> int:
     from swarm_consensus.core.base.garbage import tamed_garbage_collector
     from swarm_consensus.simulation.fleet.shift import TransportShift
 

@@ -1,4 +1,8 @@
-"""Shifts of eight hours in the fast world, with a kill or a split every 20 minutes."""
+"""
+Shifts in the fast world, with a kill or a split every 20 minutes (docs/shift.md).
+
+SHIFTS sets the number of seeds, and HOURS the length of each shift.
+"""
 
 from __future__ import annotations
 
@@ -8,7 +12,8 @@ from concurrent.futures import ProcessPoolExecutor
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from functools import partial
-from itertools import cycle, islice
+from itertools import chain, cycle, islice
+import os
 from pathlib import Path
 import sys
 import time
@@ -33,6 +38,15 @@ from swarm_consensus.simulation.node.parameters import SimulationSettings
 FILE = Path(__file__).parents[3] / 'worlds/shift/swarm.yaml'
 FAULT_EVERY_S = 1200
 FAULTS = ShiftFault.LEADER, ShiftFault.SPLIT, ShiftFault.KILL, ShiftFault.SPLIT
+# What may grow, up to the limits in docs/shift.md.
+RETAINED = {
+    'ended tasks': ('TaskBook._ended', 'TaskBook.itineraries'),
+    'ended missions': ('Missions._rows', 'Missions._ended_order', 'MissionRow.history'),
+    'the log': ('RaftLog._entries', 'RaftLog.snapshot', '_Image.entries', 'Past._restored'),
+    'changes for watches': ('Watches._events', 'Watches._sizes'),
+    'shift figures': ('KeyValueStore._items', 'KeyValueStore._keys'),
+    'cached distances': ('SiteDistances._distances', 'SiteDistances._links'),
+}
 
 
 @dataclass
@@ -51,6 +65,17 @@ class Shift:
     sizes: list[Counter[str]]
     factor: float
 
+    @property
+    def growing(self) -> list[str]:
+        """The other attributes that are clearly larger in each of the last hours than before."""
+        half = len(self.sizes) // 2
+        early, late = self.sizes[:half], self.sizes[-half // 2 :]
+        return [
+            name
+            for name in self.sizes[-1].keys() - chain(*RETAINED.values())
+            if early and min(x[name] for x in late) > 1.2 * max(x[name] for x in early) + 20
+        ]
+
 
 def sizes(*roots: object) -> Counter[str]:
     """Count the items in the containers of the product's objects, by class and attribute."""
@@ -65,6 +90,8 @@ def sizes(*roots: object) -> Counter[str]:
         if isinstance(item, dict | list | set | frozenset | tuple | deque):
             found[name] += len(item)
             work += [(name, x) for x in (item.values() if isinstance(item, dict) else item)]
+        elif hasattr(item, 'cache_info') and not isinstance(item, type):
+            found[name] += item.cache_info().currsize
         elif isinstance(item, bytes | bytearray):
             found[name] += len(item)
         elif type(item).__module__.startswith(('swarm_consensus.core', 'swarm_consensus.feat')):
@@ -118,3 +145,37 @@ def measure(seed: int, hours: int) -> Shift:
     bound = energy * simulation.battery_range / (shift.task_m / result.done)
     wrong = set(_wrong_occurrences(shift, seconds))
     return Shift(result, bound, wrong, hourly, seconds / (time.process_time() - begun))
+
+
+def rows_of(shifts: list[Shift]) -> list[dict[str, Any]]:
+    """Return the rows for some shifts: the sum of what must not happen, and the worst figures."""
+    results = [each.result for each in shifts]
+    for each in shifts:
+        for text in (*each.result.calls.values(), *each.wrong, *each.growing):
+            print(f'unexpected: {text}', file=sys.stderr)
+    never = {
+        'failed tasks': sum(each.failed for each in results),
+        'empty batteries': sum(each.empty for each in results),
+        'contacts': sum(each.contacts for each in results),
+        'robots idle in a passage': sum(each.idle_in_passage for each in results),
+        'occurrences not begun exactly once': sum(len(each.wrong) for each in shifts),
+        'findings that no fault explains': sum(len(each.calls) for each in results),
+        'containers that grow without a limit': sum(len(each.growing) for each in shifts),
+    }
+    share = min(each.result.done / each.bound for each in shifts)
+    return [
+        row('shift: tasks done', min(each.done for each in results), 'tasks', 'higher'),
+        row('shift: tasks done, of the bound', share, 'share', 'higher', goal=0.9),
+        row('shift: lowest battery', min(each.lowest for each in results), 'share', 'higher'),
+        *(row(f'shift: {name}', count, 'count', goal=0) for name, count in never.items()),
+        row('shift: speed', min(each.factor for each in shifts), 'times real time', 'higher'),
+    ]
+
+
+def rows() -> list[dict[str, Any]]:
+    """Measure and return the rows."""
+    seeds, hours = (int(os.environ.get(name, 2)) for name in ('SHIFTS', 'HOURS'))
+    if min(seeds, hours) < 1:
+        raise ValueError('SHIFTS and HOURS must be at least 1')
+    with ProcessPoolExecutor() as pool:
+        return rows_of(list(pool.map(partial(measure, hours=hours), range(1, seeds + 1))))

@@ -11,10 +11,11 @@ from PIL import Image, ImageDraw, ImageFont
 from sensor_msgs.msg import Image as ImageMessage
 
 from swarm_consensus.client import MapObject
+from swarm_consensus.examples.demo.gif import save_gif
 from swarm_consensus.simulation.gazebo import sdf
 from swarm_consensus.simulation.gazebo.arena_sdf import OVERVIEW_FOV, OVERVIEW_POSE, OVERVIEW_SIZE
 
-FRAMES_MAX, FRAME_MS, LAST_FRAME_MS = 200, 80, 2500
+FRAMES_MAX = 200
 _CAMERA = sdf.transform(*OVERVIEW_POSE).inverse()
 
 
@@ -39,12 +40,7 @@ class Animation:
         self._frames.append(frame)
 
     def save(self, path: Path) -> None:
-        """Write the GIF. All frames share one palette, so only changed pixels are stored."""
+        """Write the GIF."""
         if not self._frames:
             raise ValueError(f'{path} is not written: no image of the overview camera arrived')
-        chosen = self._frames[:: -math.ceil(len(self._frames) / FRAMES_MAX)][::-1]
-        palette = chosen[-1].quantize(255, Image.Quantize.MAXCOVERAGE)
-        first, *rest = (each.quantize(palette=palette, dither=Image.Dither.NONE) for each in chosen)
-        durations = [FRAME_MS] * len(rest) + [LAST_FRAME_MS]
-        path.parent.mkdir(parents=True, exist_ok=True)
-        first.save(path, 'GIF', save_all=True, append_images=rest, duration=durations, loop=0)
+        save_gif(self._frames, path, FRAMES_MAX)

@@ -1,0 +1,1 @@
+"""A shift without an operator in the fast world: `swarm sim FILE --shift`."""

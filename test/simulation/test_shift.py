@@ -1,0 +1,61 @@
+"""The shift demo, and its checks against planted faults."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from PIL import Image
+import pytest
+
+from swarm_consensus.cli.main import main
+from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.examples.demo.shift.run import IDLE_S, UnattendedShift
+from swarm_consensus.simulation.robot_settings import resized
+
+WORLDS = Path(__file__).parents[2] / 'worlds'
+FILE = WORLDS / 'shift/swarm.yaml'
+
+
+@pytest.fixture(autouse=True)
+def _own_cache(tmp_path, monkeypatch):
+    monkeypatch.setenv('XDG_CACHE_HOME', str(tmp_path))
+
+
+def test_demo_injects_three_faults_and_prints_both_shifts(tmp_path, capsys):
+    gif = tmp_path / 'shift.gif'
+    options = ['--shift', '--robots', '3', '--seconds', '480', '--animation', str(gif)]
+    code, text = main(['sim', str(FILE), *options]), capsys.readouterr().out
+    assert code == 0, text
+    assert all(each in text for each in ('is killed', 'is split', 'dies in an aisle')), text
+    table = {line[:34].strip(): line[34:].split() for line in text.splitlines()}
+    assert min(map(int, table['tasks done'])) > 3
+    assert table['occurrences begun'] == ['2', 'of', '2'] * 2
+    with Image.open(gif) as image:
+        assert image.n_frames > 100
+
+
+def test_checks_find_an_empty_battery_an_idle_robot_in_an_aisle_and_a_finding():
+    file = resized(load_swarm(FILE), 1)
+    file = file.with_sections(simulation={'starts': [8.0, 4.2, 0.0], 'battery_start': 0.0})
+    shift = UnattendedShift(file, [])
+    shift.swarm.run(IDLE_S + 1)
+    result = shift.result()
+    assert (result.done, result.empty, result.idle_in_passage) == (0, 1, 1)
+    assert 'worker-paused' in result.calls
+
+
+def test_application_has_under_40_lines():
+    assert len(FILE.with_name('depot.py').read_text().splitlines()) < 40
+
+
+@pytest.mark.parametrize(
+    ('arguments', 'error'),
+    [
+        ([], 'name it'),
+        ([str(FILE), '--ros'], '--ros cannot be combined with --shift'),
+        ([str(WORLDS / 'warehouse/swarm.yaml')], 'needs `schedules`'),
+    ],
+)
+def test_invalid_shift_is_refused(arguments, error, capsys):
+    assert main(['sim', '--shift', *arguments]) == 2
+    assert error in capsys.readouterr().err
