@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from importlib.machinery import EXTENSION_SUFFIXES
 import os
 from pathlib import Path
@@ -11,6 +12,7 @@ import shutil
 import socket
 import subprocess
 import sys
+import zlib
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.processes.middleware import of_graph
@@ -94,7 +96,13 @@ class Gazebo:
         own = self.prefix / 'lib' / 'libEGL.so.1'
         probe = sys.executable, '-I', '-S', '-c', _EGL_PROBE, str(own) if own.exists() else own.name
         vendors = str(self.prefix / 'share' / 'glvnd' / 'egl_vendor.d')
-        for variables in ({}, {'__EGL_VENDOR_LIBRARY_DIRS': vendors}):
+        base = Path(os.environ.get('XDG_CACHE_HOME') or os.path.expanduser('~/.cache'))
+        # Another version of Mesa truncates a shared cache, which ends Gazebo with SIGBUS.
+        cache = base / 'swarm_consensus' / f'mesa_{zlib.crc32(bytes(self.prefix)):08x}'
+        with suppress(OSError):  # Mesa then works without a cache.
+            cache.mkdir(parents=True, exist_ok=True)
+        apart = {'MESA_SHADER_CACHE_DIR': os.environ.get('MESA_SHADER_CACHE_DIR') or str(cache)}
+        for variables in (apart, apart | {'__EGL_VENDOR_LIBRARY_DIRS': vendors}):
             environment = os.environ | self.environment | variables
             if subprocess.run(probe, env=environment, capture_output=True).returncode == 0:
                 return variables

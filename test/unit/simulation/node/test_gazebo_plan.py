@@ -105,6 +105,13 @@ def test_a_missing_egl_driver_is_named_before_the_server_starts(plan, monkeypatc
     assert plan('simulation: {camera_rate: 0, scan_rate: 0}').programs
 
 
+def test_gazebo_does_not_share_its_shader_cache_with_another_mesa(plan, monkeypatch, tmp_path):
+    monkeypatch.setenv('XDG_CACHE_HOME', str(tmp_path))
+    monkeypatch.delenv('MESA_SHADER_CACHE_DIR', raising=False)
+    (cache,) = {x.environment.get('MESA_SHADER_CACHE_DIR') for x in plan().programs} - {None}
+    assert [cache] == [str(each) for each in (tmp_path / 'swarm_consensus').glob('mesa_*')]
+
+
 def test_worlds_that_come_with_gazebo_are_found_by_name(plan):
     assert 'does not load gz-sim-sensors-system' in plan(world='shapes.sdf').notes[0]
     with pytest.raises(ValueError, match='cannot read nowhere.sdf'):
