@@ -165,7 +165,8 @@ def test_doctor_reports_a_revoked_key(fleet: Fleet) -> None:
     fleet.write(2, SUBJECTS + write_keys_section(fleet.directory, 'ward', names(2)))
     fleet.start(1, 2)
     node(fleet, 1).wait_for_output(FORMAT_IN_USE)
-    revoke = ('--revoke', 'robot_2', '--force', '--as', OPERATOR, '--timeout', str(WAIT_S))
+    # If robot_2 leads, the response comes only at the timeout.
+    revoke = ('--revoke', 'robot_2', '--force', '--as', OPERATOR, '--timeout', '60')
     code, *output = swarm('keys', str(fleet.file), *revoke)
     assert code == 0, output
     found = only('key-problem', lambda x: 'as a result, no quorum' in x.text)
