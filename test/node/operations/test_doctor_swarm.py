@@ -11,7 +11,6 @@ import pytest
 from swarm_testing.commands import swarm
 from swarm_testing.doctor_fleet import SUBJECTS, Fleet, until
 from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
-from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.released import SECOND_RELEASE, sources_of
 from swarm_testing.robot_processes import LABELS, names
