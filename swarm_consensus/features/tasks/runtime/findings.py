@@ -48,6 +48,8 @@ class TaskFindings:
         self._unvisited: Iterator[str] = iter(())
         # The log index of the newest award or completion.
         self._progress = 0
+        # For each carried load, the log time at which its robot was last stopped or charging.
+        self._away_ms: dict[str, int] = {}
 
     def failed(self) -> Iterator[Finding]:
         """Yield the finding about the failed and expired tasks that are not acknowledged."""
@@ -67,11 +69,16 @@ class TaskFindings:
     def loads(self, explainer: WorkExplainer) -> Iterator[Finding]:
         """Yield the finding about the transports whose loads are waiting."""
         state, found = self._core.state, {}
-        for name in filter(state.tasks.carried, state.tasks.live):
+        now_ms = state.keyvalue.leases.time_ms
+        carried = filter(state.tasks.carried, state.tasks.live)
+        self._away_ms = {name: self._away_ms.get(name, 0) for name in carried}
+        for name in self._away_ms:
             record, trip = state.tasks.live[name], state.tasks.itineraries[name]
-            waited_s = (state.keyvalue.leases.time_ms - record.changed_ms) / 1000
-            away = self._core.interlock.stopped or explainer.charges(trip.carrier)
-            excused = trip.resumable and (waited_s < LOAD_WAIT_S or away)
+            if self._core.interlock.stopped or explainer.charges(trip.carrier):
+                self._away_ms[name] = now_ms
+            # The award that follows a charge or a stop takes a moment.
+            waited_s = (now_ms - max(record.changed_ms, self._away_ms[name])) / 1000
+            excused = trip.resumable and waited_s < LOAD_WAIT_S
             if record.failures >= record.attempts_max or not (record.holders or excused):
                 failed = f'; it has failed {record.failures} times' * (record.failures > 1)
                 found[name] = explainer.explain(record).text + failed
