@@ -326,17 +326,26 @@ async def _run(
         )
         return change
 
+    async def cancel() -> None:
+        await calls.cancel_mission(goal.mission, 'its run_mission was cancelled')
+
     try:
         begun = await begin()
     except asyncio.CancelledError:
         # The mission may still start; an idempotent retry shows whether it must be cancelled.
         with suppress(SwarmClientError):
             if (await begin()).status is not Status.REFUSED:
-                await calls.cancel_mission(goal.mission, 'its run_mission was cancelled')
+                await cancel()
         raise
     if not begun.done and begun.result is not MissionResultStatus.EXISTS:
         return MissionRun(begun.status, begun.reason, False, None, begun.result)
-    run: MissionRun = await calls._follow_mission(goal, timeout, on_progress=on_progress)
+    try:
+        run: MissionRun = await calls._follow_mission(goal, timeout, on_progress=on_progress)
+    except asyncio.CancelledError:
+        # Cancelling the goal has no effect before the robot's acceptance has arrived.
+        with suppress(SwarmClientError):
+            await cancel()
+        raise
     if run.status in (Status.REFUSED, Status.NO_QUORUM) and run.result is None:
         # The mission has begun, and the robot has rejected only the request to follow it.
         run = MissionRun(Status.UNKNOWN, f'{run.reason}; the mission has begun, and may go on')

@@ -17,6 +17,7 @@ from swarm_consensus.client import (
     Status,
     SwarmClient,
 )
+from swarm_consensus.core.client.calls import LastingGoalCall
 
 pytestmark = pytest.mark.usefixtures('each_path')
 
@@ -102,8 +103,6 @@ def test_cancelling_the_call_cancels_the_mission_but_a_timeout_does_not(swarm, t
             await asyncio.sleep(1.0)
             report = (await client.mission('m')).missions[0]
             assert report.status is MissionStatus.RUNNING and not report.cancel_requested
-            # Only an accepted goal can be cancelled, and a new client may miss the first response.
-            assert (await ran(client, 'broken', 'ten_steps', {})).status is Status.DECIDED
             told.clear()
             waiting = asyncio.create_task(
                 client.run_mission('m', 'again', goal, on_progress=told.append)
@@ -121,6 +120,23 @@ def test_cancelling_the_call_cancels_the_mission_but_a_timeout_does_not(swarm, t
             run = await asyncio.wait_for(waiting, WAIT_S)
             assert run.status is Status.DECIDED and not run.completed
             assert (run.mission.status, run.mission.reason) == (MissionStatus.CANCELLED, 'enough')
+
+    asyncio.run(go())
+
+
+def test_cancelled_call_cancels_the_mission_if_the_acceptance_is_lost(swarm, tmp_path, monkeypatch):
+    lost = []
+    monkeypatch.setattr(LastingGoalCall, '_accepted', lambda _, sent: lost.append(sent))
+
+    async def go():
+        async with SwarmClient.connect(swarm.names[0]) as client:
+            goal = {'folder': str(tmp_path), 'takes': 0.05}
+            waiting = asyncio.create_task(
+                client.run_mission('m', 'again', goal, begin_timeout=WAIT_S)
+            )
+            await when(lambda: lost)
+            waiting.cancel()
+            assert (await ended(client, 'm')).missions[0].status is MissionStatus.CANCELLED
 
     asyncio.run(go())
 
