@@ -31,6 +31,7 @@ from bench.features.objects.objects_robots import (
 )
 from bench.features.objects.objects_variations import Variation
 from bench.rows import row
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.objects.landmarks.filter import rotation
 from swarm_consensus.features.objects.landmarks.localization import (
     LandmarkLocalization,
@@ -48,6 +49,7 @@ from swarm_consensus.features.objects.map.alignment import (
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.map.object_map import MapSettings
 from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView
+from swarm_consensus.features.objects.runtime.labels import label_scores, label_status, undecided
 
 RANGE_M = 4.0
 # Time by which the odometry leads the actual motion.
@@ -61,7 +63,7 @@ NOTHING = LandmarkSlam(SlamSettings()).tracks(0)
 # Minimum number of shared landmarks needed to align the frames of two robots.
 COMMON_MIN = 5
 FOUND_M = 1.0
-ERROR_GOAL_CM, ALIGNED_GOAL_S, GHOSTS_GOAL = 25.0, 60.0, 2
+ERROR_GOAL_CM, ALIGNED_GOAL_S, GHOSTS_GOAL, DECIDED_GOAL = 25.0, 60.0, 3, 1
 
 
 class Wanderer:
@@ -190,13 +192,16 @@ def rows(recording: Recording, seed: int) -> list[dict[str, Any]]:
                 aligned.setdefault(place, time_s)
         exchange(robots, Radio(), random, cut=False)
     found = [_fit(robot.map.objects(), recording) for robot in robots]
-    ghosts = max(
-        0 if each is None else len(each) - found[place][0]
-        for place, each in enumerate(robot.map.objects() for robot in robots)
-    )
+    false = [
+        _false(objects, real)
+        for robot, (real, _) in zip(robots, found, strict=True)
+        if (objects := robot.map.objects()) is not None
+    ]
+    ghosts = max(map(len, false), default=0)
+    decided = max((each.count(Status.DECIDED) for each in false), default=0)
     late = max((aligned.get(place, end) - since for place, since in common.items()), default=0.0)
     plain = [_plain(wanderer, recording) for wanderer in wanderers]
-    least = min(each[0] for each in found)
+    least = min(len(each[0]) for each in found)
     visible = recording.landmarks.keys() & {subject for each in wanderers for subject in each.plain}
     return [
         row('own frames, landmarks found', least, f'of {len(visible)}', 'higher', len(visible)),
@@ -209,6 +214,7 @@ def rows(recording: Recording, seed: int) -> list[dict[str, Any]]:
             peer_value=max(plain),
         ),
         row('own frames, ghosts', ghosts, 'objects', goal=GHOSTS_GOAL),
+        row('own frames, ghosts that are DECIDED', decided, 'objects', goal=DECIDED_GOAL),
         row('own frames, aligned after common sight', late, 's', goal=ALIGNED_GOAL_S),
     ]
 
@@ -219,11 +225,20 @@ def varied_rows(recording: Recording, seed: int, variation: Variation) -> list[d
     return [each | {'name': f'{variation}: {each["name"]}'} for each in found]
 
 
-def _fit(objects: LikelyObjects | None, recording: Recording) -> tuple[int, float]:
-    """Return how many landmarks a map has, and their error in cm after the best rigid fit."""
+def _false(objects: LikelyObjects, real: list[int]) -> list[Status]:
+    """Return the status of each object that is no landmark."""
+    return [
+        label_status(scores, None, objects.identities[place].id in objects.duplicates)
+        for place, scores in enumerate(label_scores(objects, undecided))
+        if place not in real
+    ]
+
+
+def _fit(objects: LikelyObjects | None, recording: Recording) -> tuple[list[int], float]:
+    """Return which objects are landmarks, and their error in cm after the best rigid fit."""
     subjects = sorted(recording.landmarks)
     if objects is None or len(objects) < 2:
-        return 0, 100.0 * FOUND_M
+        return [], 100.0 * FOUND_M
     beliefs = np.zeros((len(subjects), len(objects.labels) + 1))
     for place, subject in enumerate(subjects):
         if CLASSES[subject % len(CLASSES)] in objects.labels:
@@ -239,11 +254,11 @@ def _fit(objects: LikelyObjects | None, recording: Recording) -> tuple[int, floa
         Landmarks(truth, beliefs, np.zeros(len(truth))),
     )
     if way is None:
-        return 0, 100.0 * FOUND_M
+        return [], 100.0 * FOUND_M
     rows_, columns = np.array(way.matches).T
     places = objects.positions[rows_, :2]
     apart = fitted(places, truth[columns]).apply(places) - truth[columns]
-    return len(rows_), 100.0 * float(np.sqrt((apart**2).sum(axis=1).mean()))
+    return rows_.tolist(), 100.0 * float(np.sqrt((apart**2).sum(axis=1).mean()))
 
 
 def _plain(wanderer: Wanderer, recording: Recording) -> float:

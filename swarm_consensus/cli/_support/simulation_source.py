@@ -21,8 +21,7 @@ from swarm_consensus.features.missions.messages import (
     MissionWatchRequest,
 )
 from swarm_consensus.features.missions.node.convert import state_to_message
-from swarm_consensus.features.objects.node.convert import CONFIDENCE
-from swarm_consensus.features.objects.runtime.labels import label_scores, object_name
+from swarm_consensus.features.objects.runtime.labels import label_scores, label_status, object_name
 from swarm_consensus.features.objects.runtime.sharing import MapSharing
 from swarm_consensus.features.routes.runtime import RouteFeature
 from swarm_consensus.features.schedules.runtime import ScheduleFeature
@@ -146,7 +145,7 @@ def object_lines(sharing: MapSharing) -> tuple[ObjectLine, ...]:
         identity = objects.identities[index]
         decision = sharing.labels.decided(identity)
         label, probability = next(iter(scores.items()), ('', 0.0))
-        sure = probability >= CONFIDENCE
+        status = label_status(scores, decision, identity.id in objects.duplicates)
         lines.append(
             ObjectLine(
                 object_name(identity.id),
@@ -157,7 +156,7 @@ def object_lines(sharing: MapSharing) -> tuple[ObjectLine, ...]:
                 tuple(objects.velocities[index].tolist()),
                 objects.voters[index],
                 tuple(objects.covariances[index].ravel().tolist()),
-                sure if decision is None else decision.status is Status.DECIDED,
+                status is Status.DECIDED,
             )
         )
     return tuple(lines)

@@ -6,7 +6,7 @@ The result depends only on the robots' reports.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 import numpy as np
@@ -23,6 +23,8 @@ from swarm_consensus.features.objects.perception import evidence
 LOG_ODDS_MAX = 15.0
 # Probability that a tracked object is still in its place. It takes two denials to outweigh this.
 PRESENT = 0.999
+# Drift has put duplicates 6 m from their originals. A probable duplicate is at most this certain.
+DRIFT_M, DUPLICATE_MAX = 10.0, 0.5
 # Denials by object ID: the robot, the time of its last observation, and the denial.
 Denials = Mapping[int, Sequence[tuple[str, int, Denial]]]
 
@@ -40,6 +42,7 @@ class LikelyObjects:
     :param labels: sorted label names.
     :param beliefs: label probabilities, with all other labels in the last column.
     :param voters: robots whose tracks contribute to each object.
+    :param duplicates: IDs of the objects that may be copies of others, left by odometry drift.
     """
 
     stamp_us: int
@@ -52,6 +55,7 @@ class LikelyObjects:
     labels: tuple[str, ...]
     beliefs: Floats
     voters: tuple[tuple[str, ...], ...]
+    duplicates: frozenset[int] = frozenset()
 
     def __len__(self) -> int:
         return len(self.identities)
@@ -123,6 +127,7 @@ def match(
     denied: Denials,
     stays_s: float,
     lately: Association | None = None,
+    drifting: Collection[str] = (),
 ) -> Matched:
     """
     Fuse the tracks of all robots into objects.
@@ -130,6 +135,7 @@ def match(
     :param denied: reports of objects that robots failed to detect.
     :param stays_s: mean time that an unobserved object stays in place.
     :param lately: recent association, reused if the tracks are the same.
+    :param drifting: the robots that have no localization of their own.
     """
     stamp_us = int(tracks.stamps_us.max(initial=0))
     if lately is None or not lately.holds(tracks):
@@ -169,6 +175,8 @@ def match(
         evidence.label_shares(odds[which]),
         tuple([voters[place] for place in which.tolist()]),
     )
+    if drifting:
+        objects = with_duplicates(objects, drifting)
     spread = np.sqrt(np.trace(together.covariances, axis1=1, axis2=2) / 3.0)
     return Matched(
         lately,
@@ -181,6 +189,26 @@ def match(
         (*doubts, *wrong.values()),
         believed,
     )
+
+
+def with_duplicates(objects: LikelyObjects, drifting: Collection[str]) -> LikelyObjects:
+    """
+    Mark the objects that only one drifting robot reports, near one with the same label.
+
+    After a wheel slip, a robot maps known objects again, far beyond its estimated error. They
+    cannot be removed, because a room that looks like another one gives the same reports.
+    """
+    labels, places = objects.beliefs.argmax(axis=1), objects.positions[:, :2]
+    existence, found = objects.existence.copy(), set()
+    for row, (voter, *others) in enumerate(objects.voters):
+        if others or voter not in drifting:
+            continue
+        similar = (labels == labels[row]) & (np.hypot(*(places - places[row]).T) <= DRIFT_M)
+        # The robot's own map already rates the duplicates among the objects that only it reports.
+        if any(objects.voters[each] != (voter,) for each in np.flatnonzero(similar).tolist()):
+            existence[row] = min(existence[row], DUPLICATE_MAX)
+            found.add(objects.identities[row].id)
+    return replace(objects, existence=existence, duplicates=frozenset(found))
 
 
 def _associated(settings: AssociationSettings, tracks: Estimates) -> Association:

@@ -475,7 +475,7 @@ class ObjectMap:
             lately = self._matched.association if self._matched is not None and fresh else None
             placements = self._placements()
             self._ways = None
-            if any(each != IN_MAP for each in placements.values()):
+            if drifting := {name for name, each in placements.items() if each != IN_MAP}:
                 self._ways = ways(placements, self._settings.robot)
                 tracks = None if tracks is None else moved(tracks, self._ways)
             self._matched = None
@@ -486,6 +486,7 @@ class ObjectMap:
                     self._team.denied(),
                     self._settings.stays_s,
                     lately,
+                    drifting,
                 )
                 self._is_moved = self._matched.association is lately
                 if not self._is_moved:

@@ -12,7 +12,7 @@ from std_msgs.msg import Header
 from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.geometry.rigid import Floats, matrices
 from swarm_consensus.core.ros.cdr import CdrWriter, open_reader
 from swarm_consensus.features.objects.map.alignment import Alignment
@@ -23,6 +23,7 @@ from swarm_consensus.features.objects.runtime.labels import (
     LABEL_MIN,
     Decided,
     label_scores,
+    label_status,
     object_name,
     undecided,
 )
@@ -37,8 +38,6 @@ from swarm_consensus.inference.node.detection_messages import (
 BOX = 7 + 3
 # How far a position may lie outside its box; boxes given in pixels exceed this.
 BESIDE_M = 0.1
-# Default confidence that a subject requires of its best label.
-CONFIDENCE = 0.8
 
 
 def detections_to_serialized(
@@ -89,10 +88,8 @@ def map_to_serialized(
         if scores:
             writer.doubles(np.array(list(scores.values())))
         decision = decided(identity)
-        sure = max(scores.values(), default=0.0) >= CONFIDENCE
-        status = Status.DECIDED if sure else Status.LOW_CONFIDENCE
         writer.number('B', 1, Level.FUSED if decision is None else decision.level)
-        writer.number('B', 1, status if decision is None else decision.status)
+        writer.number('B', 1, label_status(scores, decision, identity.id in objects.duplicates))
         writer.texts(voters)
         writer.doubles(row)
     return writer.data()

@@ -27,6 +27,8 @@ SHARE_MIN = 0.5
 
 # Labels with a lower probability are omitted.
 LABEL_MIN = 0.01
+# Default confidence that a subject requires of its best label.
+CONFIDENCE = 0.8
 # Returns the swarm's decision for an object, or None.
 Decided = Callable[[Identity], Decision | None]
 
@@ -57,6 +59,14 @@ def label_scores(objects: LikelyObjects, decided: Decided) -> list[dict[str, flo
         likely = [each for each in np.argsort(-row).tolist() if row[each] >= LABEL_MIN]
         scores.append({objects.labels[each]: existence * float(row[each]) for each in likely})
     return scores
+
+
+def label_status(scores: Mapping[str, float], decision: Decision | None, duplicate: bool) -> Status:
+    """Return an object's status. A subject decides the label, but not whether it is a duplicate."""
+    if decision is not None and decision.status is not Status.DECIDED:
+        return decision.status
+    sure = decision is not None or max(scores.values(), default=0.0) >= CONFIDENCE
+    return Status.DECIDED if sure and not duplicate else Status.LOW_CONFIDENCE
 
 
 class ObjectLabels:

@@ -22,6 +22,7 @@ from swarm_consensus.features.objects.landmarks.localization import OdometryLook
 from swarm_consensus.features.objects.landmarks.slam import LandmarkSlam, Sector, SlamSettings
 from swarm_consensus.features.objects.landmarks.teammates import TeamPaths
 from swarm_consensus.features.objects.map.alignment import Alignment, AlignmentSettings, Landmarks
+from swarm_consensus.features.objects.map.matching import with_duplicates
 from swarm_consensus.features.objects.map.pages import MapPage
 from swarm_consensus.features.objects.perception.detections import Detections
 from swarm_consensus.features.objects.perception.tracker import Tracks
@@ -243,6 +244,31 @@ def test_map_distortion_does_not_duplicate_objects() -> None:
     pair = Pair()
     pair.see([ROOM, [*ROOM[:-2], *bent]], 22)
     assert pair.counts() == [len(ROOM)] * 2
+
+
+def test_objects_that_one_robot_maps_again_are_uncertain_until_another_robot_sees_them() -> None:
+    def certainty() -> list[list[float]]:
+        maps = [robot.map.objects() for robot in pair.robots]
+        return [sorted(each.existence.round(1).tolist()) for each in maps]
+
+    # Only the first can be a copy: the second has a new label, and the third is too far away.
+    copy, new, far = (ROOM[0][0], (7.0, 1.0)), ('dog', (7.0, 3.0)), (ROOM[0][0], (20.0, 0.0))
+    pair = Pair()
+    pair.see([ROOM, [*ROOM, copy, new, far]], 22)
+    assert certainty() == [[0.5, 0.9, 0.9, *[1.0] * len(ROOM)]] * 2
+    assert [len(robot.map.objects().duplicates) for robot in pair.robots] == [1, 1]
+    pair.see([[*ROOM, copy], ROOM], 22)
+    assert certainty() == [[0.9, 0.9, *[1.0] * (len(ROOM) + 1)]] * 2
+    assert not any(robot.map.objects().duplicates for robot in pair.robots)
+
+
+def test_robots_with_a_localization_make_no_duplicates() -> None:
+    team = Team(2)
+    for place in (0, 1) * 4:
+        team.look([('cup', np.array([2.0 * place, 0.0, 0.0]))], {place})
+    objects = team.robots[0].map.objects()
+    assert len(objects) == 2 and not objects.duplicates
+    assert len(with_duplicates(objects, {'robot_2'}).duplicates) == 1
 
 
 def test_robots_align_before_new_objects_are_confirmed() -> None:

@@ -149,3 +149,11 @@ def test_decided_label_is_shown_in_map_after_object_id_changes() -> None:
     assert labels.beliefs(tracks((0.2, 0.8, 0.0001)), {1: 7}, SEEN_NS) == []
     labels.hear('thing/object_7', replace(decided('jug'), status=Status.LOW_CONFIDENCE))
     assert len(labels.beliefs(tracks((0.2, 0.8, 0.0001)), {1: 7}, SEEN_NS)) == 1
+
+
+def test_probable_duplicate_is_not_decided_even_if_its_label_is() -> None:
+    labels = ObjectLabels(THING)
+    labels.hear('thing/object_7', decided('jug'))
+    doubled = replace(MAP, duplicates=frozenset({3}))
+    message = deserialize_message(map_to_serialized(doubled, 'map', 0, labels.decided), ObjectMap)
+    assert [each.status for each in message.objects] == [Status.LOW_CONFIDENCE, Status.DECIDED]
