@@ -229,7 +229,6 @@ class TaskFeature(Feature):
             TasksRequest(0, request.name, False, request.prefix, request.after, request.count_max)
         )
         work = explainer(self._core, now_ns)
-        self._distances.trim(len(self._state.tasks.live))
         with self._distances.limited(EXPLAIN_STEPS):
             tasks = tuple([work.explain(each) for each in page.records if not each.status.ended])
         known = self._state.tasks.itineraries
@@ -508,6 +507,7 @@ class TaskFeature(Feature):
         self._work.begin_next(self._worker, now_ns, outputs)
         self._work.renew(self._task_clock_s(now_ns), now_ns, outputs)
         if ticked:
+            self._distances.trim(len(self._state.tasks.live))
             self._see_who_is_there(now_ns)
             self._reports.look_at_settings(outputs)
         self._bid(now_ns, outputs)

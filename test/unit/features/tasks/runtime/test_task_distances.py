@@ -28,6 +28,7 @@ from swarm_consensus.features.tasks.protocol.allocation.values import PlannedTas
 from swarm_consensus.features.tasks.protocol.execution.arrival import standing_place
 from swarm_consensus.features.tasks.protocol.operations import ReportKind
 from swarm_consensus.features.tasks.protocol.site_distances import SiteDistances
+from swarm_consensus.features.tasks.runtime.feature import TaskFeature
 from swarm_consensus.features.tasks.runtime.held_tasks import HeldTask, worker_to_come
 from swarm_consensus.features.tasks.settings import TaskSettings
 
@@ -178,3 +179,15 @@ def test_past_positions_of_a_robot_do_not_stay_in_the_caches(roadmap, monkeypatc
     distances.trim(tasks=0)
     assert distances._links.cache_info().currsize == distances._distances.cache_info().currsize == 0
     assert distances.between((1.0, 0.0, 0.0), goal) == ways[0]
+
+
+def test_a_driving_robot_trims_its_caches_without_any_request(roadmap, monkeypatch):
+    monkeypatch.setattr(site_distances, 'TRIM_ABOVE', 5)
+    monkeypatch.setattr(site_distances, 'TRIM_PER_TASK', 0)
+    swarm, sizes = fleet(roadmap), []
+    links = swarm.swarm.world.runtime('r1').features.loaded(TaskFeature)._distances._links
+    for step in range(12):
+        swarm.says['r1'] = [WorkerUpdate(Worker('r1', 1.0 + step / 4, 0.0))]
+        assert swarm.add(f't{step}', 2, x=2.0 + step / 8) == 'DONE'
+        sizes.append(links.cache_info().currsize)
+    assert 0 < max(sizes) < 10
