@@ -47,6 +47,7 @@ RETAINED = {
     'changes for watches': ('Watches._events', 'Watches._sizes'),
     'shift figures': ('KeyValueStore._items', 'KeyValueStore._keys'),
     'cached distances': ('SiteDistances._distances', 'SiteDistances._links'),
+    'cached segments of routes': ('PlannerGraph.touching',),
 }
 
 
