@@ -20,6 +20,7 @@ FEATURES = (
     'site',
     'routes',
     'schedules',
+    'search',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

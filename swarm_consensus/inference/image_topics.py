@@ -26,13 +26,13 @@ def camera_info_topic(values: Mapping[str, Value]) -> str:
 
     :param values: parameters of the node; defaults may be omitted.
     """
-    return str(values.get('places_camera_info') or beside(_picture(values), 'camera_info'))
+    return str(values.get('places_camera_info') or beside(image_topic(values), 'camera_info'))
 
 
 def places_topic(values: Mapping[str, Value]) -> str:
     """Return a node's depth image, scan or point cloud topic; '' if `places` needs none."""
     defaults = {
-        'depth': beside(_picture(values), 'depth/image_raw'),
+        'depth': beside(image_topic(values), 'depth/image_raw'),
         'scan': 'scan',
         'cloud': 'points',
     }
@@ -40,7 +40,8 @@ def places_topic(values: Mapping[str, Value]) -> str:
     return str(values.get('places_topic') or default) if default else ''
 
 
-def _picture(values: Mapping[str, Value]) -> str:
+def image_topic(values: Mapping[str, Value]) -> str:
+    """Return the image topic of an inference_node."""
     return str(values.get('topic') or PICTURES[str(values.get('input', 'image'))])
 
 

@@ -50,6 +50,7 @@ class PartContext:
     :param taps: taps on the node's own publishers; they apply to parts created later.
     :param remember: callbacks that store memories for parts created later; empty without recall.
     :param map_observers: called with each `object_map` and a function that returns its sources.
+    :param perception: the part that tracks objects, for parts created later; empty without it.
     :param audit: the event log's function that writes the stream `audit`; empty on a shared link.
     :param positions: callbacks for each position that the worker reports; None means unknown.
     :param format_in_force: returns the format that the swarm currently uses; thread-safe.
@@ -73,6 +74,7 @@ class PartContext:
     taps: TopicTaps = field(default_factory=TopicTaps)
     remember: list[Callable[[Any], None]] = field(default_factory=list)
     map_observers: list[Callable[[bytes, Any], None]] = field(default_factory=list)
+    perception: list[Any] = field(default_factory=list)
     audit: list[Callable[[bytes, Callable[[str], None]], None]] = field(default_factory=list)
     positions: list[Callable[[Any], None]] = field(default_factory=list)
     format_in_force: Callable[[], int] = lambda: 1

@@ -23,7 +23,7 @@ _DETECT = Right('publish_detections', Use.CHANGE, 'Publish detections as those o
 
 MANIFEST = Manifest(
     name='objects',
-    requires=('recall', 'tasks'),
+    requires=('recall', 'site', 'tasks'),
     consensus_settings=NodeSettings('settings:ObjectSettings', rank=10),
     runtime=(
         RuntimePart(

@@ -48,7 +48,7 @@ from swarm_consensus.features.objects.map.pages import (
 from swarm_consensus.features.objects.map.publisher import Publisher, PublisherSettings
 from swarm_consensus.features.objects.map.reliability import Doubt, Floods
 from swarm_consensus.features.objects.map.teammates import TeamMates
-from swarm_consensus.features.objects.perception.detections import FieldOfView
+from swarm_consensus.features.objects.perception.detections import FieldOfView, Flags
 from swarm_consensus.features.objects.perception.tracker import Tracks
 
 
@@ -306,7 +306,7 @@ class ObjectMap:
         self._now_ns = now_ns
         self._forget_silent()
         tracks, pose = self._in_range(tracks, pose)
-        mates = self._mates.among(tracks, self._ways_here())
+        mates = self.are_teammates(tracks)
         keep = (tracks.existence >= self._settings.existence_min) & ~mates
         shown = tracks if keep.all() else tracks.take(keep)
         numbers = shown.numbers.tolist()
@@ -376,6 +376,14 @@ class ObjectMap:
     def taken_for(self) -> dict[int, int]:
         """Return the object ID claimed for each local track, by track number."""
         return {number: ids[0] for number, ids in self._ids.items() if ids}
+
+    def are_teammates(self, tracks: Tracks) -> Flags:
+        """Return which of this robot's tracks are other robots."""
+        return self._mates.among(tracks, self._ways_here())
+
+    def teammate_places(self) -> list[tuple[float, ...]]:
+        """Return x and y of the other robots at their last reports, each in its own frame."""
+        return self._mates.last_places()
 
     def doubts(self) -> tuple[Doubt, ...]:
         """Return the robots whose reports are partly or fully ignored, with the reasons."""

@@ -56,6 +56,10 @@ class TeamMates:
         """Drop the poses of a robot that is gone."""
         self._poses.pop(robot, None)
 
+    def last_places(self) -> list[tuple[float, ...]]:
+        """Return x and y of each teammate at its last report, in its own frame."""
+        return [poses[-1][1][:2] for poses in self._poses.values()]
+
     def _places(self, stamp_us: int, ways: Mapping[str, Alignment] | None) -> Floats:
         """Return the known teammate positions at a given time, [robots, 2]."""
         found = []

@@ -13,7 +13,7 @@ from functools import partial
 import math
 from pathlib import Path
 import time
-from typing import TYPE_CHECKING, Any, ClassVar
+from typing import TYPE_CHECKING, Any, ClassVar, Protocol
 
 from diagnostic_msgs.msg import DiagnosticArray
 from geometry_msgs.msg import PoseWithCovarianceStamped
@@ -66,7 +66,10 @@ from swarm_consensus.features.objects.runtime.mapper import (
     ObjectMapper,
     decision_request,
 )
+from swarm_consensus.features.objects.runtime.sharing import MapSharing
 from swarm_consensus.features.objects.runtime.sources import object_sources
+from swarm_consensus.features.recall.store.sightings import ObjectSighting
+from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.inference.node.camera_topic import camera_taker
 from swarm_consensus.inference.node.perception_diagnostics import PerceptionDiagnostics
 from swarm_consensus.inference.places.camera import Camera
@@ -110,6 +113,16 @@ def settings_from(values: Mapping[str, Any]) -> TrackingSettings:
     )
 
 
+class MapFollower(Protocol):
+    """A part of another feature that works with the map, in the callbacks of `ObjectPart`."""
+
+    def tracked(self, stamp_ns: int) -> None:
+        """Take note that the detections of an image have reached the map."""
+
+    def step(self, sharing: MapSharing, now_ns: int) -> list[Input]:
+        """Return inputs for the runtime; called after each step of the map."""
+
+
 class ObjectPart(NodePart):
     """Node part for this robot's tracks and, with `objects`, the map shared with its peers."""
 
@@ -118,22 +131,26 @@ class ObjectPart(NodePart):
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
         values = context.values
-        self._tracking = Tracking(settings_from(values))
+        self.tracking = Tracking(settings_from(values))
         # Problems with transforms, poses and calibrations, as opposed to detections.
-        self._problems = Problems()
+        self.problems = Problems()
         self._timers: list[Timer] = []
         self._mapper: ObjectMapper | None = None
-        self._pictures: ObjectPictures | None = None
+        self._pictures: dict[str, ObjectPictures] = {}
+        self.followers: list[MapFollower] = []
+        site = context.config.of(SiteSettings).site
+        self.tracking.walls = None if site is None else site.floor.hides
+        context.perception.append(self)
         self._one_by_one = MutuallyExclusiveCallbackGroup()
         self._tracks = self._advertise(Detection3DArray, 'tracks', RELIABLE)
         self._diagnostics_topic = self._advertise(DiagnosticArray, '/diagnostics', RELIABLE)
         self._diagnostics = PerceptionDiagnostics(
-            self._node, context.config.robot, 'tracks', self._tracking.problems, self._problems
+            self._node, context.config.robot, 'tracks', self.tracking.problems, self.problems
         )
         self._transform_feed = feed_transforms(
-            self._tracking.transforms,
+            self.tracking.transforms,
             self._listen,
-            self._problems,
+            self.problems,
             self._on_transforms,
             self._is_own,
             self._node.resolve_topic_name,
@@ -142,11 +159,11 @@ class ObjectPart(NodePart):
         self._listen(Detection3DArray, 'detections_3d', self._on_detections, DETECTIONS)
         self._matched: list[MatchedSubscription] = []
         for topic in values['tracks_camera_info']:
-            self._match(topic, (CameraInfo,), camera_taker(self._on_camera, self._problems))
+            self.match(topic, (CameraInfo,), camera_taker(self._on_camera, self.problems))
         self._cameras = tuple(self._matched)
         self._pose_topic = values['tracks_pose']
         if self._pose_topic:
-            self._match(self._pose_topic, (PoseWithCovarianceStamped, Odometry), self._on_pose)
+            self.match(self._pose_topic, (PoseWithCovarianceStamped, Odometry), self._on_pose)
         if values['objects'] or values['map_from_objects']:
             self._configure_map(context)
 
@@ -154,8 +171,8 @@ class ObjectPart(NodePart):
         config, values = context.config, context.values
         self._mapper = ObjectMapper(
             MapSettings(config.robot, config.robots, sight=Visibility(values['tracks_detected'])),
-            self._tracking,
-            self._problems,
+            self.tracking,
+            self.problems,
             Policies(config.policies).find(values['objects_subject']),
             SlamSettings(range_m=values['tracks_range']) if values['map_from_objects'] else None,
             self._tf_topic,
@@ -164,16 +181,22 @@ class ObjectPart(NodePart):
         self._object_map = self._advertise(ObjectMap, 'object_map', LATCHED)
         self._listeners, self._page_s = 0, 0.0
         self._remember, self._map_observers = context.remember, context.map_observers
-        if self._remember and values['memory_camera']:
-            # Imported lazily so that other robots do not need an image library.
-            from swarm_consensus.features.objects.node import thumbnails
-
-            self._pictures = thumbnails.ObjectPictures(self._tracking.transforms, self._problems)
-            self._match(values['memory_camera'], (Image, CompressedImage), self._pictures.take)
+        camera = values['memory_camera'] if self._remember else ''
+        self._crop = self.cropper(camera, 'memory_camera') if camera else None
         if values['map_from_objects']:
             topics = self._transform_feed.topics
             self._tf = {topic: self._advertise(TFMessage, topic, BROADCAST) for topic in topics}
             self._poses = self._advertise(PoseWithCovarianceStamped, 'localization_pose', RELIABLE)
+
+    def cropper(self, topic: str, setting: str) -> Callable[[ObjectSighting], bytes]:
+        """Subscribe to a camera, and return a function that crops a JPEG of an object."""
+        # Imported lazily so that other robots do not need an image library.
+        from swarm_consensus.features.objects.node.thumbnails import ObjectPictures
+
+        if topic not in self._pictures:
+            self._pictures[topic] = ObjectPictures(self.tracking.transforms, self.problems, setting)
+            self.match(topic, (Image, CompressedImage), self._pictures[topic].take)
+        return lambda seen: self._pictures[topic].crop(self.tracking.frame or MAP, seen)
 
     def _listen(
         self, kind: type, topic: str, callback: Callable[[bytes], None], qos: QoSProfile
@@ -181,12 +204,12 @@ class ObjectPart(NodePart):
         """Subscribe to a topic's serialized messages."""
         self._subscribe(kind, topic, callback, qos, callback_group=self._one_by_one, raw=True)
 
-    def _match(
+    def match(
         self, topic: str, kinds: tuple[type, ...], take: Callable[[type, bytes], None]
     ) -> None:
         """Subscribe to a topic with the type and QoS of its publishers."""
         matched = MatchedSubscription(
-            self._node, topic, kinds, take, self._problems, self._one_by_one
+            self._node, topic, kinds, take, self.problems, self._one_by_one
         )
         self._matched.append(matched)
         self._destroyers.append(matched.destroy)
@@ -250,16 +273,16 @@ class ObjectPart(NodePart):
             self._requests.in_turn(lambda _: self._step_map(), None)
 
     def _on_camera(self, frame: str, camera: Camera) -> None:
-        self._tracking.know_camera(frame, *camera.angles)
-        if self._pictures is not None:
-            self._pictures.know_camera(frame, camera)
+        self.tracking.know_camera(frame, *camera.angles)
+        for pictures in self._pictures.values():
+            pictures.know_camera(frame, camera)
 
     def _on_pose(self, kind: type, data: bytes) -> None:
         try:
             frame, covariance = pose_covariance_from_serialized(data, odometry=kind is Odometry)
-            self._tracking.pose.give(frame, covariance)
+            self.tracking.pose.give(frame, covariance)
         except PerceptionError as error:
-            self._problems.add(error)
+            self.problems.add(error)
 
     def _on_detections(self, data: bytes) -> None:
         self._has_detections = True
@@ -268,18 +291,18 @@ class ObjectPart(NodePart):
         try:
             look = look_from_serialized(data)
         except PerceptionError as error:
-            self._tracking.problems.add(error)
+            self.tracking.problems.add(error)
             return
-        self._tracking.add(look, self._now_ns())
+        self.tracking.add(look, self._now_ns())
         self._step()
 
     def _is_own(self, step: StampedTransform) -> bool:
         """Return whether this node published the transform."""
         stamps = () if self._mapper is None else self._mapper.own_stamps
-        return step.stamp_ns in stamps and step.child.lstrip('/') == self._tracking.frame
+        return step.stamp_ns in stamps and step.child.lstrip('/') == self.tracking.frame
 
     def _on_transforms(self, frames: set[str]) -> None:
-        if frames & self._tracking.awaited:
+        if frames & self.tracking.awaited:
             self._step()
 
     def _now_ns(self) -> int:
@@ -291,12 +314,14 @@ class ObjectPart(NodePart):
     # -- output ------------------------------------------------------------------------------------
 
     def _step(self) -> None:
-        known = self._tracking.step(self._now_ns())
+        known = self.tracking.step(self._now_ns())
         if known is not None and self._tracks.get_subscription_count():
             self._tracks.publish(tracks_to_serialized(known))
         if known is not None and self._mapper is not None:
             self._start(self._mapper)
             self._put(self._mapper.take(known, self._now_ns()))
+            for follower in self.followers:
+                follower.tracked(known.stamp_ns)
 
     def _start(self, mapper: ObjectMapper) -> bool:
         """Return whether the map runs; before the saved IDs are loaded, objects get new ones."""
@@ -318,8 +343,10 @@ class ObjectPart(NodePart):
         now_ns = self._now_ns()
         effects = mapper.step(now_ns, time.monotonic())
         self._put(effects.inputs)
+        for follower in self.followers:
+            self._put(follower.step(mapper.sharing, now_ns))
         if effects.transform is not None:
-            message = transform_to_message(MAP, self._tracking.frame, *effects.transform)
+            message = transform_to_message(MAP, self.tracking.frame, *effects.transform)
             self._tf[self._transform_feed.topic].publish(message)
         located = effects.located
         if located is not None and self._poses.get_subscription_count() and located.pose_in_map:
@@ -333,8 +360,7 @@ class ObjectPart(NodePart):
         if effects.subjects and self._node.executor is not None:
             self._node.executor.create_task(self._read, mapper.sharing.labels, effects.subjects)
         if self._remember:
-            crop = partial(self._pictures.crop, mapper.frame) if self._pictures else None
-            for memory in mapper.memories(now_ns, time.monotonic(), time.time_ns(), crop):
+            for memory in mapper.memories(now_ns, time.monotonic(), time.time_ns(), self._crop):
                 for remember in self._remember:
                     remember(memory)
 
@@ -373,7 +399,7 @@ class ObjectPart(NodePart):
         for matched in self._matched:
             matched.look_for_publisher()
         self._step()
-        tracking = self._tracking
+        tracking = self.tracking
         own_pose = self._pose_topic or 'assumed'
         if self._pose_topic and not tracking.pose.is_given(tracking.frame):
             topic = self._node.resolve_topic_name(self._pose_topic)

@@ -35,9 +35,13 @@ class ObjectPictures:
     Buffer of recent images from one camera.
 
     :param problems: collects the reasons why no image is available.
+    :param setting: the parameter that names the camera, for those reasons.
     """
 
-    def __init__(self, transforms: TransformBuffer, problems: Problems) -> None:
+    def __init__(
+        self, transforms: TransformBuffer, problems: Problems, setting: str = 'memory_camera'
+    ) -> None:
+        self._setting = setting
         self._transforms = transforms
         self._problems = problems
         self._cameras: dict[str, Camera] = {}
@@ -61,7 +65,7 @@ class ObjectPictures:
         try:
             return self._crop(map_frame, seen)
         except (PerceptionError, FrameError) as error:
-            self._problems.add(PerceptionError('no_picture', f'memory_camera: {error}'))
+            self._problems.add(PerceptionError('no_picture', f'{self._setting}: {error}'))
             return b''
 
     def _crop(self, map_frame: str, seen: ObjectSighting) -> bytes:

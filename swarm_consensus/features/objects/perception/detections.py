@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 import math
 
@@ -13,6 +13,8 @@ from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.geometry.rigid import Floats
 
 Flags = NDArray[np.bool_]
+# Takes x and y of a sensor and of points [n, 2], and returns which points are behind a wall.
+Walls = Callable[[Floats, Floats], Flags]
 
 # Valid range of a standard deviation in m; outside it, computations lose precision.
 DEVIATION_MIN, DEVIATION_MAX = 1e-4, 1e3
@@ -35,6 +37,7 @@ class FieldOfView:
     :param range_m: maximum detection range.
     :param near_m: minimum range; closer objects may fill the image or be too close for a depth
         camera.
+    :param walls: those of the site; None if they are unknown.
     """
 
     position: Floats
@@ -43,8 +46,16 @@ class FieldOfView:
     vertical: float
     range_m: float
     near_m: float = 0.0
+    walls: Walls | None = None
 
     def contains(self, points: Floats) -> Flags:
+        """Return which points [..., 3] are in view and not behind a wall."""
+        inside = self.covers(points)
+        if self.walls is not None and inside.any():
+            inside[inside] = ~self.walls(self.position[:2], points[inside][:, :2])
+        return inside
+
+    def covers(self, points: Floats) -> Flags:
         """Return which points [..., 3] are in view, ignoring occlusion."""
         ahead, left, up = np.moveaxis((points - self.position) @ self.rotation, -1, 0)
         level = np.hypot(ahead, left)

@@ -22,7 +22,12 @@ from swarm_consensus.core.geometry.transforms import (
     TransformBuffer,
     is_named,
 )
-from swarm_consensus.features.objects.perception.detections import Detections, FieldOfView, usable
+from swarm_consensus.features.objects.perception.detections import (
+    Detections,
+    FieldOfView,
+    Walls,
+    usable,
+)
 from swarm_consensus.features.objects.perception.own_pose import OwnPose, spread
 from swarm_consensus.features.objects.perception.tracker import (
     SECOND,
@@ -175,6 +180,8 @@ class Tracking:
     :ivar taken: number of detections used.
     :ivar view: field of view of the newest observation; None if unknown.
     :ivar place: robot position at the newest observation; None if unknown.
+    :ivar walls: those of the site, which the caller sets if the frame `map` is that of a site.
+    :ivar base: x, y and heading of the robot on that site at `view`; None if unknown.
     :ivar frame: frame of the tracks; '' before the first observation.
     :ivar listener: callback for the sensor frame and all tracked detections. Their covariances
         exclude the robot's pose uncertainty.
@@ -193,6 +200,8 @@ class Tracking:
         self.taken = 0
         self.view: FieldOfView | None = None
         self.place: Floats | None = None
+        self.walls: Walls | None = None
+        self.base: tuple[float, float, float] | None = None
         self.frame = settings.frame.lstrip('/')
         self.listener: Callable[[str, Detections], None] | None = None
 
@@ -380,10 +389,13 @@ class Tracking:
         """
         if sensor == frame or any(is_named(sensor, name) for name in STILL_FRAMES):
             return None
+        return (self._base_pose(frame, sensor, stamp_ns) or pose).translation
+
+    def _base_pose(self, frame: str, sensor: str, stamp_ns: int) -> Transform | None:
         for above in self.transforms.above(sensor):
             if any(is_named(above, name) for name in BASE_FRAMES):
-                return self.transforms.lookup(frame, above, stamp_ns).translation
-        return pose.translation
+                return self.transforms.lookup(frame, above, stamp_ns)
+        return None
 
     def _view(self, frame: str, sensor: str, stamp_ns: int, pose: Transform) -> FieldOfView | None:
         """Return the field of view, or None if the observing camera is unknown."""
@@ -394,6 +406,10 @@ class Tracking:
             (sensor,) = self._cameras
             pose = self.transforms.lookup(frame, sensor, stamp_ns)
         horizontal, vertical = self._cameras[sensor]
+        walls, self.base = None if is_named(frame, 'odom') else self.walls, None
+        if walls is not None and (base := self._base_pose(frame, sensor, stamp_ns)):
+            x, y, _ = base.translation.tolist()
+            self.base = x, y, math.atan2(base.rotation[1, 0], base.rotation[0, 0])
         return FieldOfView(
             pose.translation,
             pose.rotation @ TO_OPTICAL,
@@ -401,4 +417,5 @@ class Tracking:
             WHOLE_SHARE * vertical,
             self._settings.range_m,
             NEAR_M,
+            walls,
         )

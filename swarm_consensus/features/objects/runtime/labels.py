@@ -155,6 +155,13 @@ class ObjectLabels:
         self._decided[subject] = decision
         return True
 
+    def is_undecided(self, identity: Identity, label: str) -> bool:
+        """Return whether a subject has yet to decide an object that seems to have this label."""
+        if self._policy is None or label not in self._policy.labels:
+            return False
+        decision = self.decided(identity)
+        return decision is None or decision.status is not Status.DECIDED
+
     def decided(self, identity: Identity) -> Decision | None:
         """Return the decision for an object under any of its IDs, or None."""
         for number in (identity.id, *identity.aliases):

@@ -7,7 +7,7 @@ simulated; `now_s` is steady time.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 import math
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
@@ -48,6 +48,7 @@ class MapSharing:
     :param policy: policy of the subject that decides the labels; None if there is no such subject.
     :ivar pose: x, y, z and heading of the robot in the frame of its tracks; () if unknown.
     :ivar latest: the newest tracks and their stamp.
+    :ivar amend: changes the tracks before they are shared, for example by a person's answer.
     :ivar is_held_back: whether the runtime holds pages back until all robots support their format.
     """
 
@@ -66,6 +67,7 @@ class MapSharing:
         self.labels = ObjectLabels(policy)
         self.pose: Sequence[float] = ()
         self.latest: tuple[Tracks, int] | None = None
+        self.amend: Callable[[Tracks], Tracks] = lambda tracks: tracks
         self.is_held_back = False
         self._places = ObjectPlaces()
         self._shared_ns = 0
@@ -86,6 +88,7 @@ class MapSharing:
         self.latest, self._shared_ns = (tracks, stamp_ns), now_ns
         if view is not None:
             self.map.look(tracks, view, stamp_ns)
+        tracks = self.amend(tracks)
         due = self.map.publish(tracks, stamp_ns, now_ns, self.pose)
         if self.is_held_back:
             self.problems.add(PerceptionError('old_format', OLD_FORMAT))

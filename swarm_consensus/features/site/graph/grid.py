@@ -79,6 +79,24 @@ class FloorGrid:
         """Return whether the straight line between two points touches no wall."""
         return self._gap(self.walls, a, b, self.resolution) > 0.0
 
+    def walls_at(self, points: NDArray[np.float64]) -> Mask:
+        """Return which points [..., 2] are in a wall."""
+        x, y = points[..., 0] - self.origin[0], points[..., 1] - self.origin[1]
+        cos, sin = (each(self.origin[2]) / self.resolution for each in (math.cos, math.sin))
+        row, column = cos * y - sin * x, cos * x + sin * y
+        rows, columns = self.walls.shape
+        inside = (row >= 0) & (row < rows) & (column >= 0) & (column < columns)
+        at = (row * inside).astype(np.intp), (column * inside).astype(np.intp)
+        return np.asarray(self.walls[at] | ~inside)
+
+    def hides(self, eyes: NDArray[np.float64], points: NDArray[np.float64]) -> Mask:
+        """Return which points [..., 2] are behind a wall; one in a wall may be on a shelf."""
+        ways = points - eyes
+        longest = np.abs(ways).max(initial=0.0) / self.resolution
+        shares = np.linspace(0.0, 1.0, int(2 * min(longest, sum(self.walls.shape))) + 2)
+        walls = self.walls_at(eyes[..., None, :] + ways[..., None, :] * shares[:, None])
+        return np.asarray((walls[..., :-1] & ~walls[..., 1:]).any(axis=-1))
+
     def _gap(self, cells: Mask, a: Point, b: Point, limit: float) -> float:
         if not (self.contains(a) and self.contains(b)):
             return 0.0

@@ -48,6 +48,16 @@ class Roadmap:
         """Return the length in m of the path from `a` to `b`, or infinity if there is none."""
         return self._best(a, b)[0]
 
+    def distances_to(self, point: Point) -> NDArray[np.float64]:
+        """Return the length of the path from each waypoint to a point, without caching it."""
+        if not self.reaches(point):
+            return np.full(len(self.graph.points), math.inf)
+        return self._search(*point)[0][:-1]
+
+    def waypoints_within(self, point: Point, radius: float) -> list[int]:
+        """Return the waypoints within a straight distance of a point."""
+        return list(self._tree.query_ball_point(point, radius))
+
     def farthest(self, goals: Iterable[Point]) -> float:
         """Return the longest path in m from a waypoint to its nearest goal; 0 if there is none."""
         ways = [self._towards(*each)[0] for each in goals if self.reaches(each)]

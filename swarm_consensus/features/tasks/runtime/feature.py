@@ -47,6 +47,7 @@ from swarm_consensus.features.tasks.protocol.allocation.errors import ScoringErr
 from swarm_consensus.features.tasks.protocol.allocation.messages import Bids, BidsHash, Message
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     NUMBER_MAX,
+    SPARE_TIME,
     PlannedTask,
     ReservedTask,
     Task,
@@ -412,7 +413,7 @@ class TaskFeature(Feature):
         self.bidder.add_tasks([self._ranked(names[name]) for name in sorted(changed)])
 
     def _ranked(self, task: Task) -> Task:
-        rank = self._ranks.get(task.task, 0)
+        rank = -1 if task.group.startswith(SPARE_TIME) else self._ranks.get(task.task, 0)
         if isinstance(task, PlannedTask):
             return replace(task, rank=rank)
         return PlannedTask(**asdict(task), rank=rank) if rank else task

@@ -23,6 +23,8 @@ ORDER_MAX = 10_000
 # enough for sums of squares to keep their precision.
 NUMBER_MAX = 1e9
 TIME_MS_MAX = 2**53
+# A task whose group is this and a robot's name is for that robot only, after all other tasks.
+SPARE_TIME = 'swarm_consensus/spare_time/'
 
 _Id = Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)]
 _Capabilities = Annotated[tuple[_Id, ...], Bounds(length_max=CAPABILITIES_MAX)]
@@ -154,6 +156,8 @@ class Worker:
     def suits(self, task: Task) -> bool:
         """Return whether the robot meets a task's requirements, regardless of position."""
         if type(task) is ReservedTask and self.robot not in task.only:
+            return False
+        if task.group.startswith(SPARE_TIME) and task.group != SPARE_TIME + self.robot:
             return False
         return self.payload_kg >= task.payload_kg and set(task.capabilities) <= set(
             self.capabilities

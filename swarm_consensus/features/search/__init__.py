@@ -1,0 +1,1 @@
+"""Searches of the site, and second looks at uncertain objects."""

@@ -1,0 +1,1 @@
+"""The parts of consensus_node for searches and second looks."""
