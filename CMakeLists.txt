@@ -95,6 +95,12 @@ set(interface_files
   msg/RoutePose.msg
   msg/RouteState.msg
   msg/ScheduleState.msg
+  msg/SeenObject.msg
+  msg/SearchGap.msg
+  msg/SearchGrid.msg
+  msg/SearchState.msg
+  msg/QuestionImage.msg
+  msg/QuestionState.msg
   msg/SharedValue.msg
   msg/SharedItem.msg
   msg/SharedEvent.msg

@@ -69,6 +69,15 @@ from swarm_consensus.features.routes.messages import HeldPath
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.schedules.client import ScheduleChange, ScheduleList
 from swarm_consensus.features.schedules.listing import ScheduleState
+from swarm_consensus.features.search.client import SearchChange, SearchList, SearchRun
+from swarm_consensus.features.search.listing import QuestionState, SearchGap, SearchState
+from swarm_consensus.features.search.protocol.rows import (
+    QuestionImage,
+    QuestionPhase,
+    SearchGrid,
+    SearchPhase,
+    SeenObject,
+)
 from swarm_consensus.features.shared_state.client.values import (
     SharedEvent,
     SharedOutcome,
@@ -145,6 +154,9 @@ __all__ = [
     'ObjectList',
     'OverrunError',
     'Progress',
+    'QuestionImage',
+    'QuestionPhase',
+    'QuestionState',
     'Reading',
     'RecalledMemory',
     'RecordsGoneError',
@@ -163,6 +175,14 @@ __all__ = [
     'ScheduleChange',
     'ScheduleList',
     'ScheduleState',
+    'SearchChange',
+    'SearchGap',
+    'SearchGrid',
+    'SearchList',
+    'SearchPhase',
+    'SearchRun',
+    'SearchState',
+    'SeenObject',
     'SharedEvent',
     'SharedItem',
     'SharedKind',

@@ -13,6 +13,7 @@ from swarm_consensus.features.objects.client import AsyncioObjects
 from swarm_consensus.features.recall.client import AsyncioMemories
 from swarm_consensus.features.routes.client import AsyncioRouteMethods
 from swarm_consensus.features.schedules.client import AsyncioScheduleMethods
+from swarm_consensus.features.search.client import AsyncioSearchMethods
 from swarm_consensus.features.shared_state.client.methods import AsyncioSharedState
 from swarm_consensus.features.site.client import AsyncioSiteMethods
 from swarm_consensus.features.stop.client import AsyncioFleet
@@ -51,3 +52,4 @@ class AsyncioSwarmClient(
     site: AsyncioSiteMethods
     routes: AsyncioRouteMethods
     schedules: AsyncioScheduleMethods
+    search: AsyncioSearchMethods

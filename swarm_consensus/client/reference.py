@@ -29,6 +29,7 @@ from swarm_consensus.features.objects.client import Objects
 from swarm_consensus.features.recall.client import Memories
 from swarm_consensus.features.routes.client import RouteMethods
 from swarm_consensus.features.schedules.client import ScheduleMethods
+from swarm_consensus.features.search.client import SearchMethods
 from swarm_consensus.features.shared_state.client.methods import SharedState
 from swarm_consensus.features.site.client import SiteMethods
 from swarm_consensus.features.stop.client import Fleet
@@ -57,6 +58,7 @@ GROUPS: tuple[tuple[str, str, type], ...] = (
     ('Schedules', 'swarm.schedules', ScheduleMethods),
     ('Stops', 'swarm.fleet', Fleet),
     ('Map of objects', 'swarm.objects', Objects),
+    ('Searches and questions', 'swarm.search', SearchMethods),
     ('Event log', 'swarm.log', EventLog),
     ('Shared streams', 'shared', SharedLog),
     ('Memories', 'swarm.memory', Memories),

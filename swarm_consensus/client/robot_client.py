@@ -13,6 +13,7 @@ from swarm_consensus.features.objects.client import Objects
 from swarm_consensus.features.recall.client import Memories
 from swarm_consensus.features.routes.client import RouteMethods
 from swarm_consensus.features.schedules.client import ScheduleMethods
+from swarm_consensus.features.search.client import SearchMethods
 from swarm_consensus.features.shared_state.client.methods import SharedState
 from swarm_consensus.features.site.client import SiteMethods
 from swarm_consensus.features.stop.client import Fleet
@@ -44,3 +45,4 @@ class RobotClient(BaseClient, KeyValueMethods, MissionMethods, ModelMethods, Fin
     site: SiteMethods
     routes: RouteMethods
     schedules: ScheduleMethods
+    search: SearchMethods

@@ -74,6 +74,7 @@ class Offer:
     :param newest_only: whether a message replaces the one before it, so that some may be left out.
     :param by: takes a message and returns a key; it replaces only messages with the same key.
     :param urgent: whether its calls bypass all others; this is for stops.
+    :param caller: for a service: the request's field that is set to the name of the caller's key.
     """
 
     rights: tuple[Right, ...]
@@ -84,6 +85,7 @@ class Offer:
     newest_only: bool = False
     by: Callable[[Any], str] | None = None
     urgent: bool = False
+    caller: str = ''
 
 
 def offer(*rights: Right, **options: Any) -> Offer:

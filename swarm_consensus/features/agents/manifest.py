@@ -20,7 +20,10 @@ def _is_answer(change: Any) -> bool:
 
 MANIFEST = Manifest(
     name='agents',
-    requires=('event_log', 'keyvalue', 'missions', 'objects', 'recall', 'site', 'stop', 'tasks'),
+    requires=(
+        *('event_log', 'keyvalue', 'missions', 'objects', 'recall', 'search', 'site', 'stop'),
+        'tasks',
+    ),
     verbs=(Verb('approve', 'cli.approve'), Verb('mcp', 'cli.mcp')),
     schema='checks:SCHEMA',
     rights=(

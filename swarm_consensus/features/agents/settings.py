@@ -15,6 +15,7 @@ CHANGES: Mapping[str, str] = {
     'cancel_task': 'task',
     'begin_mission': 'name',
     'signal_mission': 'mission',
+    'start_search': 'label',
     'stop_robots': '',
 }
 

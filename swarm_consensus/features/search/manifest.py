@@ -3,8 +3,14 @@
 from typing import Any
 
 from swarm_consensus.core import manifest
+from swarm_consensus.core.graph.access import LOOK, Right, Use, offer
+from swarm_consensus.core.graph.name import service
 
 FORMAT, COMMAND = 23, 21
+
+_READ = Right('read_searches', Use.PUBLIC, 'See searches and questions; their images need `look`.')
+_SEARCH = Right('search', Use.CHANGE, 'Start and cancel searches.')
+_ANSWER = Right('answer_question', Use.CHANGE, 'Answer a question about an uncertain object.')
 
 
 def _needed(core: Any) -> bool:
@@ -22,5 +28,28 @@ MANIFEST = manifest.Manifest(
             'runtime:SearchFeature', requests=('messages:SearchInput',), needed=_needed
         ),
     ),
+    part=manifest.Part('node.services:SearchServices'),
+    client=manifest.ClientAttribute(
+        'search', 'client:SearchMethods', 'client:AsyncioSearchMethods'
+    ),
+    verbs=(manifest.Verb('search', 'cli.search'), manifest.Verb('questions', 'cli.questions')),
     schema='checks:SCHEMA',
+    names=(
+        service(
+            'list_searches',
+            'ListSearches',
+            'List searches and questions.',
+            stations=offer(_READ, LOOK.when(lambda r: r.images)),
+        ),
+        service(
+            'change_search',
+            'ChangeSearch',
+            'Start or cancel a search, or answer a question.',
+            stations=offer(
+                _SEARCH.when(lambda r: r.operation in (r.START, r.CANCEL)),
+                _ANSWER.when(lambda r: r.operation == r.ANSWER),
+                caller='operator_name',
+            ),
+        ),
+    ),
 )

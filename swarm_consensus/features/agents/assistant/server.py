@@ -26,7 +26,7 @@ from swarm_consensus.features.recall.store.sharing import stored_kind
 
 READS = (
     *('swarm_status', 'read_decisions', 'read_objects', 'read_tasks', 'read_missions'),
-    *('read_locations', 'recall', 'read_events', 'look'),
+    *('read_locations', 'read_searches', 'recall', 'read_events', 'look'),
 )
 # Arguments sent as JSON, which can escape any character.
 JSON_ARGUMENTS = ('given', 'payload')

@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Mapping
 from contextlib import suppress
+from dataclasses import replace
 import time
 from typing import Any
 
@@ -46,6 +47,7 @@ from swarm_consensus.features.missions.client.methods import AsyncioMissionMetho
 from swarm_consensus.features.missions.client.pages import MissionPages
 from swarm_consensus.features.objects.client import AsyncioObjects
 from swarm_consensus.features.recall.client import AsyncioMemories
+from swarm_consensus.features.search.client import AsyncioSearchMethods
 from swarm_consensus.features.site.client import AsyncioSiteMethods
 from swarm_consensus.features.stop.client import AsyncioFleet
 from swarm_consensus.features.tasks.client.explanations import TaskTexts, if_available, obstacle
@@ -74,6 +76,7 @@ class SwarmTools:
         self._memory = methods_of(swarm, AsyncioMemories)
         self._missions = methods_of(swarm, AsyncioMissionMethods)
         self._objects = methods_of(swarm, AsyncioObjects)
+        self._search = methods_of(swarm, AsyncioSearchMethods)
         self._tasks = methods_of(swarm, AsyncioTasks)
 
     # -- read-only tools ---------------------------------------------------------------------------
@@ -186,6 +189,19 @@ class SwarmTools:
         assert found is not None, '`answered` raises if there is no answer'
         missions, more = found
         return page('missions', ((each.mission, plain(each)) for each in missions), more)
+
+    async def read_searches(self, name: str = '', cursor: str = '') -> Result:
+        """
+        Read searches: objects found, the share of the floor seen, and gaps where more may be.
+
+        Args:
+            name: name of the search; empty reads all. Its result is partial while it is running.
+            cursor: cursor from the previous result, to read the next page.
+        """
+        after = position_of('searches', cursor, '')
+        found = await answered(self._search.list(name))
+        searches = {x.name: replace(x, grid=None, floor=b'', seen=b'') for x in found.searches}
+        return _by_name('searches', searches, after)
 
     async def recall(
         self,
@@ -403,6 +419,19 @@ class SwarmTools:
         """Send a signal to a running mission."""
         asked = self._missions.signal_mission(mission, signal, payload)
         return await done(asked)
+
+    async def start_search(
+        self, label: str, area: list[float | str] | None = None, limit: float = 3600.0
+    ) -> Result:
+        """
+        Send idle robots to search for objects; `read_searches` has the progress and the result.
+
+        Args:
+            label: label of the objects, as the robots' detectors name them; empty finds all.
+            area: two opposite corners, as [x, y, x, y] in metres or two locations; empty for all.
+            limit: seconds after which the search times out.
+        """
+        return await done(self._search.start(label, area or (), limit=limit))
 
     async def stop_robots(self) -> Result:
         """Stop all robots immediately. Only a person can let them move again."""

@@ -10,7 +10,6 @@ import zlib
 from sensor_msgs.msg import LaserScan
 
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.comparison.installed import INSTALLED
 from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.core.geometry.transforms import NoTransformError
 from swarm_consensus.core.node.node_part import PartContext
@@ -45,7 +44,7 @@ class ScoutSensors:
         self._scout: Scout | None = None
         camera = settings.second_look and settings.second_look_camera
         crop = self._objects.cropper(camera, 'second_look_camera') if camera else None
-        models = sorted(context.values[INSTALLED]['models'].values())
+        models = sorted(config.profile.models.values())
         model = zlib.crc32(' '.join(models).encode())
         self._create = partial(Scout, config.robot, settings, site, model=model, crop=crop)
         if settings.search_scan:

@@ -196,6 +196,8 @@ class Gateway(NodePart):
             request = read_request(endpoint.load_type().Request, call.payload)
         except ValueError as error:
             raise CallRefusedError(f'the request is no valid {endpoint.type}: {error}') from None
+        if endpoint.offer.caller and self._keyring is not None:
+            setattr(request, endpoint.offer.caller, station)
         needs = self._needs(station, endpoint, request)
         self._authorize(station, needs)
         self._services.check_room(station, endpoint)

@@ -1,0 +1,1 @@
+"""The verbs `swarm search` and `swarm questions`."""

@@ -1,0 +1,81 @@
+"""List and answer the swarm's questions about uncertain objects."""
+
+from __future__ import annotations
+
+import argparse
+from pathlib import Path
+import sys
+from typing import Any
+from urllib.parse import quote
+
+from swarm_consensus.core.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.features.search.cli.search import object_text
+from swarm_consensus.features.search.listing import QuestionState
+from swarm_consensus.features.search.protocol.rows import QuestionImage
+
+GROUP = 'operate'
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the verb."""
+    parser.add_argument('name', nargs='?', default='', help='a question, such as question_3')
+    action = parser.add_mutually_exclusive_group()
+    action.add_argument('--all', action='store_true', help='also list questions that have ended')
+    action.add_argument('--save', type=Path, metavar='DIR', help="save the question's images")
+    action.add_argument('--answer', metavar='LABEL', help='answer with the label of the object')
+    action.add_argument('--nothing', action='store_true', help='answer that nothing is there')
+    text = "your name (default: the login name); the name of a station's key replaces it"
+    parser.add_argument('--operator', default='', help=text)
+    add_robot_arguments(parser, timeout=5.0)
+
+
+def _row(each: QuestionState) -> str:
+    answer = each.operator and f'{each.operator} answered: {each.answer or "nothing is there"}'
+    images = f'images from {", ".join(each.pictured)}' * bool(each.pictured)
+    parts = object_text(each.about), f'second looks: {each.looks}', each.reason, images, answer
+    return f'{each.name:<13} {each.phase.name:<9} ' + '; '.join(filter(None, parts))
+
+
+def _save(images: tuple[QuestionImage, ...], directory: Path) -> None:
+    if not images:
+        raise ValueError('there is no image; that needs the phase ASKING and `second_look_camera`')
+    try:
+        directory.mkdir(parents=True, exist_ok=True)
+        for each in images:
+            file = directory / f'question_{each.number}_{quote(each.robot, safe="")}.jpg'
+            file.write_bytes(each.jpeg)
+            print(file)
+    except OSError as error:
+        raise ValueError(f'cannot save the images: {error}') from None
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Run the verb."""
+    name, timeout, label = arguments.name, arguments.timeout, (arguments.answer or '').strip()
+    if arguments.answer is not None and not label:
+        print('the label is empty; use --nothing if nothing is there', file=sys.stderr)
+        return 2
+    if (label or arguments.nothing or arguments.save) and not name:
+        print('give the name of the question', file=sys.stderr)
+        return 2
+
+    async def request(client: Any) -> int:
+        if label or arguments.nothing:
+            asked = client.search.answer(name, label, operator=arguments.operator, timeout=timeout)
+            (await asked).raise_for_status()
+            return 0
+        listed = await client.search.list(name, images=bool(arguments.save), timeout=timeout)
+        shown = [x for x in listed.questions if name or arguments.all or not x.phase.ended]
+        for each in shown:
+            print(escaped(_row(each)))
+        listed.raise_for_status()
+        if name and not shown:
+            raise ValueError(f'there is no question {name!r}')
+        if not shown:
+            print('There are no open questions.')
+        if arguments.save:
+            _save(listed.images, arguments.save)
+        return 0
+
+    return ask(arguments, request)

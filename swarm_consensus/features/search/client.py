@@ -1,0 +1,212 @@
+"""Searches and questions in the Python clients: `client.search`."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+import getpass
+import math
+import os
+from typing import Any
+
+from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.client.attempts import Resend
+from swarm_consensus.core.client.errors import RobotNotFoundError
+from swarm_consensus.core.client.given import carried
+from swarm_consensus.core.client.loops import Deadline, Loop
+from swarm_consensus.core.client.methods import ClientMethods
+from swarm_consensus.core.client.polling_future import PollingFuture
+from swarm_consensus.core.client.twins import Twin, awaited, played
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.ros.same_fields import from_message
+from swarm_consensus.features.search.listing import QuestionState, SearchState
+from swarm_consensus.features.search.protocol.rows import QuestionImage, SearchPhase
+from swarm_consensus.features.site.client import with_locations
+from swarm_consensus.features.site.locations import Location, find_location
+from swarm_consensus.srv import ChangeSearch, ListSearches
+
+POLL_S = 0.5
+# A robot may lack a search for this long after another robot has started it.
+LAG_S = 3.0
+
+
+@dataclass(frozen=True, slots=True)
+class SearchList(Answer):
+    """Searches and questions, oldest first. With the status NO_QUORUM they may be out of date."""
+
+    status: Status
+    reason: str
+    searches: tuple[SearchState, ...] = ()
+    questions: tuple[QuestionState, ...] = ()
+    images: tuple[QuestionImage, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class SearchChange(Outcome):
+    """Result of a change; `name` is that of the search that was started."""
+
+    status: Status
+    reason: str
+    name: str = ''
+
+
+@dataclass(frozen=True, slots=True)
+class SearchRun(Answer):
+    """
+    The result of waiting for a search.
+
+    :param status: DECIDED if the search has ended, in any phase; REFUSED if there is no such
+        search. After the timeout, NO_QUORUM if the robot has no majority, and otherwise UNKNOWN.
+    :param search: the last known state; None if there is none.
+    """
+
+    status: Status
+    reason: str
+    search: SearchState | None = None
+
+
+class SearchMethods(ClientMethods):
+    """Searches of the site, and questions about uncertain objects."""
+
+    def start(
+        self,
+        label: str = '',
+        area: Sequence[float | str] = (),
+        *,
+        name: str = '',
+        limit: float = 3600.0,
+        timeout: float = 2.0,
+        request_id: str = '',
+    ) -> PollingFuture[SearchChange]:
+        """
+        Start a search.
+
+        :param label: '' finds all objects.
+        :param area: two opposite corners, as x, y, x, y or as two locations; () for the whole site.
+        :param name: '' lets the swarm choose one.
+        :param limit: seconds after which the search times out.
+        """
+        request = ChangeSearch.Request(name=carried(name), label=carried(label), limit=float(limit))
+
+        def send(locations: Sequence[Location]) -> PollingFuture[SearchChange]:
+            for each in area:
+                at = find_location(locations, each) if isinstance(each, str) else None
+                request.area.extend((at.x, at.y) if at else (float(each),))
+            return self._change(request.START, request, timeout, request_id)
+
+        return with_locations(self._connection, area, send, SearchChange, timeout)
+
+    def list(
+        self, name: str = '', *, images: bool = False, timeout: float = 2.0
+    ) -> PollingFuture[SearchList]:
+        """
+        List all searches and questions, or the named one.
+
+        :param images: also return the JPEGs of the named question.
+        """
+        return self._connection.ask(
+            ListSearches,
+            'list_searches',
+            ListSearches.Request(name=carried(name), images=images),
+            convert=_listed,
+            otherwise=lambda why: SearchList(Status.UNKNOWN, why),
+            timeout=timeout,
+            retry=Resend.READ,
+            optional=True,
+        )
+
+    def wait(self, name: str, *, timeout: float = math.inf) -> PollingFuture[SearchRun]:
+        """
+        Wait for the end of a search, also through restarts. A timeout does not cancel it.
+
+        :raises ValueError: the name is empty, or the timeout is negative.
+        """
+        if not name or not timeout >= 0:
+            raise ValueError('give the name of a search, and a timeout of at least 0 s')
+        return self._play(_wait, carried(name), timeout)
+
+    def cancel(
+        self, name: str, *, timeout: float = 2.0, request_id: str = ''
+    ) -> PollingFuture[SearchChange]:
+        """Cancel a search; it keeps its result so far."""
+        request = ChangeSearch.Request(name=carried(name))
+        return self._change(request.CANCEL, request, timeout, request_id)
+
+    def answer(
+        self,
+        question: str,
+        label: str,
+        *,
+        operator: str = '',
+        timeout: float = 2.0,
+        request_id: str = '',
+    ) -> PollingFuture[SearchChange]:
+        """
+        Answer a question, or correct its answer.
+
+        :param label: '' if nothing is there.
+        :param operator: by default the login name. The name of a station's key replaces it.
+        """
+        request = ChangeSearch.Request(name=carried(question), label=carried(label))
+        request.operator_name = carried(operator or _login_name())
+        return self._change(request.ANSWER, request, timeout, request_id)
+
+    def _change(
+        self, operation: int, request: ChangeSearch.Request, timeout: float, request_id: str
+    ) -> PollingFuture[SearchChange]:
+        request.operation, request.request_id = operation, self._connection.request_id(request_id)
+        return self._connection.ask(
+            ChangeSearch,
+            'change_search',
+            request,
+            convert=lambda response: from_message(SearchChange, response),
+            otherwise=lambda why: SearchChange(Status.UNKNOWN, f'{why}; it may yet be done'),
+            timeout=timeout,
+            retry=Resend.ANY_ROBOT,
+        )
+
+
+class AsyncioSearchMethods(Twin):
+    """`SearchMethods` for asyncio programs."""
+
+    start = awaited(SearchMethods.start)
+    list = awaited(SearchMethods.list)
+    wait = played(SearchMethods.wait)
+    cancel = awaited(SearchMethods.cancel)
+    answer = awaited(SearchMethods.answer)
+
+
+def _listed(response: ListSearches.Response) -> SearchList:
+    asked = (from_message(QuestionState, x, operator=x.operator_name) for x in response.questions)
+    return from_message(SearchList, response, questions=tuple(asked))
+
+
+def _login_name() -> str:
+    try:
+        return getpass.getuser()
+    except (KeyError, OSError):
+        # The user of a container may have no name.
+        return f'uid {os.getuid()}'
+
+
+async def _wait(calls: Any, loop: Loop, name: str, timeout: float) -> SearchRun:
+    deadline, lag, search = Deadline(timeout), Deadline(LAG_S), None
+    while True:
+        try:
+            page = await calls.list(name)
+        except RobotNotFoundError as error:
+            page = SearchList(Status.UNKNOWN, str(error))
+        search = page.searches[0] if page.searches else search
+        if search is not None and search.phase is not SearchPhase.RUNNING:
+            return SearchRun(Status.DECIDED, '', search)
+        # A restarting robot refuses for a while.
+        refused = page.status is Status.REFUSED and search is None
+        if page.searches or not (refused or page.status is Status.DECIDED):
+            lag = Deadline(LAG_S)
+        elif not lag.left:
+            return SearchRun(Status.REFUSED, page.reason or f"there is no search '{name}'", search)
+        if not deadline.left:
+            status = page.status if page.status is Status.NO_QUORUM else Status.UNKNOWN
+            state = 'is still running' if page.searches else 'is unknown to this robot'
+            return SearchRun(status, page.reason or f"search '{name}' {state}", search)
+        await loop.sleep(min(POLL_S, deadline.left))
