@@ -52,6 +52,7 @@ MODULES = {
     'models': 'bench.features.models.models',
     'missions': 'bench.features.missions.missions',
     'search': 'bench.search',
+    'second_look': 'bench.features.search.second_look',
     'site': 'bench.features.site.site',
     'routes': 'bench.features.routes.routes',
     'door': 'bench.features.routes.door',

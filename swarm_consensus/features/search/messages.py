@@ -73,6 +73,7 @@ class ScoutNotification(FeatureOutput):
     The state from which this robot's scout works; sent only while it has a quorum.
 
     :param searches: those that are running.
+    :param questions: those that are in force.
     :param look: this robot's pending look; its task has the status `look_status`.
     :param speed: that of this robot's worker if it is free to look, and otherwise 0.
     :param spent: the looks at questions in the last hour.

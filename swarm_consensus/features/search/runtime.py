@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.types import Status
@@ -26,7 +27,12 @@ from swarm_consensus.features.search.protocol.rows import (
     SearchPhase,
     SearchRow,
 )
-from swarm_consensus.features.search.protocol.table import QUESTIONS_MAX, SEARCHES_MAX, SearchTable
+from swarm_consensus.features.search.protocol.table import (
+    QUESTIONS_MAX,
+    SEARCHES_MAX,
+    SearchTable,
+    in_force,
+)
 from swarm_consensus.features.search.settings import SearchSettings
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
@@ -100,6 +106,9 @@ class SearchFeature(Feature):
         asked = request.operation
         if self._core.state.format < FORMAT:
             raise ValueError(OLD)
+        for field in ('label', 'operator'):
+            if len(getattr(asked, field, '')) > TEXT_CHARACTERS_MAX:
+                raise ValueError(f'the {field} has more than {TEXT_CHARACTERS_MAX} characters')
         if isinstance(asked, op.GiveAnswer) and not asked.operator.strip():
             raise ValueError('an answer needs the name of the operator')
         if not isinstance(asked, messages.SearchOrder):
@@ -134,13 +143,18 @@ class SearchFeature(Feature):
             return
         core, busy = self._core, self.needs_time()
         self._due_ns = now_ns + (BUSY_NS if busy else IDLE_NS)
-        if self._proposing or core.state.format < FORMAT or not core.raft.has_quorum:
+        if (
+            self._proposing
+            or core.log_held()
+            or core.state.format < FORMAT
+            or not core.raft.has_quorum
+        ):
             return
         leads = core.raft.leader == core.config.robot
         if self._site is not None and (busy or self._was_busy or self._settings.second_look):
             outputs.append(self._notification(leads))
         self._was_busy = busy
-        if leads and not core.log_held():
+        if leads:
             self._propose(list(self._overdue()), outputs)
 
     def _notification(self, leads: bool) -> messages.ScoutNotification:
@@ -151,7 +165,7 @@ class SearchFeature(Feature):
         return messages.ScoutNotification(
             self._now_ms,
             self._running,
-            tuple(table.questions.values()),
+            in_force(table.questions.values(), self._now_ms),
             looks,
             own,
             record.status if record else TaskStatus.CANCELLED,
@@ -247,6 +261,8 @@ def search_state(table: SearchTable, row: SearchRow, now_ms: int) -> SearchState
     if row.unscanned:
         robots = ', '.join(row.unscanned)
         notes.append(f'{robots} had no scan, so floor behind unknown obstacles may count as seen')
+    if row.label and row.phase is not SearchPhase.RUNNING and not row.found.count:
+        notes.append(f"it is not checked that the detectors know the label '{row.label}'")
     if row.found.count > len(row.found.objects):
         notes.append(f'only {len(row.found.objects)} of {row.found.count} objects are listed')
     end_ms = now_ms if row.phase is SearchPhase.RUNNING else row.changed_ms

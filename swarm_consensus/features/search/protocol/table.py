@@ -23,7 +23,6 @@ from swarm_consensus.features.search.protocol.rows import (
     QuestionRow,
     SearchPhase,
     SearchRow,
-    SeenObject,
 )
 from swarm_consensus.features.tasks.protocol.allocation.values import SPARE_TIME, Task
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces
@@ -50,13 +49,10 @@ class SearchImage:
     spent_ms: tuple[int, ...]
 
 
-def is_asked(questions: Iterable[QuestionRow], about: SeenObject, now_ms: int) -> bool:
-    """Return whether an object has a question. The robots' own answers count for an hour."""
+def in_force(questions: Iterable[QuestionRow], now_ms: int) -> tuple[QuestionRow, ...]:
+    """Return the questions that still count; the robots' own answers expire after an hour."""
     own = QuestionPhase.DECIDED, QuestionPhase.NOT_THERE
-    return any(
-        each.about.is_same(about) and (each.phase not in own or now_ms - each.changed_ms < HOUR_MS)
-        for each in questions
-    )
+    return tuple(x for x in questions if x.phase not in own or now_ms - x.changed_ms < HOUR_MS)
 
 
 class SearchTable(ReplicatedType):
@@ -162,7 +158,7 @@ class SearchTable(ReplicatedType):
     # -- questions ---------------------------------------------------------------------------------
 
     def _open(self, asked: op.OpenQuestion, now_ms: int) -> SearchStatus:
-        if is_asked(self.questions.values(), asked.about, now_ms):
+        if any(x.about.is_same(asked.about) for x in in_force(self.questions.values(), now_ms)):
             return SearchStatus.EXISTS
         if sum(not each.phase.ended for each in self.questions.values()) >= QUESTIONS_MAX:
             return SearchStatus.FULL

@@ -110,10 +110,8 @@ class Coverage:
         return best and lookout.viewpoint(*best)
 
     def _count_views(self) -> None:
-        for each in reversed(self.row.views):
-            if each in self._counted:
-                break
-            self._counted.add(each)
+        before, self._counted = self._counted, set(self.row.views)
+        for each in self._counted - before:
             if each.result is LookResult.EMPTY:
                 cells, bearing = self._expected(each)
                 self._tried[cells] |= _TRIED[_sector(bearing)]

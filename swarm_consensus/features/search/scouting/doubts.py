@@ -25,7 +25,7 @@ from swarm_consensus.features.search.protocol.rows import (
     SeenObject,
     Viewpoint,
 )
-from swarm_consensus.features.search.protocol.table import IMAGES_MAX, QUESTIONS_MAX, is_asked
+from swarm_consensus.features.search.protocol.table import IMAGES_MAX, QUESTIONS_MAX
 from swarm_consensus.features.search.scouting.sight import Lookout
 from swarm_consensus.features.search.settings import SearchSettings
 from swarm_consensus.features.tasks.protocol.itinerary import TaskPlace
@@ -36,7 +36,9 @@ UNCERTAIN_NS = 4 * SECOND
 KEPT_NS, RECENT_NS = SECOND, 600 * SECOND
 # The evidence of a look gets this long to reach the map and its subject.
 SETTLE_MS = 5_000
-MISSES_MIN = 3
+# The map counts only detections. A look that finds nothing multiplies an object's odds by this.
+MISS_ODDS = 0.25
+MISSES_MIN = 2
 # An image replaces one that was taken from this much farther away.
 CLOSER = 1.2
 Crop = Callable[[ObjectSighting], bytes]
@@ -79,7 +81,7 @@ class Doubts:
         self._pictured: dict[int, _Sighted] = {}
         # A person's answer, for each track that was at its place when the answer came.
         self._answered: dict[int, QuestionRow] = {}
-        sharing.amend = self._with_answers
+        sharing.amend = self._amended
 
     def see(self, lookout: Lookout, tracks: Tracks, stamp_ns: int) -> None:
         """Note from where the tracks in an image were seen."""
@@ -165,14 +167,13 @@ class Doubts:
                 sighted.since_ns = now_ns
             elif now_ns - sighted.since_ns >= UNCERTAIN_NS:
                 sighted.since_ns = now_ns
-                if not is_asked(state.questions, about, state.time_ms):
+                if not any(each.about.is_same(about) for each in state.questions):
                     yield op.OpenQuestion(about, sighted.view, limit_ms)
 
     def _verdict(
         self, row: QuestionRow, mapped: dict[SeenObject, bool], waited: bool
     ) -> op.SettleQuestion | None:
-        about, results = _mapped_at(mapped, row.about), [each.result for each in row.views]
-        detected, empty = results.count(LookResult.DETECTED), results.count(LookResult.EMPTY)
+        about, (detected, empty) = _mapped_at(mapped, row.about), _counts(row)
         reason = f'detected from {detected} of {detected + empty} viewpoints that showed the place'
         if about is not None and mapped[about]:
             phase, reason = QuestionPhase.DECIDED, ''
@@ -196,31 +197,31 @@ class Doubts:
                 if room and row.phase is QuestionPhase.ASKING:
                     yield QuestionImage(row.number, self._robot, best.jpeg)
 
-    def _with_answers(self, tracks: Tracks) -> Tracks:
-        """Return the tracks to share: with the labels that people gave, and without false ones."""
-        answers = [x for x in self._questions.values() if x.phase is QuestionPhase.ANSWERED]
-        if not answers:
+    def _amended(self, tracks: Tracks) -> Tracks:
+        """Return the tracks to share: with people's answers, and less likely after misses."""
+        rows = [x for x in self._questions.values() if x.operator or _counts(x)[1]]
+        if not rows:
             return tracks
         numbers = tracks.numbers.tolist()
         self._answered = {each: self._answered[each] for each in numbers if each in self._answered}
         sure = _probabilities(tracks) >= self._settings.second_look_confidence
-        keep, named = np.ones(len(numbers), np.bool_), {}
-        for row in answers:
+        factors, named = np.ones(len(numbers)), {}
+        for row in rows:
             for at in tracks_at(tracks, row.about):
                 meant = self._answered.get(numbers[at]) == row
-                if not row.answer:
-                    # A real object may be put there later.
-                    keep[at] = sure[at] and not meant
-                elif meant:
+                if meant and row.answer:
                     named[at] = row.answer
+                # Any other certain track stays, since a real object may be put there later.
+                elif not row.answer and (meant or not sure[at]):
+                    factors[at] = 0.0 if row.operator else MISS_ODDS ** _counts(row)[1]
         labels = tuple(dict.fromkeys((*tracks.labels, *named.values())))
         added, unlikely = len(labels) - len(tracks.labels), math.log(1e-6)
         beliefs = np.pad(tracks.log_beliefs, ((0, 0), (0, added)), constant_values=unlikely)
-        existence = tracks.existence.copy()
+        existence = factors * tracks.existence / (1.0 - (1.0 - factors) * tracks.existence)
         for at, label in named.items():
             beliefs[at], existence[at] = unlikely, SCORE_MAX
             beliefs[at, labels.index(label)] = 0.0
-        return replace(tracks, labels=labels, log_beliefs=beliefs, existence=existence).take(keep)
+        return replace(tracks, labels=labels, log_beliefs=beliefs, existence=existence)
 
 
 def _mapped_at(mapped: dict[SeenObject, bool], about: SeenObject) -> SeenObject | None:
@@ -228,8 +229,12 @@ def _mapped_at(mapped: dict[SeenObject, bool], about: SeenObject) -> SeenObject 
     return max(same, key=lambda each: (each.id == about.id, each.probability), default=None)
 
 
-def _is_missing(row: QuestionRow) -> bool:
+def _counts(row: QuestionRow) -> tuple[int, int]:
+    """Return how many viewpoints showed the place with a detection, and without one."""
     results = [each.result for each in row.views]
-    return results.count(LookResult.EMPTY) >= MISSES_MIN * max(
-        results.count(LookResult.DETECTED), 1
-    )
+    return results.count(LookResult.DETECTED), results.count(LookResult.EMPTY)
+
+
+def _is_missing(row: QuestionRow) -> bool:
+    detected, empty = _counts(row)
+    return empty >= max(MISSES_MIN, detected)

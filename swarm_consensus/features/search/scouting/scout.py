@@ -116,7 +116,8 @@ class Scout:
         arrived = look and math.dist(pose[:2], look.viewpoint.place.position[:2]) <= ARRIVED_M
         if not (self._searches or arrived):
             return
-        walls, discs = sight.wall_depths(self._site.floor, origin, view.range_m), self._discs()
+        sector = view.range_m, self._lookout.direction, view.horizontal
+        walls, discs = sight.wall_depths(self._site.floor, origin, *sector), self._discs()
         if scan is not None:
             away, bearing = sight.polar(origin, scan)
             unknown = scan[sight.in_sight(walls, away + WALL_M, bearing)]
@@ -282,8 +283,9 @@ class Scout:
         site, discs = self._site, self._discs()
         x, y = self._lookout.position.tolist()
         seconds = site.roadmap.distances_to((x, y)) / state.speed + stay_s + AWARD_S
-        room_m = site.robot_radius + max(site.margin, 0.3)
+        room_m = site.robot_radius + max(site.margin / 2, 0.3)
         taken = [(each.viewpoint.place.position[:2], APART_M + 0.01) for each in state.looks]
+        taken += [((x, y), site.graph.spacing) for x, y in self.sharing.map.teammate_places()]
         taken += [((x, y), radius + room_m) for x, y, radius in discs.tolist()]
         for place, radius in taken:
             seconds[site.roadmap.waypoints_within(place, radius)] = np.inf

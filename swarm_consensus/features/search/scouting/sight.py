@@ -35,13 +35,21 @@ def polar(origin: Floats, points: Floats) -> tuple[Floats, Floats]:
     return np.hypot(x, y), np.arctan2(y, x)
 
 
-def wall_depths(floor: FloorGrid, origin: Floats, range_m: float) -> Floats:
-    """Return how far each ray gets before a wall or `range_m`."""
+def wall_depths(
+    floor: FloorGrid,
+    origin: Floats,
+    range_m: float,
+    direction: float = 0.0,
+    angle: float = math.tau,
+) -> Floats:
+    """Return how far each ray gets before a wall or `range_m`; 0 outside the given sector."""
+    depths, rays = np.zeros(RAYS), turned(_ANGLES - direction) <= angle / 2 + math.tau / RAYS
     step = 0.7 * floor.resolution
     along = np.arange(0.0, min(range_m, RANGE_MAX_M) + step, step)
-    hits = floor.walls_at(origin + _DIRECTIONS[:, None] * along[:, None])
+    hits = floor.walls_at(origin + _DIRECTIONS[rays, None] * along[:, None])
     hits[:, -1] = True
-    return np.asarray(along[hits.argmax(axis=1)])
+    depths[rays] = along[hits.argmax(axis=1)]
+    return depths
 
 
 def shadowed(depths: Floats, origin: Floats, discs: Floats) -> Floats:
@@ -50,8 +58,10 @@ def shadowed(depths: Floats, origin: Floats, discs: Floats) -> Floats:
     near = away - discs[:, 2] < depths.max()
     away, bearing, radius = away[near], bearing[near], discs[near, 2]
     half = np.arcsin(radius / np.maximum(away, radius)) + math.pi / RAYS
-    meets = turned(_ANGLES[:, None] - bearing) <= half
-    return np.minimum(depths, np.where(meets, away, np.inf).min(axis=1, initial=np.inf))
+    rays, shadows = depths > 0.0, np.zeros(RAYS)
+    meets = _DIRECTIONS[rays] @ np.array([np.cos(bearing), np.sin(bearing)]) >= np.cos(half)
+    shadows[rays] = np.where(meets, away, np.inf).min(axis=1, initial=np.inf)
+    return np.minimum(depths, shadows)
 
 
 def in_sight(depths: Floats, away: Floats, bearing: Floats) -> Flags:

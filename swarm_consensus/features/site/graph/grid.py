@@ -79,15 +79,23 @@ class FloorGrid:
         """Return whether the straight line between two points touches no wall."""
         return self._gap(self.walls, a, b, self.resolution) > 0.0
 
+    @cached_property
+    def _opaque(self) -> Mask:
+        """The walls, without the gaps between cells that touch only at a corner."""
+        walls, closed = self.walls, self.walls.copy()
+        closed[:-1, 1:] |= walls[:-1, :-1] & walls[1:, 1:] & ~walls[1:, :-1]
+        closed[:-1, :-1] |= walls[:-1, 1:] & walls[1:, :-1] & ~walls[1:, 1:]
+        return closed
+
     def walls_at(self, points: NDArray[np.float64]) -> Mask:
-        """Return which points [..., 2] are in a wall."""
+        """Return which points [..., 2] are in a wall; steps of 0.7 cells cannot skip one."""
         x, y = points[..., 0] - self.origin[0], points[..., 1] - self.origin[1]
         cos, sin = (each(self.origin[2]) / self.resolution for each in (math.cos, math.sin))
         row, column = cos * y - sin * x, cos * x + sin * y
         rows, columns = self.walls.shape
         inside = (row >= 0) & (row < rows) & (column >= 0) & (column < columns)
         at = (row * inside).astype(np.intp), (column * inside).astype(np.intp)
-        return np.asarray(self.walls[at] | ~inside)
+        return np.asarray(self._opaque[at] | ~inside)
 
     def hides(self, eyes: NDArray[np.float64], points: NDArray[np.float64]) -> Mask:
         """Return which points [..., 2] are behind a wall; one in a wall may be on a shelf."""

@@ -1,0 +1,108 @@
+"""A search reports only floor that a camera has seen, and robots fill each other's gaps."""
+
+from contextlib import closing
+
+import pytest
+from swarm_testing.simulations.search import Pillar, SearchWorld, scripted
+
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.raft.entry import Membership
+from swarm_consensus.core.recovery.founding import found_generation
+from swarm_consensus.core.recovery.generation import restored_generation
+from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.search.messages import SearchOrder
+from swarm_consensus.features.search.protocol.operations import EndSearch
+from swarm_consensus.features.search.protocol.rows import SearchPhase
+
+ROOM = {'side': 6.0, 'walls': ()}
+
+
+@pytest.mark.parametrize('right_of_way', [False, True])
+def test_search_finds_its_label_and_names_a_closed_room(tmp_path, right_of_way):
+    detector = scripted((1, 5, lambda _: {'crate': 0.95}), (5, 1, lambda _: {'ball': 0.95}))
+    closet = [(4, 4, 6, 4.2), (4, 4, 4.2, 6)]
+    world = SearchWorld(tmp_path, detector, 1, side=6.0, walls=closet, right_of_way=right_of_way)
+    result = world.wait(world.start(label='crate'))
+    assert (result.phase, result.notes) == (SearchPhase.FINISHED, ())
+    assert 0.85 < result.share <= world.true_share + 0.01 < 0.93
+    (crate,) = result.found
+    assert (crate.label, round(crate.x), round(crate.y)) == ('crate', 1, 5)
+    gap = result.gaps[0]
+    assert (round(gap.x), round(gap.y), gap.area) == (5, 5, pytest.approx(1.8**2))
+    # The next search starts from nothing.
+    assert world.listing(world.start()).searches[0].share < 0.5
+
+
+def test_one_robot_fills_the_gaps_of_a_dead_camera_and_a_lost_leader(tmp_path):
+    world = SearchWorld(tmp_path, side=7.0, walls=[(3.4, 0, 3.6, 4)])
+    name, leader = world.start(), world.leader
+    world.until(lambda: len(world.table().looks) == 3)
+    world.blind.add(next(each for each in world.robots if each != leader))
+    world.fleet.power_off(leader)
+    result = world.wait(name)
+    assert result.phase is SearchPhase.FINISHED
+    assert 0.93 < result.share <= world.true_share + 0.01
+
+
+@pytest.mark.parametrize('scanning', [True, False])
+def test_floor_behind_an_unknown_obstacle_is_unseen_or_the_result_warns(tmp_path, scanning):
+    world = SearchWorld(tmp_path, robots=1, **ROOM)
+    world.place('robot_1', 0.5, 3.0)
+    world.fleet.robots['robot_1'].body.move = lambda *_: None
+    world.fleet.floor.bodies.append(Pillar(1.3, 3.0))
+    world.scanning = scanning
+    result = world.wait(world.start(limit_s=6.0))
+    assert result.phase is SearchPhase.TIMED_OUT
+    assert (0.1 < result.share <= world.true_share + 0.01) == scanning
+    assert any('robot_1 had no scan' in each for each in result.notes) != scanning
+
+
+def test_search_without_a_camera_is_reported_and_sees_nothing(tmp_path):
+    world = SearchWorld(tmp_path, robots=1, **ROOM)
+    world.blind.add('robot_1')
+    name = world.start(limit_s=100.0)
+    world.until(world.fleet.findings, 95)
+    assert [each.code for each in world.fleet.findings()] == ['search-stalled']
+    result = world.wait(name)
+    assert (result.phase, result.share) == (SearchPhase.TIMED_OUT, 0.0)
+
+
+def test_retry_starts_one_search_and_cancel_ends_its_tasks(tmp_path):
+    world = SearchWorld(tmp_path, robots=1, **ROOM)
+    (name,) = {world.change(SearchOrder(area=(3, 6, -5, 0)), 'a:1').outcome.name for _ in range(2)}
+    assert [each.area for each in world.listing().searches] == [pytest.approx(18.0)]
+    world.until(lambda: world.state().tasks.live)
+    assert world.change(EndSearch(name)).status is Status.DECIDED
+    assert world.change(EndSearch(name)).reason == 'the search has ended'
+    world.until(lambda: not world.state().tasks.live, 5)
+    for order, reason in (
+        (SearchOrder(name=name), 'exists'),
+        (SearchOrder(name='question_1'), 'does not begin'),
+        (SearchOrder(area=(7, 7, 9, 9)), 'the site is from 0.0, 0.0 to 6.0, 6.0'),
+        (SearchOrder(area=(1, 2, float('nan'), 4)), 'opposite corners'),
+        (SearchOrder(limit_s=float('inf')), '24 h'),
+        (SearchOrder(label='x' * 300), 'label'),
+    ):
+        answer = world.change(order)
+        assert answer.status is Status.REFUSED and reason in answer.reason
+
+
+def test_search_continues_from_a_backup(tmp_path):
+    world = SearchWorld(tmp_path, robots=1, **ROOM)
+    name = world.start()
+    world.until(lambda: any(world.table().search(name).seen) and world.table().looks)
+    restore_state(state := ReplicatedState(), encode_state(world.state()))
+    world.fleet.power_off('robot_1')
+    world.world.replace_disk('robot_1', clock_ms=100)
+    with closing(world.world.disk('robot_1').open()) as storage:
+        found_generation(storage, state, restored_generation(b'a'), Membership(world.robots))
+    world.fleet.power_on('robot_1')
+    assert world.wait(name).share > 0.95
+
+
+def test_older_format_refuses_searches_and_reports_second_looks(tmp_path):
+    world = SearchWorld(tmp_path, robots=1, more='second_look: true, format_max: 22', **ROOM)
+    assert 'need format 23' in world.change(SearchOrder()).reason
+    world.until(world.fleet.findings, 45)
+    assert [each.code for each in world.fleet.findings()] == ['second-look-inactive']
