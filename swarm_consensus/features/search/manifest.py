@@ -9,7 +9,8 @@ from swarm_consensus.core.graph.name import service
 FORMAT, COMMAND = 23, 21
 
 _READ = Right('read_searches', Use.PUBLIC, 'See searches and questions; their images need `look`.')
-_SEARCH = Right('search', Use.CHANGE, 'Start and cancel searches.')
+_START = Right('start_search', Use.CHANGE, 'Start a search.', 'label')
+_CANCEL = Right('cancel_search', Use.CHANGE, 'Cancel any search.')
 _ANSWER = Right('answer_question', Use.CHANGE, 'Answer a question about an uncertain object.')
 
 
@@ -46,7 +47,8 @@ MANIFEST = manifest.Manifest(
             'ChangeSearch',
             'Start or cancel a search, or answer a question.',
             stations=offer(
-                _SEARCH.when(lambda r: r.operation in (r.START, r.CANCEL)),
+                _START.when(lambda r: r.operation == r.START),
+                _CANCEL.when(lambda r: r.operation == r.CANCEL),
                 _ANSWER.when(lambda r: r.operation == r.ANSWER),
                 caller='operator_name',
             ),
