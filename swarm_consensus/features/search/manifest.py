@@ -3,8 +3,9 @@
 from typing import Any
 
 from swarm_consensus.core import manifest
-from swarm_consensus.core.graph.access import LOOK, Right, Use, offer
+from swarm_consensus.core.graph.access import LOOK, NameSpace, Right, Use, offer
 from swarm_consensus.core.graph.name import service
+from swarm_consensus.core.graph.reserved import ReservedName
 
 FORMAT, COMMAND = 23, 21
 
@@ -35,6 +36,7 @@ MANIFEST = manifest.Manifest(
     ),
     verbs=(manifest.Verb('search', 'cli.search'), manifest.Verb('questions', 'cli.questions')),
     schema='checks:SCHEMA',
+    reserved=(ReservedName(NameSpace.TASK, 'look/<name>/...', _CANCEL),),
     names=(
         service(
             'list_searches',

@@ -76,7 +76,6 @@ class SwarmTools:
         self._memory = methods_of(swarm, AsyncioMemories)
         self._missions = methods_of(swarm, AsyncioMissionMethods)
         self._objects = methods_of(swarm, AsyncioObjects)
-        self._search = methods_of(swarm, AsyncioSearchMethods)
         self._tasks = methods_of(swarm, AsyncioTasks)
 
     # -- read-only tools ---------------------------------------------------------------------------
@@ -199,7 +198,7 @@ class SwarmTools:
             cursor: cursor from the previous result, to read the next page.
         """
         after = position_of('searches', cursor, '')
-        found = await answered(self._search.list(name))
+        found = await answered(methods_of(self._swarm, AsyncioSearchMethods).list(name))
         searches = {x.name: replace(x, grid=None, floor=b'', seen=b'') for x in found.searches}
         return _by_name('searches', searches, after)
 
@@ -431,7 +430,8 @@ class SwarmTools:
             area: two opposite corners, as [x, y, x, y] in metres or two locations; empty for all.
             limit: seconds after which the search times out.
         """
-        return await done(self._search.start(label, area or (), limit=limit))
+        search = methods_of(self._swarm, AsyncioSearchMethods)
+        return await done(search.start(label, area or (), limit=limit))
 
     async def stop_robots(self) -> Result:
         """Stop all robots immediately. Only a person can let them move again."""

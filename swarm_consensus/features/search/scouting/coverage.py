@@ -36,7 +36,7 @@ def _sector(bearing: Floats) -> Indices:
     return np.asarray(np.round(bearing * 8 / math.tau).astype(np.intp) % 8)
 
 
-class Coverage:
+class SeenFloor:
     """
     The cells of one search.
 

@@ -77,6 +77,7 @@ class Doubts:
         self._robot, self._settings, self._sharing, self._crop = robot, settings, sharing, crop
         self._sighted: dict[int, _Sighted] = {}
         self._questions: dict[int, QuestionRow] = {}
+        self._has_stepped = False
         # The best image for each unfinished question, which outlives its track.
         self._pictured: dict[int, _Sighted] = {}
         # A person's answer, for each track that was at its place when the answer came.
@@ -102,10 +103,12 @@ class Doubts:
         """Yield the questions to open and to settle, and the images that a person needs."""
         mapped = self._mapped()
         before, self._questions = self._questions, {each.number: each for each in state.questions}
+        # Answers from before this boot are not about the present tracks.
+        before, self._has_stepped = before if self._has_stepped else self._questions, True
         if self._sharing.latest is not None:
             tracks = self._sharing.latest[0]
             for row in state.questions:
-                if row.phase is QuestionPhase.ANSWERED and before.get(row.number, row) != row:
+                if row.phase is QuestionPhase.ANSWERED and before.get(row.number) != row:
                     numbers = tracks.numbers[tracks_at(tracks, row.about)].tolist()
                     self._answered |= dict.fromkeys(numbers, row)
             yield from self._images(state.questions, tracks)

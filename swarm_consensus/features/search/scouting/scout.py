@@ -26,7 +26,7 @@ from swarm_consensus.features.search.protocol import rows
 from swarm_consensus.features.search.protocol.rows import LookResult, QuestionPhase
 from swarm_consensus.features.search.protocol.table import APART_M
 from swarm_consensus.features.search.scouting import sight
-from swarm_consensus.features.search.scouting.coverage import Coverage
+from swarm_consensus.features.search.scouting.coverage import SeenFloor
 from swarm_consensus.features.search.scouting.doubts import Crop, Doubts, tracks_at
 from swarm_consensus.features.search.scouting.viewpoints import best_viewpoint, preference
 from swarm_consensus.features.search.settings import SearchSettings
@@ -84,7 +84,7 @@ class Scout:
         self._doubts = Doubts(robot, settings, sharing, crop) if settings.second_look else None
         self._inbox: deque[ScoutNotification] = deque(maxlen=1)
         self._state: ScoutNotification | None = None
-        self._searches: dict[int, Coverage] = {}
+        self._searches: dict[int, SeenFloor] = {}
         self._lookout: sight.Lookout | None = None
         self._evidence = _Evidence()
         self._stamps: deque[int] = deque(maxlen=sight.IMAGES_MIN + 1)
@@ -166,7 +166,7 @@ class Scout:
         floor, before, self._searches = self._site.floor, self._searches, {}
         for row in state.searches:
             if row.site == floor.digest:
-                self._searches[row.number] = before.get(row.number) or Coverage(row, floor)
+                self._searches[row.number] = before.get(row.number) or SeenFloor(row, floor)
                 self._searches[row.number].update(row)
         alive = bool(self._stamps) and abs(now_ns - self._stamps[-1]) < DEAD_NS
         found: list[op.RobotOperation] = []
