@@ -23,11 +23,13 @@ from swarm_consensus.features.missions.engine.errors import (
 from swarm_consensus.features.missions.engine.interpreter import Interpreter, MissionFunction
 from swarm_consensus.features.missions.engine.registry import MissionCode, Registry, RegistryError
 from swarm_consensus.features.missions.engine.robots import HeldRobot
+from swarm_consensus.features.missions.engine.searches import FinishedSearch
 from swarm_consensus.features.missions.protocol.activity_policy import ANY_ROBOT, Delivery, Retry
 from swarm_consensus.features.missions.runtime.activity_context import (
     ActivityContext,
     OutcomeUnknown,
 )
+from swarm_consensus.features.search.protocol.rows import SearchPhase
 
 __all__ = [
     'ANY_ROBOT',
@@ -38,6 +40,7 @@ __all__ = [
     'Cancelled',
     'ChildError',
     'Delivery',
+    'FinishedSearch',
     'FinishedTask',
     'HeldRobot',
     'HistoryFullError',
@@ -52,6 +55,7 @@ __all__ = [
     'RegistryError',
     'Retry',
     'RobotLostError',
+    'SearchPhase',
     'TaskError',
     'TimedOutError',
 ]

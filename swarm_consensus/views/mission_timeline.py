@@ -12,7 +12,11 @@ from dataclasses import dataclass, field
 import re
 from typing import Protocol
 
-from swarm_consensus.features.missions.protocol.activity_policy import ROBOT_ACTIVITY, TASK_ACTIVITY
+from swarm_consensus.features.missions.protocol.activity_policy import (
+    ROBOT_ACTIVITY,
+    SEARCH_ACTIVITY,
+    TASK_ACTIVITY,
+)
 
 
 class _Event(Protocol):
@@ -133,6 +137,8 @@ def _step(kind: str, found: dict[str, str], at_s: float) -> TimelineStep:
         kind, name = 'robot', 'Reserve a robot'
     elif name == TASK_ACTIVITY:
         name = 'Task'
+    elif name == SEARCH_ACTIVITY:
+        name = 'Search'
     status = 'running' if kind == 'child' else 'waiting'
     return TimelineStep(kind, name, at_s, status=status, text=found['text'])
 

@@ -35,10 +35,16 @@ from swarm_consensus.features.missions.engine.payload import pack
 from swarm_consensus.features.missions.engine.places import caller
 from swarm_consensus.features.missions.engine.robots import RobotBlock, RobotHandle, place
 from swarm_consensus.features.missions.engine.run import MissionExecution
+from swarm_consensus.features.missions.engine.searches import (
+    FinishedSearch,
+    plan_search,
+    read_search,
+)
 from swarm_consensus.features.missions.protocol.activity_policy import (
     ANY_ROBOT,
     OFF_DUTY,
     ROBOT_ACTIVITY,
+    SEARCH_ACTIVITY,
     TASK_ACTIVITY,
     Delivery,
     Retry,
@@ -61,6 +67,8 @@ from swarm_consensus.features.missions.protocol.events import (
     TimerStarted,
 )
 from swarm_consensus.features.missions.protocol.tasks import task_operation
+from swarm_consensus.features.search.listing import SearchGap
+from swarm_consensus.features.search.protocol.rows import SearchPhase, SeenObject
 from swarm_consensus.features.site.locations import Location, find_location
 from swarm_consensus.features.tasks.protocol.allocation.values import Task as Search
 
@@ -309,6 +317,24 @@ class Mission:
         except ActivityError as error:
             raise TaskError(str(error).partition(': ')[2], error.kind) from None
         return FinishedTask(done[0], tuple(done[1]), done[2])
+
+    async def search(
+        self, label: str = '', area: Sequence[float] = (), *, limit: float = 3600.0
+    ) -> FinishedSearch:
+        """
+        Start a search exactly once and wait for its end; a cancellation cancels it.
+
+        :param label: '' finds all objects.
+        :param area: x, y, x, y of two opposite corners in m; () for the whole site.
+        :param limit: seconds after which it ends as TIMED_OUT.
+        :raises MissionError: the search is invalid or refused, or its result is no longer stored.
+        """
+        given = await self.side_effect(lambda: plan_search(self._engine.core, label, area, limit))
+        number: Any = await self.activity(SEARCH_ACTIVITY, given, robot=ANY_ROBOT)
+        result: Any = await self.side_effect(lambda: read_search(self._engine.core, number))
+        name, phase, share, found, gaps, notes = result
+        found, gaps = tuple(SeenObject(*x) for x in found), tuple(SearchGap(*x) for x in gaps)
+        return FinishedSearch(name, SearchPhase(phase), share, found, gaps, tuple(notes))
 
     async def location(self, name: str) -> Location:
         """

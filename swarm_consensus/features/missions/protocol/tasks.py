@@ -13,7 +13,11 @@ import json
 from typing import TYPE_CHECKING, Any, Protocol
 
 from swarm_consensus.features.keyvalue.protocol.operations import Event as KeyEvent
-from swarm_consensus.features.missions.protocol.activity_policy import TASK_ACTIVITY
+from swarm_consensus.features.missions.protocol.activity_policy import (
+    SEARCH_ACTIVITY,
+    SEARCH_STEP_FORMAT,
+    TASK_ACTIVITY,
+)
 from swarm_consensus.features.missions.protocol.bounds import MESSAGE_CHARACTERS_MAX
 from swarm_consensus.features.missions.protocol.events import (
     ActivityCancelled,
@@ -22,6 +26,7 @@ from swarm_consensus.features.missions.protocol.events import (
     Event,
 )
 from swarm_consensus.features.missions.protocol.rows import Activity, ActivityState, MissionRow
+from swarm_consensus.features.missions.protocol.searches import SearchSteps
 from swarm_consensus.features.tasks.protocol.data import (
     add_with_keys,
     apply_with_places,
@@ -124,10 +129,13 @@ class TaskSteps:
         self._new: dict[tuple[str, int], MissionRow] = {}
         self._running: dict[str, tuple[MissionRow, int]] = {}
         self._cancels: list[CancelTask] = []
+        self._searches = SearchSteps(end, self._cancels.append)
 
     def track(self, row: MissionRow, activity: Activity) -> None:
-        """Take note of a new or restored activity, if it is a task step."""
-        if _is_new(activity):
+        """Take note of a new or restored activity, if it is a task step or a search step."""
+        if activity.scheduled.name == SEARCH_ACTIVITY:
+            self._searches.track(row, activity)
+        elif _is_new(activity):
             self._new[row.mission, activity.scheduled.number] = row
         elif activity.state is ActivityState.RUNNING and not activity.lease:
             self._running[activity.beat.decode()] = row, activity.scheduled.number
@@ -154,15 +162,18 @@ class TaskSteps:
     ) -> Iterator[tuple[Sequence[TaskRecord], Sequence[KeyEvent]]]:
         """End the steps of ended tasks, cancel and add tasks, and yield what has changed."""
         self._note_ends(changed)
-        while self._cancels or self._new:
+        searches = state.format >= SEARCH_STEP_FORMAT
+        while self._cancels or self._new or (searches and self._searches.advance(state)):
             if self._cancels:
                 now_ms, cancel = state.keyvalue.leases.time_ms, self._cancels.pop(0)
                 _, tasks = state.roster.apply_to_book(state.tasks, state.index, now_ms, cancel)
                 events = forget_data(state.keyvalue, state.index, state.format, tasks)
                 self._note_ends(tasks)
-            else:
+            elif self._new:
                 key = min(self._new)
                 tasks, events = self._add(state, self._new.pop(key), key[1])
+            else:
+                continue
             yield tasks, events
 
     def _add(

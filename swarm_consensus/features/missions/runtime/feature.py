@@ -162,6 +162,7 @@ class MissionFeature(Feature):
         self._robot = config.robot
         self._tick_ns = config.tick_ns
         self._locations = config.of(SiteSettings).named()
+        self._core = core
         self._state = state
         self._registry = registry
         self._observer = core.shared(MissionObserver)
@@ -377,6 +378,7 @@ class MissionFeature(Feature):
                 return
             local = self._locals[mission] = _Local(row, code)
             local.interpreter.locations = self._locations
+            local.interpreter.core = self._core
         interpreter = local.interpreter
         before = interpreter.position
         whole = interpreter.advance(row.history, max(1, REPLAY_EVENTS_MAX - self._replayed))

@@ -12,11 +12,15 @@ from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.missions.protocol.activity_policy import (
     ANY_ROBOT,
     ROBOT_ACTIVITY,
+    SEARCH_ACTIVITY,
     TASK_ACTIVITY,
 )
 from swarm_consensus.features.missions.protocol.events import MissionFailed, MissionStatus
 from swarm_consensus.features.missions.protocol.rows import ActivityState
-from swarm_consensus.features.missions.runtime.requests import TASK_NEEDS_UPDATE
+from swarm_consensus.features.missions.runtime.requests import (
+    SEARCH_NEEDS_UPDATE,
+    TASK_NEEDS_UPDATE,
+)
 from swarm_consensus.features.missions.settings import MissionSettings
 
 STALLED_NS = 30 * SECOND
@@ -96,6 +100,8 @@ class MissionFindings:
                     why = 'no robot on duty suits it'
             elif step.name == TASK_ACTIVITY:
                 why = TASK_NEEDS_UPDATE if ready else ''
+            elif step.name == SEARCH_ACTIVITY:
+                why = SEARCH_NEEDS_UPDATE if ready else ''
             elif activity.attempt > ATTEMPTS_MAX and (
                 activity.state is not ActivityState.RUNNING
                 or state.missions.time_ms - row.history[-1].time_ms < ATTEMPT_MS

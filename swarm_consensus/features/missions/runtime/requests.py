@@ -27,6 +27,7 @@ from swarm_consensus.features.missions.messages import (
 from swarm_consensus.features.missions.protocol.activity_policy import (
     ANY_ROBOT,
     ROBOT_ACTIVITY,
+    SEARCH_ACTIVITY,
     TASK_ACTIVITY,
 )
 from swarm_consensus.features.missions.protocol.events import (
@@ -46,6 +47,7 @@ from swarm_consensus.features.missions.protocol.rows import MissionRow
 # Maximum number of items in one response.
 MISSIONS_COUNT_MAX = 1_000
 HISTORY_COUNT_MAX = 1_000
+SEARCH_NEEDS_UPDATE = 'its search needs format 23: update the robots of older releases'
 TASK_NEEDS_UPDATE = 'its task needs format 22: update the robots of older releases'
 
 REASONS = {
@@ -168,6 +170,8 @@ class MissionRequests:
                 duties = ', '.join(self._state.tasks.duties) or 'none'
                 reason = f'the mission looks for a robot; those that take tasks: {duties}'
                 return replace(seen, reason=reason)
+            if activity.scheduled.name == SEARCH_ACTIVITY and not activity.beat:
+                return replace(seen, reason=SEARCH_NEEDS_UPDATE)
             if activity.scheduled.name == TASK_ACTIVITY:
                 if not activity.beat:
                     return replace(seen, reason=TASK_NEEDS_UPDATE)
