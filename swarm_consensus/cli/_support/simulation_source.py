@@ -25,6 +25,8 @@ from swarm_consensus.features.objects.runtime.labels import label_scores, label_
 from swarm_consensus.features.objects.runtime.sharing import MapSharing
 from swarm_consensus.features.routes.runtime import RouteFeature
 from swarm_consensus.features.schedules.runtime import ScheduleFeature
+from swarm_consensus.features.search.messages import SearchListRequest, SearchListResponse
+from swarm_consensus.features.search.runtime import SearchFeature
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.messages import TaskChanged
 from swarm_consensus.features.tasks.protocol.execution.shift_figures import HOURS
@@ -93,11 +95,14 @@ class SimulationSource:
         swarm, world = self._swarm, self._swarm.world
         runtimes = map(world.runtime, filter(None, (swarm.leader, *swarm.robots)))
         if (runtime := next(filter(None, runtimes), None)) is None:
-            return replace(scene, schedules=('no robot runs', ()))
+            unknown = SearchListResponse(0, Status.UNKNOWN, 'no robot runs')
+            return replace(scene, schedules=(unknown.reason, ()), searches=unknown)
         # Loading the feature would change the run.
         if feature := runtime.features.loaded(ScheduleFeature):
             found = feature.listing(0, world.now_ns)
             scene = replace(scene, schedules=(found.reason, found.schedules))
+        if search := runtime.features.loaded(SearchFeature):
+            scene = replace(scene, searches=search.listing(SearchListRequest(0)))
         items = runtime.state.keyvalue.range(HOURS, prefix_end(HOURS), 10**6, 10**9).items
         shift = tuple((each.key, each.value) for each in items)
         return replace(scene, shift=shift, wall_s=START_S + swarm.now_s)

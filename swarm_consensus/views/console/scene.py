@@ -6,7 +6,9 @@ from collections.abc import Mapping
 from dataclasses import field
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.schedules.listing import ScheduleState
+from swarm_consensus.features.search.messages import SearchListResponse
 from swarm_consensus.views.fleet_map.floor import FloorPlan
 from swarm_consensus.views.values import DutyRow, ObjectLine
 
@@ -23,7 +25,7 @@ class SimulationScene:
     :param objects: the shared object map; the snapshot has them too.
     :param workers: robots that are on duty for tasks.
     :param duties: the reports of workers that have more to say, such as their battery level.
-    :param shift: the keys of the shift log; these, `schedules` and `wall_s` come from the source.
+    :param shift: the keys of the shift log; these and the later fields come from the source.
     """
 
     poses: Mapping[str, tuple[float, float, float]] = field(default_factory=dict)
@@ -36,3 +38,4 @@ class SimulationScene:
     shift: tuple[tuple[str, bytes], ...] = ()
     schedules: tuple[str, tuple[ScheduleState, ...]] = '', ()
     wall_s: float = 0.0
+    searches: SearchListResponse = SearchListResponse(0, Status.DECIDED, '')

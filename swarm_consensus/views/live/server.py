@@ -29,6 +29,7 @@ from swarm_consensus.views.console.panels.overview import OverviewPanel
 from swarm_consensus.views.console.panels.robot import RobotPanel
 from swarm_consensus.views.console.panels.routes import RoutesPanel
 from swarm_consensus.views.console.panels.schedules import SchedulesPanel
+from swarm_consensus.views.console.panels.searches import SearchesPanel
 from swarm_consensus.views.console.panels.shift import ShiftPanel
 from swarm_consensus.views.console.panels.work import WorkPanel
 from swarm_consensus.views.console.web_requests import (
@@ -45,7 +46,7 @@ from swarm_consensus.views.values import SwarmView
 
 PANELS = (
     *(OverviewPanel, MapPanel, RoutesPanel, RobotPanel, WorkPanel, SchedulesPanel),
-    *(ShiftPanel, EvidencePanel, HistoryPanel),
+    *(SearchesPanel, ShiftPanel, EvidencePanel, HistoryPanel),
 )
 PAGE = Path(__file__).parent / 'page'
 LOOPBACK_HOSTS = frozenset({'localhost', '127.0.0.1', '[::1]'})

@@ -6,6 +6,7 @@ import './history.js';
 import './map.js';
 import './robot.js';
 import './schedules.js';
+import './searches.js';
 import './shift.js';
 import './work.js';
 import { startOverview } from './overview.js';

@@ -10,6 +10,7 @@ import { buildScene } from './map_scene.js';
 import { isSame, readTheme } from './map_symbols.js';
 import { Viewport, ZOOM_STEP, enclose, steer } from './map_viewport.js';
 import { link, open, page, selected } from './router.js';
+import { drawnSearch, followSearches } from './searches.js';
 import { collection, connected, pause, watch } from './store.js';
 import { addTaskAt } from './work.js';
 
@@ -346,19 +347,29 @@ export const createMap = (element, onAdd = null) => new MapView(element, onAdd);
 page('map', 'Map', (element) => {
   const map = createMap(element, addTaskAt);
   const names = ['poses', 'routes', 'objects', 'locations', 'links', 'tasks', 'robots', 'activities', 'ways', 'areas'];
-  const unwatch = watch([...names, 'map', 'work', 'right_of_way', 'connection'], () => {
+  let search;
+  function show() {
     const shown = Object.fromEntries(names.map((name) => [name, collection(name)]));
     if (!connected) shown.poses = new Map([...shown.poses].map(([id, pose]) => [id, { ...pose, stale: true }]));
     const { problem, tasks_left_out: leftOut } = collection('work').get('') ?? {};
     const notes = [
       ...collection('map').get('')?.notes ?? [],
+      search?.note,
       leftOut && `${counted(leftOut, 'more task')} not drawn; the page Tasks has all.`,
       problem && shown.tasks.size && `The tasks may be out of date: ${problem}`,
     ];
     const { old, warnings } = collection('right_of_way').get('') ?? {};
-    map.show({ ...shown, notes, warnings, old: old || !connected });
-  });
+    map.show({ ...shown, search, notes, warnings, old: old || !connected });
+  }
+  const unwatch = watch([...names, 'map', 'work', 'right_of_way', 'connection'], show);
+  // A search needs a site, and so a floor plan.
+  const unfollow = followSearches((listing) => {
+    const before = search;
+    search = drawnSearch(listing);
+    if (search || before) show();
+  }, () => collection('floor').size > 0);
   return () => {
+    unfollow();
     unwatch();
     map.close();
   };

@@ -2,7 +2,7 @@
 
 import { make, row, table } from './elements.js';
 import { floorButton } from './map_floor_forms.js';
-import { LINES, SYMBOLS, drawEllipse, drawLine, drawSymbol, prepare } from './map_symbols.js';
+import { FLOORS, LINES, SYMBOLS, drawEllipse, drawFloor, drawLine, drawSymbol, prepare } from './map_symbols.js';
 import { link } from './router.js';
 
 const ROWS_MAX = 100;
@@ -12,10 +12,11 @@ const SWATCH = [32, 18];
 export const coordinates = ({ x, y }) => `x ${x.toFixed(1)} m, y ${y.toFixed(1)} m`;
 
 /** Return the keys of the legend's entries that a scene needs. */
-export function stylesOf({ robots, tasks, objects, locations, areas, lines }, showsAllLinks) {
+export function stylesOf({ robots, tasks, objects, locations, areas, lines, search }, showsAllLinks) {
   const drawn = lines.filter(({ style }) => showsAllLinks || !LINES[style].sound);
   const styles = new Set([robots, tasks, objects, locations, areas, drawn].flat().map(({ style }) => style));
   if (objects.some(({ ellipse }) => ellipse)) styles.add('ellipse');
+  if (search) styles.add('searched').add('unseen');
   return styles;
 }
 
@@ -26,6 +27,7 @@ export function legendEntries(theme, styles) {
   return [
     ...Object.entries(SYMBOLS).map(([style, { title }]) => [style, title, symbol(style)]),
     ['ellipse', '95 % region', (pen) => drawEllipse(pen, theme, [width / 2, height / 2], 13, 7, 0)],
+    ...Object.entries(FLOORS).map(([style, title]) => [style, title, (pen) => drawFloor(pen, theme, style, [[0, 0, width, height]])]),
     ...Object.entries(LINES).map(([style, { title }]) => [style, title, line(style)]),
   ].filter(([style]) => styles.has(style)).map(([, title, draw]) => {
     const swatch = make('canvas', '', '', { 'aria-hidden': 'true' });

@@ -1,7 +1,7 @@
 // Paints one frame of the map.
 
 import { LabelSpace } from './map_labels.js';
-import { LINES, SYMBOLS, TURN, drawEllipse, drawLine, drawSymbol, isSame } from './map_symbols.js';
+import { LINES, SYMBOLS, TURN, drawEllipse, drawFloor, drawLine, drawSymbol, isSame } from './map_symbols.js';
 
 const GRID_PX = 110;
 // Limits for the time that a frame takes. Zooming in shows the rest.
@@ -28,6 +28,26 @@ function paintGrid(pen, theme, view) {
   for (let x = left; x < view.width; x += step) pen.fillRect(Math.round(x), 0, 1, view.height);
   for (let y = top; y < view.height; y += step) pen.fillRect(0, Math.round(y), view.width, 1);
   pen.restore();
+}
+
+function paintSearch(pen, theme, view, { grid: { x, y, cell, columns, rows }, ...search }) {
+  const [floor, seen] = [search.floor, search.seen].map((mask) => atob(mask));
+  const bit = (mask, index) => (mask.charCodeAt(index >> 3) >> (index & 7)) & 1;
+  const kind = (index) => bit(floor, index) + bit(seen, index);
+  // Whole pixels of the screen leave no seams between the rows.
+  const ratio = pen.getTransform().d;
+  const corner = (column, row) => view.toScreen(x + column * cell, y + row * cell).map((at) => Math.round(at * ratio) / ratio);
+  const boxes = [[], [], []];
+  for (let row = 0; row < rows; row += 1) {
+    for (let first = 0, end = 1; end <= columns; end += 1) {
+      if (end < columns && kind(row * columns + end) === kind(row * columns + first)) continue;
+      const [[left, top], [right, bottom]] = [corner(first, row + 1), corner(end, row)];
+      boxes[kind(row * columns + first)].push([left, top, right - left, bottom - top]);
+      first = end;
+    }
+  }
+  drawFloor(pen, theme, 'unseen', boxes[1]);
+  drawFloor(pen, theme, 'searched', boxes[2]);
 }
 
 function paintObjectDetails(pen, theme, view, { mark, at }) {
@@ -118,6 +138,7 @@ function paintLabels(pen, theme, view, items, { emphasized, covered }) {
  */
 export function paint(pen, theme, view, scene, { showsAllLinks, emphasized, covered }) {
   paintGrid(pen, theme, view);
+  if (scene.search) paintSearch(pen, theme, view, scene.search);
   const visible = (marks) => marks.map((mark) => ({ mark, at: view.toScreen(mark.x, mark.y) }))
     .filter(({ at }) => view.contains(at, SYMBOLS.idle.radius));
   const [tasks, objects, robots] = [scene.tasks, scene.objects, scene.robots].map(visible);

@@ -54,7 +54,7 @@ function areaMark([id, { edge, corners, why }]) {
   return { kind: 'area', id, x, y, edge, corners, style: 'closed', text: edge ? 'blocked' : id, note: why };
 }
 
-/** Return {robots, tasks, objects, locations, areas, lines, unplaced}; `unplaced` names robots without a position. */
+/** Return {robots, tasks, objects, locations, areas, lines, unplaced, search}; `unplaced` names robots without a position. */
 export function buildScene(given) {
   const [rows, routes, activities] = [given.robots, given.routes, given.activities].map(asMap);
   const tasks = placed(given.tasks).map(taskMark);
@@ -87,5 +87,5 @@ export function buildScene(given) {
   for (const { x, y, to, holders } of tasks) if (to && holders.length) lines.push({ style: 'transport', points: [[x, y], to] });
   const locations = placed(given.locations).map(locationMark);
   const unplaced = [...rows].filter(([id, row]) => !robots.has(id) && row.state !== 'left').map(([id]) => id);
-  return { robots: [...robots.values()], tasks, objects: placed(given.objects).map(objectMark), locations, areas, lines, unplaced };
+  return { robots: [...robots.values()], tasks, objects: placed(given.objects).map(objectMark), locations, areas, lines, unplaced, search: given.search };
 }

@@ -57,6 +57,19 @@ export const LINES = {
   lost: { title: 'No link', color: 'bad', width: 1, dash: [2, 7], sign: '×' },
 };
 
+export const FLOORS = { searched: 'Searched floor', unseen: 'Floor not seen' };
+
+/** Fill [left, top, width, height] boxes: searched floor is plain, and unseen floor is hatched. */
+export function drawFloor(pen, theme, style, boxes) {
+  const tile = new OffscreenCanvas(8, 8).getContext('2d');
+  tile.fillStyle = theme.warn;
+  for (let at = 0; at < 8; at += 1) tile.fillRect(at, 7 - at, 1, 1);
+  pen.save();
+  Object.assign(pen, style === 'unseen' ? { fillStyle: pen.createPattern(tile.canvas, 'repeat') } : { fillStyle: theme.good, globalAlpha: 0.18 });
+  for (const box of boxes) pen.fillRect(...box);
+  pen.restore();
+}
+
 function drawSign(pen, theme, sign, [x, y], color) {
   Object.assign(pen, { font: `700 13px ${theme.font}`, textAlign: 'center', textBaseline: 'middle', fillStyle: color });
   pen.fillText(sign, x, y + 1);

@@ -2,7 +2,7 @@
 
 import { byId, chip, make, update } from './elements.js';
 
-const TABS = ['map', 'tasks', 'missions', 'schedules', 'shift', 'decisions', 'history', 'consensus'];
+const TABS = ['map', 'tasks', 'missions', 'schedules', 'searches', 'shift', 'decisions', 'history', 'consensus'];
 
 const pages = new Map();
 const details = new Map();
