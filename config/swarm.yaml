@@ -282,6 +282,10 @@ topics:
   #list_schedules: list_schedules
   # Service. Create, delete, pause, resume or trigger a schedule.
   #change_schedule: change_schedule
+  # Service. List searches and questions.
+  #list_searches: list_searches
+  # Service. Start or cancel a search, or answer a question.
+  #change_search: change_search
   # Action. Wait for the decision on a subject.
   #decide: decide
   # Action. Drive this robot to a place; Nav2 offers it.
@@ -606,6 +610,24 @@ consensus:
   #metrics_port: 0
   # IP address on which the endpoint listens. It replaces `metrics.address`.
   #metrics_address: "127.0.0.1"
+  # Send idle robots to look at uncertain objects from new angles. Needs `site` and `objects`. See
+  # search.md.
+  #second_look: false
+  # An object is uncertain while the probability of its label is below this. Between 0.5 and 0.98.
+  #second_look_confidence: 0.9
+  # Looks at one object after which the swarm asks a person. Between 1 and 12.
+  #second_look_views: 5
+  # Most second looks of the whole swarm in any hour. Between 1 and 3600.
+  #second_look_budget: 120
+  # Time after which the swarm asks a person, even if no robot was free to look. Between 10 and
+  # 86400 s.
+  #second_look_timeout: 900.0
+  # Image or CompressedImage topic of a camera in `tracks_camera_info`, for the images that the
+  # person gets. swarm.yaml sets it to that of the first detector with `places`.
+  #second_look_camera: ""
+  # LaserScan topic that shows the obstacles which hide floor from the camera. Empty: only walls,
+  # known objects and robots count.
+  #search_scan: scan
   # Further topics that stations may subscribe to, each as name and type, such as
   # `scan:sensor_msgs/msg/LaserScan`. Images need the right `look`, others `read_topics`.
   #station_topics: []
@@ -965,6 +987,8 @@ simulation:
   # Number of objects in the world. With a site the default is 0; without, at least 1. Between 0 and
   # 12.
   #objects: 8
+  # Without a site: how many of the objects are partly hidden by a short wall. Between 0 and 12.
+  #hidden: 0
   # Start poses: x and y in m and yaw in rad for each robot, from the lower left corner of an area
   # of 10 m x 8 m. Empty: random, within radio range of each other. With a site: in the frame of its
   # map, and by default on parking spots. Between -10000000 and 10000000.

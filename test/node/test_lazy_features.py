@@ -37,6 +37,7 @@ BEHAVIOUR = (
     ],
     *[f'features.metrics.{name}' for name in ('node', 'collector', 'server', 'listener')],
     *('features.schedules.runtime', 'features.schedules.definition'),
+    *[f'features.search.{name}' for name in ('runtime', 'cells', 'scouting', 'node.sensors')],
     'features.missions.engine',
     'features.missions.runtime',
     'features.tasks.runtime',

@@ -39,6 +39,8 @@ ELSEWHERE |= {'swarm.routes.close', 'swarm.routes.reopen', 'swarm.routes.clear'}
 ELSEWHERE |= {f'swarm.routes.{x}' for x in ('set_manual', 'report_pose', 'set_goal', 'held_paths')}
 # test_real_schedules.py repeats these.
 ELSEWHERE |= {f'swarm.schedules.{x}' for x in ('create', 'delete', 'pause', 'resume', 'trigger')}
+# test_real_search.py repeats these.
+ELSEWHERE |= {f'swarm.search.{x}' for x in ('start', 'cancel', 'answer')}
 
 
 def changes(swarm, leases=(0, 0), steps=''):

@@ -20,6 +20,7 @@ def test_every_doctor_finding_code_has_a_test(repository: Path) -> None:
     patterns = (
         *('unit/**/test_work*.py', 'unit/**/test_route_findings.py', '**/test_transports.py'),
         *('unit/**/test_schedule_runtime.py', '**/test_route_driver.py'),
+        'simulation/features/search/test_*.py',
     )
     work = [file for pattern in patterns for file in (repository / 'test').glob(pattern)]
     tests = ''.join(each.read_text() for each in (*files, *work))

@@ -76,6 +76,7 @@ def test_mcp_client_can_read_everything_but_write_only_with_a_grant(
             assert (await good('read_tasks'))['tasks'][0]['task'] == 'clean/1'
             await good('cancel_task', task='clean/1', why='enough')
             assert (await good('read_missions'))['missions'] == []
+            assert (await good('read_searches'))['searches'] == []
             assert (await good('read_objects'))['objects'] == []
             # Events are recorded after the response.
             while len(events := (await good('read_events', stream='tasks', last=2))['events']) < 2:

@@ -116,9 +116,9 @@ def test_reserved_name_tests_cover_every_mutating_endpoint():
 
 def test_every_mutating_right_declares_its_name_space():
     scoped = [x for x in DECLARED_RIGHTS.values() if x.use is Use.CHANGE and x.scope]
-    # No feature uses models, missions or schedules internally.
+    # No feature uses models, missions, schedules or searches internally.
     assert {x.name for x in scoped if x.changes is None} == {
-        'operate_schedule',
+        *('operate_schedule', 'start_search'),
         *('change_models', 'begin_mission', 'signal_mission', 'cancel_mission'),
     }
 

@@ -35,6 +35,10 @@ def put(key, value=b''):
     [
         ('stop', {}, 'stop_robots:'),
         ('stop', {'stop': False}, 'read_status:'),
+        ('change_search', {'label': 'cup'}, 'start_search:cup'),
+        ('change_search', {'operation': 1}, 'cancel_search:'),
+        ('change_search', {'operation': 2}, 'answer_question:'),
+        ('list_searches', {'images': True}, 'read_searches: look:'),
         ('clear_robot', {'robot': 'r1'}, 'clear_robot:'),
         ('set_manual', {'robot': 'r1'}, 'drive_by_hand:'),
         ('release_stop', {}, 'release_stop:'),
@@ -91,7 +95,7 @@ def test_a_call_that_needs_no_right_still_needs_a_valid_key():
 
 def test_an_observer_has_exactly_the_public_rights():
     things = ('routes', 'schedules', 'site', 'status', 'decisions', 'tasks', 'missions', 'objects')
-    assert set(BUILT_IN_ROLES[OBSERVER]) == {f'read_{each}' for each in things}
+    assert set(BUILT_IN_ROLES[OBSERVER]) == {f'read_{each}' for each in (*things, 'searches')}
 
 
 def test_the_grants_of_assistants_are_rights_with_the_same_scope():
