@@ -2,6 +2,8 @@
 # gazebo.launch.py without arguments. To run a copy that you have changed:
 #
 #   swarm sim config/search.yaml --gazebo --tasks
+#
+# Both add the world's floor plan as the `site`, and `second_look: true`.
 
 swarm: search
 robots: 3
@@ -17,7 +19,7 @@ inference:
 consensus:
   objects: true
   objects_subject: object
-  tracks_range: 2.5 m     # further away, a wall often hides an object that is in the field of view
+  tracks_range: 3 m       # further away, the detector confuses the labels
   tracks_detected: 0.75
   election_ticks: 60      # rendering in software can delay the nodes
 
@@ -34,6 +36,7 @@ subjects:
 simulation:
   seed: 1
   objects: 8
+  hidden: 4               # each behind a short wall
   radio_range: 16 m       # across the arena: a robot that is cut off waits where it is
   image_width: 320
   image_height: 240

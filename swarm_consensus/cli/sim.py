@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import partial
 import math
+import os
 from pathlib import Path
 import statistics
 import sys
@@ -51,7 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         '--gazebo',
         action='store_true',
         help='like --ros, but in Gazebo; without a file, three robots search and the leader is '
-        'killed',
+        'killed, and then one robot gets the same time',
     )
     add_dashboard_flag(parser)
     parser.add_argument(
@@ -194,7 +195,8 @@ def _ros(arguments: argparse.Namespace) -> int:
     from swarm_consensus.examples.demo.gazebo_search.plan import tour_command
     from swarm_consensus.simulation.embedded.physics import missing
     from swarm_consensus.simulation.node.parameters import SimulationSettings
-    from swarm_consensus.simulation.node.settings import ARENA_FILE, arena_from, write_arena
+    from swarm_consensus.simulation.node.search_site import with_search
+    from swarm_consensus.simulation.node.settings import arena_from
     from swarm_consensus.simulation.node.simulated import simulated, with_tasks_at_objects
 
     if arguments.file is None:
@@ -210,8 +212,9 @@ def _ros(arguments: argparse.Namespace) -> int:
     if problem:
         raise ValueError(problem)
     with run_directory() as directory:
-        write_arena(arena, file := directory / ARENA_FILE)
-        tour = [tour_command(swarm, '--arena', str(file))] if arguments.tasks else []
+        if arguments.tasks:
+            specs[1:] = simulated(with_search(with_tasks_at_objects(swarm), arena, directory))[1:]
+        tour = [tour_command(swarm)] if arguments.tasks else []
         return run_nodes(swarm, specs, programs=[*tour, *_dashboard(arguments, swarm)])
 
 
@@ -221,6 +224,7 @@ def _gazebo(arguments: argparse.Namespace) -> int:
     from swarm_consensus.examples.demo.gazebo_search import plan as search
     from swarm_consensus.simulation.gazebo import installation
     from swarm_consensus.simulation.gazebo.plan import GazeboOptions, prepare
+    from swarm_consensus.simulation.robot_settings import resized
 
     _refuse(arguments, 'ros loss split moving', 'cannot be combined with --gazebo')
     if arguments.file is None:
@@ -230,7 +234,7 @@ def _gazebo(arguments: argparse.Namespace) -> int:
     swarm = _swarm(arguments, arguments.file or search.search_file())
     options = GazeboOptions(arguments.world, arguments.model, arguments.bridge, arguments.gui)
     with run_directory() as directory:
-        common = swarm, installation.find(), options, directory
+        common = swarm, (gazebo := installation.find()), options, directory
         if arguments.file is None:
             limit_s = arguments.seconds or search.LIMIT_S
             plan = search.prepare_search(*common, limit_s, arguments.animation)
@@ -239,7 +243,19 @@ def _gazebo(arguments: argparse.Namespace) -> int:
         print('\n'.join(plan.notes), flush=True)
         programs = [*plan.programs, *_dashboard(arguments, swarm)]
         demo = '' if arguments.file or arguments.logs else search.REFEREE
-        return run_nodes(swarm, plan.nodes, programs=programs, demo=demo)
+        environment = dict(os.environ)
+        code = run_nodes(swarm, plan.nodes, programs=programs, demo=demo)
+        # Only a search that was not interrupted has a result.
+        result = directory / search.RESULT_FILE
+        if code or len(swarm.robots) == 1 or not result.exists():
+            return code
+        # The first run has exported the paths of DDS profiles that no longer exist.
+        os.environ.clear()
+        os.environ.update(environment)
+        with run_directory() as second:
+            swarm = resized(swarm, 1)
+            plan = search.prepare_search(swarm, gazebo, options, second, compare=result)
+            return run_nodes(swarm, plan.nodes, programs=plan.programs, demo=demo)
 
 
 @contextmanager

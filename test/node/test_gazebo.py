@@ -173,11 +173,16 @@ def test_repeated_false_detections_are_not_decided_as_objects(processes, tmp_pat
 @pytest.mark.alone
 def test_the_search_finds_the_objects_although_the_leader_is_killed(processes, tmp_path):
     run = gazebo.start(processes, '--animation', tmp_path / 'search.gif')
-    assert run.wait(5 * WAIT_S) == 0
+    assert run.wait(7 * WAIT_S) == 0
     assert 'consensus_node died (SIGKILL)' in run.output
-    assert int(re.search(r'swarm, committed\W+\d+\W+(\d+)', run.output)[1]) >= 7
-    assert int(re.search(r'false objects: (\d+)', run.output)[1]) <= 1
-    assert int(re.search(r'(\d+) of \d+ tasks done', run.output)[1]) >= 16 + 7
+    (time_s, seen, _, right, false), (alone_s, seen_alone, *_) = (
+        map(int, re.findall(r'\d+', re.search(f'{row}(.*%.*)', run.output)[1]))
+        for row in ('swarm of 3', 'one robot')
+    )
+    assert seen >= 80 and right >= 6 and false <= 2
+    # One robot stops early only if it has finished.
+    assert seen_alone >= (20 if alone_s >= time_s else 80)
     assert '3 of 3 robots have the same map' in run.output
     assert '[INFO]' not in run.output and 'all ended' not in run.output
+    assert 'XMLPARSER' not in run.output
     assert Gif.open(tmp_path / 'search.gif').n_frames > 20

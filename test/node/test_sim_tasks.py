@@ -95,4 +95,5 @@ def test_simulated_robots_detect_objects_and_drive_to_each(
     outside = asyncio.run(carried_out())
     assert outside.status is TaskStatus.FAILED and 'outside bounds' in outside.reason
     process.wait_for_output('has visited object_')
+    process.wait_for_output('of the floor seen')
     assert process.interrupt() == 0

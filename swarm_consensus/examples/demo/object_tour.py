@@ -1,7 +1,7 @@
 """
 Demo in which robots search for objects and visit each: `swarm sim FILE --ros --tasks`.
 
-It uses only the public client. Each viewpoint and each map object is a task.
+It uses only the public client. It starts a search, and adds a task at each object of the map.
 
     python -m swarm_consensus.examples.demo.object_tour robot_1 robot_2
 """
@@ -11,43 +11,79 @@ from __future__ import annotations
 import argparse
 import asyncio
 from collections.abc import Sequence
-import math
-from pathlib import Path
 import signal
 import sys
 import time
 
-from swarm_consensus.client import AsyncioSwarmClient, MapObject, SwarmClient, TaskState, TaskStatus
-from swarm_consensus.simulation.embedded.arena import Arena, rooms
-from swarm_consensus.simulation.node.pilot import Map
-from swarm_consensus.simulation.node.settings import read_arena
+from swarm_consensus.client import (
+    AsyncioSwarmClient,
+    MapObject,
+    QuestionPhase,
+    QuestionState,
+    SearchPhase,
+    SearchState,
+    SwarmClient,
+    TaskState,
+    TaskStatus,
+)
 
-SEARCH, VISIT = 'search/', 'visit/'
-APART_M = 2.6
+SEARCH, VISIT = 'tour/', 'visit/'
+# A swarm refuses a search while it starts, so the reason is printed only after this many attempts.
+ATTEMPTS = 30
 # Minimum existence probability for an object to be worth visiting.
 EXISTENCE_MIN = 0.8
 VISIT_S = 2.0
 LOOK_S, DISCOVERY_S = 1.0, 60.0
 
 
+class SearchProgress:
+    """
+    Starts a search of the whole site, and follows it.
+
+    :ivar search: its newest known state; None until it has started.
+    """
+
+    def __init__(self, run: str = '') -> None:
+        self.search: SearchState | None = None
+        self.questions: Sequence[QuestionState] = ()
+        self._name, self._attempts = f'{SEARCH}{run}all', 0
+
+    @property
+    def share(self) -> float:
+        """The part of the floor that cameras have seen."""
+        return self.search.share if self.search else 0.0
+
+    async def step(self, swarm: AsyncioSwarmClient) -> bool:
+        """Print progress; return whether the search and all second looks have ended."""
+        listed, before = await swarm.search.list(), self.share
+        for each in listed.searches:
+            if each.name == self._name:
+                self.search, self.questions = each, listed.questions
+            elif each.name.startswith(SEARCH) and each.phase is SearchPhase.RUNNING:
+                # The log still has the search of an interrupted run.
+                await swarm.search.cancel(each.name)
+        if self.search is None:
+            started = await swarm.search.start(name=self._name, limit=86_400.0)
+            self._attempts += 1
+            if self._attempts == ATTEMPTS and started.reason:
+                print(f'the search has not started: {started.reason}', flush=True)
+            return False
+        if int(10 * self.share) > int(10 * before):
+            print(f'{self.share:.0%} of the floor seen in {self.search.seconds:.0f} s', flush=True)
+        looking = any(each.phase is QuestionPhase.OPEN for each in self.questions)
+        return self.search.phase is not SearchPhase.RUNNING and not looking
+
+
 class Tour:
     """
-    The tasks of one search: a task at each viewpoint, and one at each object of the map.
+    A visit to each object of the map.
 
     :param run: prefix of the task names, since the log may contain tasks of earlier runs.
-    :ivar places: the viewpoints that the robots can reach.
     :ivar tasks: task states as of the last step, by name without the prefix.
     :ivar objects: the likely objects, as of the last step.
     """
 
-    def __init__(self, arena: Arena, run: str) -> None:
-        ways = Map(arena)
-        starts = [start[:2] for start in arena.starts.values()]
-        self.places = [
-            place
-            for place in ways.viewpoints(APART_M)
-            if not starts or any(math.isfinite(ways.way_m(*place, *start)) for start in starts)
-        ]
+    def __init__(self, run: str) -> None:
         self.tasks: dict[str, TaskState] = {}
         self.objects: list[MapObject] = []
         self._run = run
@@ -72,17 +108,13 @@ class Tour:
         # A task that is not accepted is retried in the next step.
         for each in new:
             await swarm.tasks.add(f'{run}{VISIT}{each.id}', at=each.id, work=VISIT_S)
-        for number, place in enumerate(self.places):
-            if f'{SEARCH}{number}' not in tasks:
-                # Worth less than an object, so robots visit objects first.
-                await swarm.tasks.add(f'{run}{SEARCH}{number}', *place, worth=0.5)
         for name, state in tasks.items():
             changed = name not in self.tasks or self.tasks[name].status is not state.status
-            if changed and (name.startswith(VISIT) or state.status is TaskStatus.FAILED):
+            if changed:
                 tell(name.removeprefix(VISIT), state)
         self.tasks, self.objects = tasks, objects
         ended = sum(each.status.ended for each in tasks.values())
-        return len(lasting) == len(objects) and not new and ended == len(tasks) >= len(self.places)
+        return len(lasting) == len(objects) and not new and ended == len(tasks)
 
 
 def described(each: MapObject) -> str:
@@ -102,12 +134,13 @@ def tell(name: str, state: TaskState) -> None:
         print(f'nobody visits {name}: {state.reason}', flush=True)
 
 
-async def _run(robots: Sequence[str], arena: Arena) -> None:
-    tour = Tour(arena, f'{time.strftime("%H%M%S")}/')
+async def _run(robots: Sequence[str]) -> None:
+    run = time.strftime('%H%M%S/')
+    progress, tour = SearchProgress(run), Tour(run)
     async with SwarmClient.connect(robots, timeout=DISCOVERY_S) as swarm:
-        while not await tour.step(swarm):
+        while not all([await progress.step(swarm), await tour.step(swarm)]):
             await asyncio.sleep(LOOK_S)
-    print(f'search complete: {len(tour.objects)} objects', flush=True)
+    print(f'search complete: {len(tour.objects)} objects, {progress.share:.0%} seen', flush=True)
     for each in tour.objects:
         print(f'{described(each)}, seen by {", ".join(each.voters)}', flush=True)
 
@@ -116,13 +149,12 @@ def main(arguments: Sequence[str] | None = None) -> int:
     """Run the program; returns the exit code."""
     parser = argparse.ArgumentParser(description='Search for objects, and visit each.')
     parser.add_argument('robots', nargs='*')
-    parser.add_argument('--arena', type=Path, help='floor plan (default: the four rooms)')
+    parser.add_argument('--arena', help='no effect: the robots search their site')
     options = parser.parse_args(arguments)
-    arena = read_arena(options.arena.expanduser()) if options.arena else Arena(rooms(), (), {})
     # Exit cleanly when the simulation sends SIGTERM.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:
-        asyncio.run(_run(options.robots, arena))
+        asyncio.run(_run(options.robots))
     except KeyboardInterrupt:
         pass
     return 0

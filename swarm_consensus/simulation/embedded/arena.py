@@ -26,6 +26,8 @@ APART_M, FROM_WALL_M = 1.3, 0.7
 START_APART_M, START_FROM_WALL_M = 0.7, 0.5
 # Radius in which a robot turns, plus a margin.
 ROBOT_M = 0.2
+# The length of a screen, and its distance from the centre of the object that it hides.
+SCREEN_M, SCREEN_AWAY_M = 0.7, 0.4
 TRIES_MAX = 10_000
 
 Place = tuple[float, float]
@@ -138,6 +140,7 @@ def draw(
     *,
     in_reach: Callable[[Place, Place], bool] | None = None,
     moving: int = 0,
+    hidden: int = 0,
 ) -> Arena:
     """
     Generate a random arena.
@@ -146,6 +149,7 @@ def draw(
     :param in_reach: whether two positions are in radio range; each random start is in range of an
         earlier one. None allows any position.
     :param moving: number of movable objects.
+    :param hidden: up to this many objects get a screen.
     :raises ValueError: the robots or objects do not fit, or a start pose is invalid.
     """
     if not 1 <= len(robots) <= ROBOTS_MAX:
@@ -161,6 +165,7 @@ def draw(
     for number in range(objects):
         places.append(_place(random, empty, places, APART_M, FROM_WALL_M))
         things.append(random_thing(random, number, places[-1], number < moving))
+    empty = Arena((*empty.walls, *map(_screen, things[:hidden])), (), {})
     if starts:
         return Arena(empty.walls, tuple(things), dict(zip(robots, starts, strict=True)))
     drawn: dict[str, tuple[float, float, float]] = {}
@@ -175,6 +180,17 @@ def draw(
         places.append((x_m, y_m))
         drawn[robot] = (x_m, y_m, random.uniform(-math.pi, math.pi))
     return Arena(empty.walls, tuple(things), drawn)
+
+
+def _screen(thing: Thing) -> Wall:
+    """Return a short wall on the side of an object that faces the middle of the arena."""
+    x_m, y_m, across, along = thing.x_m, thing.y_m, WALL_M / 2, SCREEN_M / 2
+    right_m, up_m = WIDTH_M / 2 - x_m, HEIGHT_M / 2 - y_m
+    if abs(right_m) > abs(up_m):
+        x_m += math.copysign(SCREEN_AWAY_M, right_m)
+        return Wall(x_m - across, y_m - along, x_m + across, y_m + along)
+    y_m += math.copysign(SCREEN_AWAY_M, up_m)
+    return Wall(x_m - along, y_m - across, x_m + along, y_m + across)
 
 
 def random_thing(random: Random, number: int, place: Place, moves: bool = False) -> Thing:

@@ -34,6 +34,7 @@ from swarm_consensus.simulation.gazebo.installation import Gazebo, has_display, 
 from swarm_consensus.simulation.manifest import GAZEBO_BRIDGE, GAZEBO_NODE
 from swarm_consensus.simulation.node import settings
 from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS, SimulationSettings
+from swarm_consensus.simulation.node.search_site import with_search
 from swarm_consensus.simulation.node.simulated import simulated
 
 # The hyphen prevents a clash with the robots' file names.
@@ -54,6 +55,7 @@ class GazeboOptions:
     :param bridge: the user's bridge configuration; if empty, launch/gazebo_bridge.yaml.
     :param ros_gz: use ros_gz_bridge instead of gazebo_bridge.
     :param overview: add a camera that sees the whole arena.
+    :param search: give the robots a site and second looks; see `with_search`.
     """
 
     world: str = ''
@@ -62,6 +64,7 @@ class GazeboOptions:
     gui: bool = False
     ros_gz: bool = False
     overview: bool = False
+    search: bool = False
 
 
 @value
@@ -95,6 +98,8 @@ def prepare(swarm: Swarm, gazebo: Gazebo, options: GazeboOptions, directory: Pat
     values = {each.name: each.default for each in SIMULATION_PARAMETERS} | dict(node.parameters)
     namespaces = settings.namespaces_from(values)
     root, arena = _world(values, gazebo, options)
+    if options.search:
+        _, *robots = simulated(with_search(swarm, arena, directory), twist=not options.bridge)
     world = sdf.only(root, 'world')
     # A user's world keeps its own settings unless swarm.yaml overrides them.
     applied = swarm.simulation if options.world else values
@@ -169,6 +174,8 @@ def _notes(
         unused |= dict.fromkeys(
             ('objects',) if site else ('seed', 'objects'), f'with the world {options.world}'
         )
+    if options.world or site:
+        unused['hidden'] = 'with a site or a world'
     if options.model:
         unused |= dict.fromkeys(robot_model.SETTINGS, f'with the model {options.model}')
     yield from (f'simulation.{key} has no effect {unused[key]}' for key in given if key in unused)

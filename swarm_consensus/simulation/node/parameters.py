@@ -23,6 +23,8 @@ class SimulationSettings(SettingsGroup):
     """Seed for the positions of objects and robots."""
     objects: Annotated[int, Option(0, 12)] = 8
     """Number of objects in the world. With a site the default is 0; without, at least 1."""
+    hidden: Annotated[int, Option(0, 12)] = 0
+    """Without a site: how many of the objects are partly hidden by a short wall."""
     starts: Annotated[tuple[float, ...], Option(-1e7, 1e7)] = ()
     """Start poses: x and y in m and yaw in rad for each robot, from the lower left corner of an
     area of 10 m x 8 m. Empty: random, within radio range of each other. With a site: in the frame

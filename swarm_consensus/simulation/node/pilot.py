@@ -203,17 +203,6 @@ class Map:
         centre = self._centres[self.cell(x_m, y_m)]
         return float(centre[0]), float(centre[1])
 
-    def viewpoints(self, apart_m: float) -> list[tuple[float, float]]:
-        """Return free positions about `apart_m` apart that cover the whole area."""
-        places = []
-        columns, rows = (math.ceil(side / apart_m) for side in self._size)
-        for row in range(rows):
-            for column in range(columns):
-                x_m, y_m = self._origin + self._size * (column + 0.5, row + 0.5) / (columns, rows)
-                centre = self._centres[self.cell(x_m, y_m)]
-                places.append((float(centre[0]), float(centre[1])))
-        return places
-
 
 class Pilot:
     """

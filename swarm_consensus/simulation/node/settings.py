@@ -85,6 +85,7 @@ def arena_from(values: Mapping[str, Value]) -> Arena:
             robots,
             given.objects,
             starts,
+            hidden=given.hidden,
             # If the radio range is within the spacing of the robots, no position is in reach.
             in_reach=in_reach if CLOSE_BY * range_m > 2 * START_APART_M else None,
         )

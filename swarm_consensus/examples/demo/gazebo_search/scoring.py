@@ -5,16 +5,29 @@ from __future__ import annotations
 from collections.abc import Sequence
 import math
 
+from rich.table import Table
+
 from swarm_consensus.client import Level, MapObject, Status
-from swarm_consensus.examples.demo.search.mission import SearchScore
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.objects.perception.assignment import assign
-from swarm_consensus.features.objects.perception.tracker import Tracks
 from swarm_consensus.simulation.embedded.arena import Thing
 
 # An object counts as found within this distance of its true position.
 FOUND_M = 0.15
 # Robots share a position only after it changed by 3 cm, so their maps may differ by this much.
 SAME_M = 0.05
+
+
+@value
+class RunScore:
+    """The result of a run: its simulated time, the share of floor seen, and numbers of objects."""
+
+    robots: int
+    seconds: float
+    share: float
+    found: int
+    right: int
+    false: int
 
 
 def matches(places: Sequence[Sequence[float]], things: Sequence[Thing]) -> dict[int, Thing]:
@@ -37,20 +50,24 @@ def is_committed(each: MapObject) -> bool:
     return each.level is Level.COMMITTED and each.status is Status.DECIDED
 
 
-def map_score(objects: Sequence[MapObject], things: Sequence[Thing]) -> SearchScore:
-    """Score the swarm's map; only committed labels count as correct."""
+def map_score(objects: Sequence[MapObject], things: Sequence[Thing]) -> tuple[int, int, int]:
+    """Count the found objects, those with the right committed label, and the false ones."""
     found = matches([each.position for each in objects], things)
     right = [objects[row] for row, thing in found.items() if objects[row].label == thing.label]
-    return SearchScore(len(found), sum(map(is_committed, right)))
+    return len(found), sum(map(is_committed, right)), len(objects) - len(found)
 
 
-def tracks_score(tracks: Tracks | None, things: Sequence[Thing]) -> SearchScore:
-    """Score a tracker's tracks; None means that it had no input."""
-    if tracks is None:
-        return SearchScore(0, 0)
-    found = matches(tracks.states[:, :2].tolist(), things)
-    labels = {row: tracks.labels[tracks.log_beliefs[row].argmax()] for row in found}
-    return SearchScore(len(found), sum(labels[row] == thing.label for row, thing in found.items()))
+def table(objects: int, runs: Sequence[RunScore]) -> Table:
+    """Return a table with a row for each run."""
+    title = f'{objects} objects, found within {100 * FOUND_M:.0f} cm'
+    found = Table('', title=title, title_justify='left')
+    for column in ('time', 'floor seen', 'found', 'right', 'false'):
+        found.add_column(column, justify='right')
+    for each in runs:
+        name = f'swarm of {each.robots}' if each.robots > 1 else 'one robot'
+        counts = map(str, (each.found, each.right, each.false))
+        found.add_row(name, f'{each.seconds:.0f} s', f'{each.share:.0%}', *counts)
+    return found
 
 
 def is_same_map(one: Sequence[MapObject], other: Sequence[MapObject]) -> bool:

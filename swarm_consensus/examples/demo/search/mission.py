@@ -9,7 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 import math
+from pathlib import Path
 from random import Random
+from tempfile import TemporaryDirectory
 import time
 
 import numpy as np
@@ -28,30 +30,39 @@ from swarm_consensus.features.objects.perception.assignment import assign
 from swarm_consensus.features.objects.perception.detections import Detections
 from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings, Tracks
 from swarm_consensus.features.objects.runtime.labels import object_name
+from swarm_consensus.features.search.listing import QuestionState, SearchState
+from swarm_consensus.features.search.messages import (
+    SearchChangeRequest,
+    SearchListRequest,
+    SearchListResponse,
+    SearchOrder,
+)
+from swarm_consensus.features.search.protocol.rows import QuestionPhase, SearchPhase
+from swarm_consensus.features.tasks.messages import TaskChanged
 from swarm_consensus.simulation.embedded.arena import LABELS, Arena, draw
 from swarm_consensus.simulation.embedded.physics import Physics
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.node.pilot import Map
+from swarm_consensus.simulation.node.search_site import with_search
 from swarm_consensus.simulation.robot_settings import settings_of
 
 STEP_S = 0.1
-VIEWPOINTS_APART_M = 2.6
 # Start and end of the optional network partition, in seconds of virtual time.
 SPLIT_FROM_S, SPLIT_TO_S = 20.0, 60.0
 # An object counts as found if it is or was within this distance of the reported position.
 FOUND_M = 0.7
-# The search ends after this many seconds without activity.
-QUIET_S = 5.0
+# After the search, the maps get this long to converge.
+QUIET_S = 3.0
 PICTURE = (320, 240)
 SUBJECT = 'object'
+# The tasks of second looks. Many are cancelled on the way, as soon as their object is certain.
+SECOND_LOOK = 'look/question_'
 FILE = f"""
 swarm: search
 robots: {{robots}}
 consensus:
   name_probe: 0.2
-  tasks_discount: 0.98
-  tasks_rebid_period: 10.0
   objects: true
   memory: {{memory}}
 subjects:
@@ -123,7 +134,8 @@ class SearchOutcome:
     :param central: score of a central tracker that received all detections.
     :param alone: score of each robot on its own.
     :param agreeing: number of robots whose map has these objects with the same IDs.
-    :param done: number of completed tasks, by robot.
+    :param done: number of completed looks, by robot.
+    :param share: the part of the floor that the search reports as seen.
     :param reach: mean fraction of robot pairs within radio range.
     :param parts_max: maximum number of simultaneous network partitions.
     :param contradictions: subjects for which robots reported different answers at the same
@@ -140,6 +152,9 @@ class SearchOutcome:
     alone: dict[str, SearchScore]
     agreeing: int
     done: dict[str, int]
+    share: float
+    questions: tuple[QuestionState, ...]
+    second_looks: int
     seconds: float
     real_s: float
     complete: bool
@@ -173,7 +188,9 @@ class Search:
         names = tuple(f'robot_{number + 1}' for number in range(options.robots))
         self.arena = draw(options.seed, names, options.objects, moving=options.moving)
         text = FILE.format(robots=options.robots, memory=str(options.memory).lower())
-        settings = settings_of(parse_swarm(text, 'search.yaml'))
+        with TemporaryDirectory() as directory:
+            swarm = with_search(parse_swarm(text, 'search.yaml'), self.arena, Path(directory))
+            settings = settings_of(swarm)
         policy = Policies(settings[0].config.policies).find(SUBJECT)
         assert policy is not None
         self._radio = ShadowedRadio(self.arena)
@@ -187,7 +204,7 @@ class Search:
         random = Random(f'{options.seed}/cameras')
         self.robots = {
             name: SearchRobot(
-                name,
+                settings[number].config,
                 names,
                 self._map,
                 Eyes(detector, self.physics, np.random.default_rng(random.getrandbits(63))),
@@ -206,6 +223,9 @@ class Search:
         self._contradictions: set[str] = set()
         self._reach: list[float] = []
         self._parts_max = 1
+        self._search: SearchState | None = None
+        self._questions: tuple[QuestionState, ...] = ()
+        self._second_looks: set[str] = set()
         self._told: list[tuple[str, Output]] = []
         self.swarm.listen(self._hear)
 
@@ -217,7 +237,7 @@ class Search:
 
     def run(self, watch: Callable[[Physics, float], object] = lambda *_: None) -> SearchOutcome:
         """
-        Search until all found objects are inspected and decided, or time runs out.
+        Search until no viewpoint and no open question is left, or time runs out.
 
         :param watch: called after each step with the world and the time in seconds.
         :raises TimeoutError: the robots never elect a leader.
@@ -227,7 +247,6 @@ class Search:
         leader = self.swarm.run_until_led()
         self._say(f'{self.swarm.now_s:6.1f} s  {leader} leads')
         offset_s = self.swarm.now_s
-        self._share_out(leader)
         quiet_s, complete, step = 0.0, False, 0
         while not complete and step * STEP_S < self._options.limit_s:
             step += 1
@@ -246,6 +265,7 @@ class Search:
             if step % 10 == 0:
                 for number, places in enumerate(self._stood):
                     places.append(self.physics.thing(number))
+                self._poll()
                 quiet_s = quiet_s + 1.0 if self._is_quiet() else 0.0
                 complete = quiet_s >= QUIET_S
         return self._outcome(step * STEP_S, time.perf_counter() - began_s, complete)
@@ -286,16 +306,24 @@ class Search:
             self.swarm.radio.heal()
             self._say(f'{now_s:6.1f} s  the swarm is whole again')
 
-    def _share_out(self, leader: str) -> None:
-        places = self._map.viewpoints(VIEWPOINTS_APART_M)
-        self.robots[leader].add_searches(places)
-        self._say(f'{self.swarm.now_s:6.1f} s  {len(places)} places to inspect')
-
     # -- the swarm --------------------------------------------------------------------------------
+
+    def _poll(self) -> None:
+        """Ask the leader for the state of the search, and start the search until it exists."""
+        if leader := self.swarm.leader:
+            key = self.swarm.world.now_ns
+            if self._search is None:
+                order = SearchOrder(name='rooms', limit_s=max(self._options.limit_s, 1.0))
+                self.swarm.put(leader, SearchChangeRequest(key, order, '', SECOND))
+            self.swarm.put(leader, SearchListRequest(key))
 
     def _hear(self, _now_ns: int, name: str, output: Output) -> None:
         # Handled between steps, because robots must not receive inputs during a step.
         self._told.append((name, output))
+        if isinstance(output, SearchListResponse) and output.searches:
+            self._search, self._questions = output.searches[0], output.questions
+        if isinstance(output, TaskChanged) and output.record.name.startswith(SECOND_LOOK):
+            self._second_looks.add(output.record.name)
         if not isinstance(output, DecisionMade) or not output.decision.status.answered:
             return
         decision = output.decision
@@ -312,33 +340,20 @@ class Search:
                 )
 
     def _is_quiet(self) -> bool:
-        """Return whether all known tasks are finished and all known objects are decided."""
-        for robot in self.robots.values():
-            if not robot.records or any(not r.status.ended for r in robot.records.values()):
-                return False
-            if robot.uninspected():
-                return False
-            if any(robot.sharing.labels.decided(each) is None for _, each in robot.known()):
-                return False
-        return True
+        """Return whether the search has finished, and no question needs another look."""
+        finished = self._search is not None and self._search.phase is SearchPhase.FINISHED
+        return finished and all(x.phase is not QuestionPhase.OPEN for x in self._questions)
 
     # -- results -----------------------------------------------------------------------------------
 
     def _outcome(self, seconds: float, real_s: float, complete: bool) -> SearchOutcome:
-        # Some robots may lag behind, so use the most complete log and map.
-        fullest = max(self.robots.values(), key=lambda each: len(each.records))
+        # Some robots may lag behind, so use the most complete map.
         maps = {
             name: [object_name(each.id) for _, each in robot.known()]
             for name, robot in self.robots.items()
         }
         best = max(maps, key=lambda name: len(maps[name]))
         now_ns = round(seconds * SECOND)
-        done = {
-            name: sum(
-                any(who == name for who in record.done) for record in fullest.records.values()
-            )
-            for name in self.robots
-        }
         return SearchOutcome(
             options=self._options,
             arena=self.arena,
@@ -349,7 +364,10 @@ class Search:
                 for name, robot in self.robots.items()
             },
             agreeing=sum(names == maps[best] for names in maps.values()),
-            done=done,
+            done={name: robot.looks for name, robot in self.robots.items()},
+            share=self._search.share if self._search else 0.0,
+            questions=self._questions,
+            second_looks=len(self._second_looks),
             seconds=seconds,
             real_s=real_s,
             complete=complete,

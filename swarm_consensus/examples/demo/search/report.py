@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Collection
 from dataclasses import astuple
 from pathlib import Path
@@ -16,8 +17,8 @@ from swarm_consensus.examples.demo.search.mission import (
     SPLIT_TO_S,
     FoundObject,
     SearchOutcome,
-    SearchScore,
 )
+from swarm_consensus.features.search.listing import QuestionState
 from swarm_consensus.simulation.embedded.arena import HEIGHT_M, WIDTH_M
 from swarm_consensus.simulation.embedded.model import TOP_FOV_DEG, TOP_HEIGHT_M
 
@@ -41,13 +42,7 @@ def table(outcome: SearchOutcome) -> Table:
     objects, moving = outcome.options.objects, outcome.options.moving
     what = f'{objects} objects' + (f', of which {moving} move' if moving else '')
     title = f'{what}, {conditions(outcome)}'
-    return score_table(title, outcome.swarm, outcome.central, outcome.alone.values())
-
-
-def score_table(
-    title: str, swarm: SearchScore, central: SearchScore, alone: Collection[SearchScore]
-) -> Table:
-    """Return the comparison of the swarm with a central computer and with single robots."""
+    swarm, central, alone = outcome.swarm, outcome.central, outcome.alone.values()
     found = Table(title=title, title_justify='left')
     for column in ('', 'found', 'right'):
         found.add_column(column, justify='left' if not column else 'right')
@@ -63,13 +58,21 @@ def score_table(
     return found
 
 
+def second_looks(questions: Collection[QuestionState], ordered: int) -> str:
+    """Describe the questions about uncertain objects, and how they ended."""
+    phases = Counter(each.phase.name.lower().replace('_', ' ') for each in questions)
+    ends = ''.join(f', {phase}: {count}' for phase, count in sorted(phases.items()))
+    return f'questions: {len(questions)}{ends}; second looks ordered: {ordered}'
+
+
 def lines(outcome: SearchOutcome) -> list[str]:
     """Return the remaining lines of the report."""
     done = ', '.join(f'{name} {count}' for name, count in outcome.done.items())
     said = [
         f'{outcome.seconds:.0f} s of search in {outcome.real_s:.0f} s '
         f'({outcome.seconds / max(outcome.real_s, 1e-9):.1f} times real time)',
-        f'tasks carried out: {done}',
+        f'{outcome.share:.0%} of the floor seen; looks: {done}',
+        second_looks(outcome.questions, outcome.second_looks),
         f'{outcome.reach:.0%} of the pairs of robots heard each other; the radio had them in '
         f'{outcome.parts_max} part{"s" if outcome.parts_max > 1 else ""} at most',
     ]

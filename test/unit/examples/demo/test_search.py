@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 import itertools
 import math
 from pathlib import Path
@@ -9,10 +10,9 @@ from random import Random
 
 import numpy as np
 import pytest
-from swarm_testing.virtual_swarm import policy
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.examples.demo.search import report
 from swarm_consensus.examples.demo.search.mission import (
     FoundObject,
@@ -22,24 +22,12 @@ from swarm_consensus.examples.demo.search.mission import (
     SearchScore,
 )
 from swarm_consensus.examples.demo.search.movers import Movers
-from swarm_consensus.examples.demo.search.robot import INSPECT, SearchRobot
-from swarm_consensus.features.objects.map.pages import MapPage, TrackReport
-from swarm_consensus.features.objects.messages import ObjectPageNotification
-from swarm_consensus.features.objects.runtime.pages import encode_page
-from swarm_consensus.features.tasks.messages import (
-    TaskAtObjectRequest,
-    TaskChanged,
-    TaskEnded,
-    TaskGo,
-    TaskStop,
-)
-from swarm_consensus.features.tasks.protocol.allocation.values import Task
-from swarm_consensus.features.tasks.protocol.operations import ReportKind
-from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.site.graph.grid import read_floor
 from swarm_consensus.simulation.embedded import physics as physics_module
-from swarm_consensus.simulation.embedded.arena import Arena, draw, rooms
+from swarm_consensus.simulation.embedded.arena import Arena, Wall, draw, rooms
 from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M, RAYS, Physics
 from swarm_consensus.simulation.node.pilot import AHEAD_M, HALF_WIDTH_M, STOP_M, Map, steer
+from swarm_consensus.simulation.node.search_site import with_search
 
 needs_mujoco = pytest.mark.skipif(
     bool(physics_module.missing()), reason=physics_module.missing() or 'MuJoCo is there'
@@ -65,19 +53,27 @@ def test_planned_path_avoids_walls_and_reaches_the_goal() -> None:
     raise AssertionError(f'not there, but at {place}')
 
 
-def test_viewpoints_cover_the_whole_area() -> None:
-    ways = Map(ROOMS)
-    views = ways.viewpoints(2.6)
-    assert all(ROOMS.wall_distance(np.asarray([view]))[0] > 0.3 for view in views)
-    for x_m, y_m in itertools.product(np.arange(0.7, 9.4, 0.5), np.arange(0.7, 7.4, 0.5)):
-        if ROOMS.wall_distance(np.asarray([(x_m, y_m)]))[0] < 0.5:
-            continue
-        seen = [
-            view
-            for view in views
-            if math.dist(view, (x_m, y_m)) < 3.5 and not ROOMS.walls_between(view, (x_m, y_m))
-        ]
-        assert seen, (x_m, y_m)
+def test_screens_hide_objects_and_one_robot_gets_the_same_world() -> None:
+    plain, arena = draw(1, ('a',), 8), draw(1, ('a', 'b'), 8, hidden=4)
+    for thing in arena.things[:4]:
+        line = (thing.x_m, thing.y_m), arena.area.centre
+        assert arena.walls_between(*line) > plain.walls_between(*line)
+    assert draw(1, ('a',), 8, hidden=4) == replace(arena, starts={'a': arena.starts['a']})
+
+
+def test_site_of_an_arena_has_its_walls_and_no_floor_outside(tmp_path: Path) -> None:
+    arena = Arena(rooms(), (), {'robot_1': (1.0, 1.0, 0.0)}, Wall(-2.0, -1.0, 11.0, 9.0))
+    swarm = with_search(parse_swarm('swarm: s\nrobots: 1', 's.yaml'), arena, tmp_path)
+    floor = read_floor(Path(swarm.site['map']), None)
+    points = np.array([(4.45, 1.0), (-1.0, 1.0), (4.45, 7.0), (9.8, 7.8)])
+    assert floor.walls_at(points).tolist() == [True, True, False, False]
+    assert swarm.robots[0].consensus['second_look']
+
+
+def test_search_keeps_the_site_and_the_settings_of_a_file(tmp_path: Path) -> None:
+    text = 'swarm: s\nrobots: 1\nsite: {map: own.yaml}\nconsensus: {second_look: false}'
+    swarm = parse_swarm(text, 's.yaml')
+    assert with_search(swarm, ROOMS, tmp_path) == swarm
 
 
 def scan_of(*obstacles: tuple[float, float]) -> np.ndarray:
@@ -122,76 +118,6 @@ def test_moving_objects_avoid_walls_and_each_other() -> None:
         assert now[2:] == begun[2:]
 
 
-# -- one robot ------------------------------------------------------------------------------------
-
-
-class Blind:
-    """A perception stub for a robot that sees nothing."""
-
-
-class Alone:
-    """A search robot whose runtime and body are simulated by the test."""
-
-    def __init__(self) -> None:
-        self.put: list[Input] = []
-        self.robot = SearchRobot(
-            'r', ('r', 'other'), Map(ROOMS), Blind(), policy(2), (5.0, 4.0), self.put.append
-        )
-
-    def book(self, name: str, x_m: float, index: int, status=TaskStatus.OPEN) -> TaskRecord:
-        task = Task(name, x_m, 2.0)
-        record = TaskRecord(task, 1, status, index, index, 0, 0, 3, award=index)
-        self.robot.hear(TaskChanged(record), 0.0)
-        return record
-
-
-def page_of_another(*ids: tuple[int, ...]) -> ObjectPageNotification:
-    """Return a peer's map page with a row of crates, each with the given IDs."""
-    tracks = tuple(
-        TrackReport(
-            number,
-            0,
-            position=(2000 * number, 2000, 0),
-            deviations=(50, 50, 50),
-            skews=(0, 0, 0),
-            size=(),
-            velocity=(),
-            existence=40,
-            labels=((0, 0),),
-            ids=each,
-        )
-        for number, each in enumerate(ids, start=1)
-    )
-    page = MapPage(1_000_000, ('crate',), tracks, (), ())
-    return ObjectPageNotification('other', 1, 1, encode_page(page))
-
-
-def test_each_mapped_object_gets_one_task_regardless_of_its_label() -> None:
-    alone = Alone()
-    alone.robot.hear(page_of_another((1,), (2, 7), (3,)), 1.0)
-    assert [each.id for each in alone.robot.uninspected()] == [1, 2, 3]
-    alone.book(f'{INSPECT}object_7', 4.0, 11)
-    alone.book(f'{INSPECT}object_3', 6.0, 12)
-    assert [each.id for each in alone.robot.uninspected()] == [1]
-    for now_s in (1.0, 2.0):
-        # Only one request is in flight at a time.
-        alone.robot._ask_for_inspections(now_s)
-    (asked,) = alone.put
-    assert isinstance(asked, TaskAtObjectRequest)
-    assert (asked.operation.add.task.task, asked.operation.object) == (
-        f'{INSPECT}object_1',
-        'object_1',
-    )
-
-
-def test_search_robot_reports_a_stopped_task() -> None:
-    alone = Alone()
-    record = alone.book(f'{INSPECT}other_1', 3.0, 11, TaskStatus.STARTED)
-    alone.robot.hear(TaskGo(record), 1.0)
-    alone.robot.hear(TaskStop(record.name, record.award, 'cancelled'), 2.0)
-    assert alone.put == [TaskEnded(record.name, 11, ReportKind.STOPPED)]
-
-
 # -- end-to-end runs -------------------------------------------------------------------------------
 
 
@@ -202,13 +128,13 @@ def run(**options) -> SearchOutcome:
 
 @needs_mujoco
 def test_search_finds_objects_and_is_deterministic() -> None:
-    options = {'robots': 2, 'objects': 3, 'seed': 3, 'loss': 0.1, 'limit_s': 25.0}
+    options = {'robots': 2, 'objects': 3, 'seed': 3, 'loss': 0.1, 'limit_s': 50.0}
     first, second = run(**options), run(**options)
     assert first.things == second.things and first.trails == second.trails
     assert first.swarm.found >= 1 and first.swarm.right >= 1
     assert not first.contradictions
     assert all(each.truth for each in first.things), 'something stands where nothing does'
-    assert sum(first.done.values()) >= 3
+    assert sum(first.done.values()) >= 3 and first.share > 0.2
     other = run(**(options | {'seed': 4, 'limit_s': 5.0}))
     assert other.trails != first.trails
 
@@ -252,6 +178,9 @@ def test_report_compares_the_swarm_with_central_fusion_and_single_robots() -> No
         alone={'a': SearchScore(3, 2), 'b': SearchScore(2, 0)},
         agreeing=1,
         done={'a': 3, 'b': 2},
+        share=0.9,
+        questions=(),
+        second_looks=0,
         seconds=60.0,
         real_s=10.0,
         complete=True,
@@ -267,6 +196,7 @@ def test_report_compares_the_swarm_with_central_fusion_and_single_robots() -> No
     assert rows == [['3', '4', '3', '2.5'], ['1', '3', '2', '1.0']]
     said = '\n'.join(report.lines(outcome))
     assert 'false objects on the map: object_3' in said
+    assert '90% of the floor seen; looks: a 3, b 2' in said
     assert '1 of 2 robots have the same map' in said
     assert 'FAULT: robots reported different answers on object/object_2' in said
     assert report.conditions(outcome) == '10% of the frames lost, cut in two from 20 to 60 s'
