@@ -72,7 +72,9 @@ class KinematicFleet:
                 raise ValueError(f'{where}, outside the map')
             random = Random(f'{settings.seed}/{name}')
             body = body_class(floor, start, settings.battery(), noise_m, random)
-            if floor.wall_m(start[:2]) < floor.radius_m or floor.near(body, 2 * floor.radius_m):
+            # A parking spot may be exactly one radius from a wall.
+            in_wall = floor.walls.clearance(start[:2], floor.radius_m) < floor.radius_m - 1e-3
+            if in_wall or floor.near(body, 2 * floor.radius_m):
                 raise ValueError(f'{where}, where it touches a wall or another robot')
             if solid:
                 floor.bodies.append(body)
