@@ -36,7 +36,7 @@ MANIFEST = manifest.Manifest(
     ),
     verbs=(manifest.Verb('search', 'cli.search'), manifest.Verb('questions', 'cli.questions')),
     schema='checks:SCHEMA',
-    reserved=(ReservedName(NameSpace.TASK, 'look/<name>/...', _CANCEL),),
+    reserved=(ReservedName(NameSpace.TASK, 'look/question_<number>/...', _CANCEL),),
     names=(
         service(
             'list_searches',

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
+from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.reasons import EXPIRED
@@ -13,9 +14,10 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.runtime.findings import and_more
 from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.transport.errors import EncodeError
+from swarm_consensus.features.objects.settings import ObjectSettings
 from swarm_consensus.features.search import cells, messages
 from swarm_consensus.features.search.listing import QuestionState, SearchState
 from swarm_consensus.features.search.manifest import FORMAT
@@ -37,6 +39,9 @@ from swarm_consensus.features.search.settings import SearchSettings
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 from swarm_consensus.features.tasks.protocol.roster_values import Availability
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.site.site import Site
 
 # How often the scout is notified while there is work, and otherwise.
 BUSY_NS, IDLE_NS = SECOND // 4, SECOND
@@ -63,13 +68,18 @@ CHANGE = OperationKind(
 )
 
 
+def searchable_site(config: RuntimeConfig) -> Site | None:
+    """Return the site if the robot's objects are in its frame, and otherwise None."""
+    on_map = config.objects and not config.of(ObjectSettings).map_from_objects
+    return config.of(SiteSettings).site if on_map else None
+
+
 class SearchFeature(Feature):
     """Serves requests, informs the scout, and on the leader ends what has timed out."""
 
     def __init__(self, core: Core) -> None:
         self._core, self._settings = core, core.config.of(SearchSettings)
-        on_map = core.config.objects and not core.config.features['objects'].map_from_objects
-        self._site = core.config.of(SiteSettings).site if on_map else None
+        self._site = searchable_site(core.config)
         self._due_ns = self._proposing = 0
         self._was_busy = False
 

@@ -13,7 +13,6 @@ from swarm_consensus.features.missions.protocol.searches import search_input
 from swarm_consensus.features.search.listing import SearchGap
 from swarm_consensus.features.search.protocol.rows import SearchPhase, SeenObject
 from swarm_consensus.features.search.protocol.table import SEARCHES_MAX, SearchTable
-from swarm_consensus.features.site.settings import SiteSettings
 
 if TYPE_CHECKING:
     from swarm_consensus.core.runtime.core import Core
@@ -39,9 +38,7 @@ def plan_search(core: Core | None, label: str, area: Sequence[float], limit: flo
     # Most missions do not search, and these modules need numpy.
     from swarm_consensus.features.search import cells, messages, runtime
 
-    config = core.config if core else None
-    on_map = config and config.objects and not config.features['objects'].map_from_objects
-    if not (config and on_map and (site := config.of(SiteSettings).site)):
+    if not (core and (site := runtime.searchable_site(core.config))):
         raise ValueError(runtime.NO_SITE)
     order = messages.SearchOrder(label, tuple(area), '', limit)
     given = search_input(cells.search_of(site.floor, order))

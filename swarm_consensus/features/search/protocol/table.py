@@ -266,8 +266,8 @@ class SearchTable(ReplicatedType):
         if not self.count:
             return None
         rows = tuple(self.searches.values()), tuple(self.questions.values())
-        rest = tuple(self.looks.values()), tuple(self.images), tuple(self._spent_ms)
-        return SearchImage(self.count, *rows, *rest)
+        looks = tuple(self.looks.values())
+        return SearchImage(self.count, *rows, looks, tuple(self.images), tuple(self._spent_ms))
 
     @classmethod
     def restored(cls, image: SearchImage, index: int) -> Self:

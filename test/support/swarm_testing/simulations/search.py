@@ -128,7 +128,7 @@ class SearchWorld(InProcessSwarm):
         return sum(each.body.driven_m for each in self.fleet.robots.values())
 
     def state(self, robot=''):
-        return self.world.runtime(robot or self._running_leader())._state
+        return self.world.runtime(robot or self._running_leader()).state
 
     def table(self, robot=''):
         return self.state(robot).of(SearchTable)

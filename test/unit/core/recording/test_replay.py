@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from functools import partial
 import os
 from pathlib import Path
 from random import Random
@@ -18,6 +19,7 @@ import msgspec
 import pytest
 from swarm_testing.keyed_swarm import OPERATOR, swarm_keys
 from swarm_testing.mission_swarm import MissionSwarm
+from swarm_testing.simulations.search import SearchWorld, scripted
 from swarm_testing.virtual_stations import StationSwarm
 from swarm_testing.virtual_swarm import Swarm, names, policy
 
@@ -237,6 +239,19 @@ def test_schedules_are_replayed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
     assert 'a@2026-01-05T06:00' in repr(outputs)
     swarm.world.leave('robot_1')
     found = replay(file_of(tmp_path, 'robot_1', 1), maker(robot.config, None, robot.missions))
+    assert found.divergence is None and found.whole
+
+
+def test_searches_and_questions_are_replayed(tmp_path, monkeypatch):
+    (site := tmp_path / 'site').mkdir()
+    detector = scripted((3, 3, lambda _: {'crate': 0.4}))
+    more = 'second_look: true, second_look_views: 1'
+    world = partial(SearchWorld, site, detector, 1, more, side=6.0, walls=())
+    swarm = Studio(tmp_path, monkeypatch, world).swarm
+    swarm.start()
+    swarm.until(lambda: any(each.pictured for each in swarm.listing().questions))
+    swarm.world.leave('robot_1')
+    found = replay(file_of(tmp_path, 'robot_1', 1), maker(swarm.world.config('robot_1'), None))
     assert found.divergence is None and found.whole
 
 
