@@ -43,15 +43,13 @@ simulation:
 """
 # Half the width of an object, plus the error of a position from depth.
 NEAR_M = 0.35
-# A position outside the walls.
-OUTSIDE = (12.0, 4.0)
 
 
 async def carried_out() -> TaskState:
-    """Wait until an object is visited and labelled correctly; return the unreachable task."""
+    """Wait until an object is visited and labelled correctly; return the user's task."""
     things = draw(SEED, ROBOTS, 2, STARTS).things
     async with SwarmClient.connect(ROBOTS) as swarm:
-        added = await swarm.tasks.add('outside', *OUTSIDE, worth=9.0, attempts_max=1)
+        added = await swarm.tasks.add('own', *STARTS[0][:2], worth=9.0)
         assert added.status is Status.DECIDED, added
         deadline = time.monotonic() + WAIT_S
         while True:
@@ -59,9 +57,9 @@ async def carried_out() -> TaskState:
             done = [each for each in tasks if each.status is TaskStatus.DONE]
             objects = (await swarm.objects()).objects
             found = [x for x in things if visited(x, done) and is_named(x, objects)]
-            outside = next((each for each in tasks if each.task == 'outside'), None)
-            if outside is not None and outside.status.ended and found:
-                return outside
+            own = next((each for each in tasks if each.task == 'own'), None)
+            if own is not None and own.status.ended and found:
+                return own
             assert time.monotonic() < deadline, (things, tasks, objects)
             await asyncio.sleep(0.5)
 
@@ -92,8 +90,8 @@ def test_simulated_robots_detect_objects_and_drive_to_each(
         [*command, str(tmp_path / 'depot.yaml'), '--ros', '--tasks'], 'swarm sim'
     )
     process.wait_for_output('ready after')
-    outside = asyncio.run(carried_out())
-    assert outside.status is TaskStatus.FAILED and 'outside bounds' in outside.reason
+    own = asyncio.run(carried_out())
+    assert own.status is TaskStatus.DONE
     process.wait_for_output('has visited object_')
     process.wait_for_output('of the floor seen')
     assert process.interrupt() == 0

@@ -60,7 +60,8 @@ def table(outcome: SearchOutcome) -> Table:
 
 def second_looks(questions: Collection[QuestionState], ordered: int) -> str:
     """Describe the questions about uncertain objects, and how they ended."""
-    phases = Counter(each.phase.name.lower().replace('_', ' ') for each in questions)
+    words = {'ASKING': 'left to a person', 'NOT_THERE': 'not there'}
+    phases = Counter(words.get(x.phase.name, x.phase.name.lower()) for x in questions)
     ends = ''.join(f', {phase}: {count}' for phase, count in sorted(phases.items()))
     return f'questions: {len(questions)}{ends}; second looks ordered: {ordered}'
 
