@@ -56,7 +56,7 @@ class QuestionState:
     An uncertain object.
 
     :param about: the robots' estimate when they opened the question, or when they settled it.
-    :param looks: the second looks that have ended.
+    :param looks: the second looks that have ended, without one that the answer cut short.
     :param robots: those that have seen its place.
     :param answer: if ANSWERED, the label that `operator` gave; '' if nothing is there.
     :param pictured: the robots that have given an image; only while it is ASKING.

@@ -32,7 +32,7 @@ class StartSearch:
 
 @value
 class EndSearch:
-    """End a search. It cannot be FINISHED while a robot is on its way to a viewpoint."""
+    """End a search. It cannot be FINISHED while a look is pending, or if an object is lost."""
 
     name: rows.Name
     phase: rows.SearchPhase = rows.SearchPhase.CANCELLED

@@ -16,6 +16,7 @@ from swarm_consensus.core.state.replicated_type import ReplicatedType
 from swarm_consensus.features.search.protocol import operations as op
 from swarm_consensus.features.search.protocol.operations import SearchStatus
 from swarm_consensus.features.search.protocol.rows import (
+    FoundObjects,
     LookResult,
     PendingLook,
     QuestionImage,
@@ -34,6 +35,8 @@ VIEWS_MAX, IMAGES_MAX = 4_000, 256
 HOUR_MS = 3_600_000
 # Robots keep this distance from the viewpoints of others.
 APART_M = 1.0
+# The floor within this many cells of a lost object is searched again.
+AGAIN_CELLS = 3
 _Perform = Callable[[Any], Any]
 
 
@@ -53,6 +56,26 @@ def in_force(questions: Iterable[QuestionRow], now_ms: int) -> tuple[QuestionRow
     """Return the questions that still count; the robots' own answers expire after an hour."""
     own = QuestionPhase.DECIDED, QuestionPhase.NOT_THERE
     return tuple(x for x in questions if x.phase not in own or now_ms - x.changed_ms < HOUR_MS)
+
+
+def _with_found(row: SearchRow, found: FoundObjects | None) -> SearchRow:
+    """
+    Replace what a search has found. The floor around a likely object that is gone becomes unseen.
+
+    A robot loses its tracks when it restarts, and the search must not call that floor empty.
+    """
+    if found is None:
+        return row
+    grid, bits = row.grid, int.from_bytes(row.seen, 'little')
+    ids = {each.id for each in found.objects}
+    for each in row.found.objects if found.count == len(found.objects) else ():
+        if each.probability <= 0.5 or each.id in ids or any(map(each.is_same, found.objects)):
+            continue
+        x, y = int((each.x - grid.x) / grid.cell), int((each.y - grid.y) / grid.cell)
+        for line in range(max(y - AGAIN_CELLS, 0), min(y + AGAIN_CELLS + 1, grid.rows)):
+            for column in range(max(x - AGAIN_CELLS, 0), min(x + AGAIN_CELLS + 1, grid.columns)):
+                bits &= ~(1 << line * grid.columns + column)
+    return replace(row, found=found, seen=bits.to_bytes(len(row.seen), 'little'))
 
 
 class SearchTable(ReplicatedType):
@@ -132,9 +155,10 @@ class SearchTable(ReplicatedType):
         early = asked.phase is SearchPhase.FINISHED and self._tasks_of(row.number)
         if early or asked.phase is SearchPhase.RUNNING:
             return SearchStatus.CONFLICT
-        self.searches[row.number] = replace(
-            row, phase=asked.phase, changed_ms=now_ms, found=asked.found or row.found, views=()
-        )
+        new = self.searches[row.number] = replace(_with_found(row, asked.found), changed_ms=now_ms)
+        if asked.phase is SearchPhase.FINISHED and new.seen != row.seen:
+            return SearchStatus.DONE
+        self.searches[row.number] = replace(new, phase=asked.phase, views=())
         self._withdraw(row.number, perform)
         ended = [each for each in self.searches.values() if each.phase is not SearchPhase.RUNNING]
         if len(ended) > SEARCHES_MAX:
@@ -152,7 +176,7 @@ class SearchTable(ReplicatedType):
         if seen != row.seen:
             unscanned = row.unscanned if asked.scanned else sorted({*row.unscanned, asked.robot})
             row = replace(row, seen=seen, changed_ms=now_ms, unscanned=tuple(unscanned[:1000]))
-        self.searches[row.number] = replace(row, found=asked.found or row.found)
+        self.searches[row.number] = _with_found(row, asked.found)
         return SearchStatus.DONE
 
     # -- questions ---------------------------------------------------------------------------------

@@ -51,14 +51,19 @@ class SeenFloor:
         self._unseen = unpacked(row.grid, row.floor)
         self._images = np.zeros(len(self._unseen), np.uint8)
         self._tried = np.zeros(len(self._unseen), np.uint8)
-        self._counted: set[Viewpoint] = set()
+        # After a restart, it is unknown which cells stayed hidden from the earlier viewpoints.
+        self._counted = set(row.views)
         self._spent: set[int] = set()
         self.row, self.scanned, self.exhausted = row, True, False
 
     def update(self, row: SearchRow) -> None:
         """Take the replicated state of the search."""
-        self.row = row
-        self._unseen &= ~unpacked(row.grid, row.seen)
+        unseen = unpacked(row.grid, row.floor) & ~unpacked(row.grid, row.seen)
+        if (again := unseen & ~self._unseen).any():
+            self._count_views()
+            self._images[again] = self._tried[again] = 0
+            self._spent.clear()
+        self.row, self._unseen = row, unseen
 
     def see(self, view: FieldOfView, depths: Floats, scanned: bool) -> None:
         """Count an image for the cells that it shows."""

@@ -88,6 +88,18 @@ def test_retry_starts_one_search_and_cancel_ends_its_tasks(tmp_path):
         assert answer.status is Status.REFUSED and reason in answer.reason
 
 
+def test_object_that_a_restart_has_lost_is_found_again(tmp_path):
+    world = SearchWorld(tmp_path, scripted((5.5, 3, lambda _: {'crate': 0.95})), 1, **ROOM)
+    world.place('robot_1', 3.0, 3.0)
+    name = world.start()
+    world.until(lambda: world.listing().searches[0].share > 0.98)
+    assert world.listing().searches[0].found
+    world.fleet.power_off('robot_1')
+    world.place('robot_1', 1.0, 3.0, 3.0)
+    world.fleet.power_on('robot_1')
+    assert [each.label for each in world.wait(name).found] == ['crate']
+
+
 def test_search_continues_from_a_backup(tmp_path):
     world = SearchWorld(tmp_path, robots=1, **ROOM)
     name = world.start()
