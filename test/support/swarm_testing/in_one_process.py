@@ -32,10 +32,11 @@ class PartHost(ManagedNode):
     def configure(self) -> None:
         """Create the part."""
         unused: Any = SimpleNamespace(ask=None)
+        config: Any = SimpleNamespace(robot='robot_1', of=lambda settings: settings())
         self._part = self._make(
             PartContext(
                 node=self,
-                config=SimpleNamespace(robot='robot_1'),  # type: ignore[arg-type]
+                config=config,
                 values=self._values,
                 requests=unused,
                 name_conflicts=unused,

@@ -26,8 +26,9 @@ from swarm_consensus.srv import Range, ReportTask
 
 PERIOD_S = 0.03
 SPEED_MPS = 4.0
-# A late step catches up on at most this many periods.
-LATE_MAX = 3
+# A late step catches up on at most this many periods. Steps of over 0.25 m before and after a
+# reversal would look like two publishers of one transform.
+LATE_MAX = 2
 GO_PERIOD_S = 0.3
 # `follow_path` drives for this long in each step, which is faster than real time.
 FOLLOW_STEP_S = 0.1
