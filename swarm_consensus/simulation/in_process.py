@@ -129,10 +129,10 @@ class SlottedRadio(Network):
         super().__init__(random, Faults(loss=loss))
         self._reach = reach
 
-    def passes(self, sender: str, receiver: str, packets: tuple[int, ...]) -> bool:
+    def passes(self, sender: str, receiver: str, packets: tuple[int, ...], now_ns: int) -> bool:
         """Decide at random whether a datagram arrives; out of range it never does."""
         in_range = self._reach is None or self._reach(sender, receiver)
-        return in_range and super().passes(sender, receiver, packets)
+        return in_range and super().passes(sender, receiver, packets, now_ns)
 
     def delays(self, sender: str, receiver: str, now_ns: int) -> list[int]:
         """Return one fixed delay: the slot determines when a frame arrives."""

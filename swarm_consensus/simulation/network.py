@@ -13,6 +13,7 @@ from random import Random
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
+from swarm_consensus.simulation.wifi import WifiChannel
 
 # The MTU of Ethernet and Wi-Fi; `transport.budget.wire_bytes` assumes it too.
 MTU = 1_500
@@ -24,18 +25,21 @@ QUEUE_PACKETS = 1_000
 @value
 class Faults:
     """
-    Radio fault settings, applied independently for each receiver.
+    Radio fault settings; without `wifi` they apply independently for each receiver.
 
     :param loss: fraction of IP packets lost, 0..1.
     :param duplication: fraction of frames duplicated, 0..1.
     :param delay_min_ns: minimum delay.
     :param delay_max_ns: maximum delay; different delays reorder frames.
+    :param wifi: whether the radio is like Wi-Fi (wifi.py). `loss` is then the mean fraction of
+        datagrams lost in bursts, and a delay with a long tail replaces the two limits.
     """
 
     loss: float = 0.0
     duplication: float = 0.0
     delay_min_ns: int = MILLISECOND // 4
     delay_max_ns: int = MILLISECOND
+    wifi: bool = False
 
 
 def fragments(size: int, mtu: int) -> tuple[int, ...]:
@@ -87,6 +91,9 @@ class Network:
         self._missing: set[tuple[str, str]] = set()
         # Time until which each link delays its frames.
         self._clogged: dict[tuple[str, str], int] = {}
+        self._wifi = WifiChannel(random)
+        # By robot, the times of its roaming gaps.
+        self._gaps: dict[str, list[range]] = {}
 
     @property
     def packets(self) -> int:
@@ -122,6 +129,14 @@ class Network:
         """Delay all frames on a link until the given time, then release them together."""
         self._clogged[sender, receiver] = until_ns
 
+    def roam(self, robot: str, now_ns: int, until_ns: int) -> None:
+        """Lose all frames from and to a robot between the two times."""
+        self._gaps.setdefault(robot, []).append(range(now_ns, until_ns))
+
+    def roams(self, robot: str, now_ns: int) -> bool:
+        """Return whether a robot is in a roaming gap."""
+        return robot in self._gaps and any(now_ns in gap for gap in self._gaps[robot])
+
     def mend(self) -> None:
         """Restore the cut links."""
         self._cut.clear()
@@ -131,6 +146,7 @@ class Network:
         self._cut.clear()
         self._missing.clear()
         self._clogged.clear()
+        self._gaps.clear()
 
     def packets_of(self, sender: str, size: int) -> tuple[int, ...]:
         """Return the `fragments` in which a robot sends a datagram."""
@@ -155,18 +171,24 @@ class Network:
         self.bytes_by[sender] += sum(packets)
         return wait_ns
 
-    def passes(self, sender: str, receiver: str, packets: tuple[int, ...]) -> bool:
+    def passes(self, sender: str, receiver: str, packets: tuple[int, ...], now_ns: int) -> bool:
         """Decide at random whether all packets of a datagram reach the receiver."""
         link = sender, receiver
         if link in self._cut or link in self._missing:
             return False
         if packets[0] > self.mtus.get(receiver, self.mtu):
             return False
+        if self._gaps and (self.roams(sender, now_ns) or self.roams(receiver, now_ns)):
+            return False
+        if self.faults.wifi:
+            return not self._wifi.loses(sender, receiver, self.faults.loss, now_ns)
         return self._random.random() >= 1 - (1 - self.faults.loss) ** len(packets)
 
     def delays(self, sender: str, receiver: str, now_ns: int) -> list[int]:
         """Return the delays in ns of a delivered datagram and its duplicate, if any."""
         copies = 2 if self._random.random() < self.faults.duplication else 1
         held_ns = max(0, self._clogged.get((sender, receiver), 0) - now_ns) if self._clogged else 0
+        if self.faults.wifi:
+            return [held_ns + self._wifi.delay_ns(sender, receiver, now_ns)] * copies
         low, high = self.faults.delay_min_ns, self.faults.delay_max_ns
         return [held_ns + self._random.randint(low, high) for _ in range(copies)]

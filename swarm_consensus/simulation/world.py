@@ -303,7 +303,7 @@ class World:
                 wait_ns = network.transmit(sender, packets, now_ns) if copied else 0
                 if wait_ns is None or not direct and self._is_spared(header.to, host.config.robot):
                     continue
-                if network.passes(sender, place, packets):
+                if network.passes(sender, place, packets, now_ns + wait_ns):
                     for delay_ns in network.delays(sender, place, now_ns + wait_ns):
                         self._deliver(host, arrival, now_ns + wait_ns + delay_ns)
 
@@ -314,7 +314,7 @@ class World:
     def _deliver(self, host: Host, arrival: Input, time_ns: int) -> None:
         """Schedule an arrival for a time, or for the end of that time's slot."""
         if not self._slot_ns:
-            self.at(time_ns, partial(self._step, host, [arrival]))
+            self.at(time_ns, partial(self._arrive, host, [arrival]))
             return
         ends_ns = -(-time_ns // self._slot_ns) * self._slot_ns
         waiting = host.arriving.get(ends_ns)
@@ -326,7 +326,13 @@ class World:
 
     def _end_slot(self, host: Host, ends_ns: int) -> None:
         """Deliver the frames of a slot together."""
-        self._step(host, host.arriving.pop(ends_ns))
+        self._arrive(host, host.arriving.pop(ends_ns))
+
+    def _arrive(self, host: Host, inputs: list[Input]) -> None:
+        """Step a robot; a roaming gap also loses the frames that were in flight when it began."""
+        if self.network.roams(host.place, self.now_ns):
+            inputs = [each for each in inputs if not isinstance(each, FrameArrived)]
+        self._step(host, inputs)
 
     def _wake(self, host: Host, time_ns: int) -> None:
         """Run a robot's due timers, unless this wake-up was superseded."""

@@ -60,7 +60,7 @@ class RadioOrder(Style):
             wait_ns = network.transmit(sender, (size,), now_ns)
             if wait_ns is not None:
                 left_ns = now_ns + wait_ns
-            if wait_ns is None or not network.passes(sender, receiver, (size,)):
+            if wait_ns is None or not network.passes(sender, receiver, (size,), left_ns):
                 missing.append(size)
         delay_ns = RESEND_NS if missing else network.delays(sender, receiver, left_ns)[0]
         self._fates[flight.number] = left_ns + delay_ns, missing
