@@ -6,6 +6,7 @@ import argparse
 from collections import Counter
 from collections.abc import Callable, Iterable
 from concurrent.futures.process import BrokenProcessPool
+from functools import partial
 import os
 import sys
 from typing import Any
@@ -27,11 +28,21 @@ TRACE_LINES_MAX = 10_000_000
 class _Kind:
     """A kind of simulation: the functions that run a seed and report on it."""
 
-    run_seed: Callable[[int, int], tuple[Any, Exception | None, Any]]
-    outcome_of: Callable[[int], SeedOutcome]
+    run_seed: Callable[..., tuple[Any, Exception | None, Any]]
+    outcome_of: Callable[..., SeedOutcome]
     description: Callable[[Any], str]
-    failure_text: Callable[[int, Exception], str]
-    command: Callable[[int], str]
+    failure_text: Callable[..., str]
+    command: Callable[..., str]
+
+    def on_wifi(self) -> _Kind:
+        """Return the same simulation on the radio like Wi-Fi."""
+        return _Kind(
+            partial(self.run_seed, wifi=True),
+            partial(self.outcome_of, wifi=True),
+            self.description,
+            partial(self.failure_text, wifi=True),
+            partial(self.command, wifi=True),
+        )
 
 
 _STORM = _Kind(
@@ -51,6 +62,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         '--agreed', action='store_true', help='test the leaderless agreement instead of the log'
     )
+    parser.add_argument(
+        '--wifi', action='store_true', help='use a radio with loss bursts, long delays and roaming'
+    )
     parser.add_argument('--seed', type=int, help='run only this seed; the run is reproducible')
     parser.add_argument('--trace', action='store_true', help='with --seed: print every event')
     parser.add_argument(
@@ -68,6 +82,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
     kind = _AGREED if arguments.agreed else _STORM
+    if arguments.wifi:
+        kind = kind.on_wifi()
     if arguments.seed is None:
         return _many(kind, arguments.base, arguments.seeds, arguments.jobs)
     report, error, trace = kind.run_seed(arguments.seed, TRACE_LINES_MAX if arguments.trace else 0)

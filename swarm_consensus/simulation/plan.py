@@ -38,6 +38,7 @@ class Plan:
     :param dealt: keys of each robot; None if the swarm has no keys.
     :param absent: names of the fault sources excluded for this seed.
     :param vehemence: mean number of faults of each kind per second.
+    :param wifi: whether the radio is like Wi-Fi, with roaming gaps, while faults are injected.
     """
 
     configs: tuple[RuntimeConfig, ...]
@@ -57,9 +58,10 @@ class Plan:
     dealt: dict[str, Keys] | None
     absent: frozenset[str]
     vehemence: float
+    wifi: bool = False
 
 
-def draw(seed: int) -> Plan:
+def draw(seed: int, wifi: bool = False) -> Plan:
     """Generate the plan for a seed."""
     random = Random(f'{seed}/plan')
     count = random.choice([1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7])
@@ -136,6 +138,7 @@ def draw(seed: int) -> Plan:
         dealt=agreed.dealt,
         absent=frozenset(absent),
         vehemence=random.choice([1, 3, 6, 12]),
+        wifi=wifi,
     )
 
 

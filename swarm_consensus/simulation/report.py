@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from swarm_consensus.simulation import failures
 from swarm_consensus.simulation.storm import StormReport, run_seed
 
 BEYOND_HELP = 'too many voters lost their logs, so no leader can be elected\n'
 
 
-def command(seed: int) -> str:
+def command(seed: int, wifi: bool = False) -> str:
     """Return the command that replays a seed."""
-    return f'swarm simulate --seed {seed} --trace'
+    return f'swarm simulate{" --wifi" if wifi else ""} --seed {seed} --trace'
 
 
 def description(report: StormReport) -> str:
@@ -31,6 +33,6 @@ def _shared(report: StormReport) -> str:
     return f'shared state: {report.shared} changes, settled to level {report.settled}\n'
 
 
-def failure_text(seed: int, error: Exception) -> str:
+def failure_text(seed: int, error: Exception, wifi: bool = False) -> str:
     """Return the failure report for a seed."""
-    return failures.failure_text(seed, error, run_seed, command(seed))
+    return failures.failure_text(seed, error, partial(run_seed, wifi=wifi), command(seed, wifi))

@@ -11,6 +11,7 @@ import multiprocessing
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.values import value
 from swarm_consensus.simulation.adversary import arena
+from swarm_consensus.simulation.plan import draw
 from swarm_consensus.simulation.storm import Storm
 
 # Seeds per worker task, to amortize the dispatch overhead.
@@ -31,10 +32,10 @@ class SeedOutcome:
     totals: dict[str, int] = field(default_factory=dict)
 
 
-def outcome_of(seed: int) -> SeedOutcome:
+def outcome_of(seed: int, wifi: bool = False) -> SeedOutcome:
     """Run a seed of the storm."""
     try:
-        report = Storm(seed).run()
+        report = Storm(seed, plan=draw(seed, wifi)).run()
     except Exception as error:  # noqa: BLE001 - whatever a seed breaks is its finding
         return SeedOutcome(seed, f'{type(error).__name__}: {error}')
     totals = {
@@ -46,9 +47,9 @@ def outcome_of(seed: int) -> SeedOutcome:
     return SeedOutcome(seed, '', totals)
 
 
-def agreed_outcome_of(seed: int) -> SeedOutcome:
+def agreed_outcome_of(seed: int, wifi: bool = False) -> SeedOutcome:
     """Simulate the agreement protocol against the adversary, with one seed."""
-    report, error, _ = arena.run_seed(seed)
+    report, error, _ = arena.run_seed(seed, wifi=wifi)
     if report is None:
         return SeedOutcome(seed, f'{type(error).__name__}: {error}')
     totals = {

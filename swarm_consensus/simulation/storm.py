@@ -238,7 +238,9 @@ class Storm:
         return ''
 
 
-def run_seed(seed: int, lines_max: int = 0) -> tuple[StormReport | None, Exception | None, Trace]:
+def run_seed(
+    seed: int, lines_max: int = 0, wifi: bool = False
+) -> tuple[StormReport | None, Exception | None, Trace]:
     """
     Run a seed.
 
@@ -247,6 +249,6 @@ def run_seed(seed: int, lines_max: int = 0) -> tuple[StormReport | None, Excepti
     """
     trace = Trace(lines_max)
     try:
-        return Storm(seed, trace).run(), None, trace
+        return Storm(seed, trace, draw(seed, wifi)).run(), None, trace
     except Exception as error:  # noqa: BLE001 - whatever a seed breaks is its finding
         return None, error, trace

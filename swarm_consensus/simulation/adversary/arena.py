@@ -31,7 +31,7 @@ from swarm_consensus.simulation.adversary.follow_coin import COIN_FOLLOWER, Coin
 from swarm_consensus.simulation.adversary.follow_throws import THROWS_FOLLOWER, ThrowsFollower
 from swarm_consensus.simulation.adversary.liars import LIARS, Battlefield, Liar, Sent
 from swarm_consensus.simulation.adversary.plan import AdversaryPlan, draw
-from swarm_consensus.simulation.adversary.radio import RADIO, RadioOrder
+from swarm_consensus.simulation.adversary.radio import RADIO, WIFI, RadioOrder, WifiOrder
 from swarm_consensus.simulation.adversary.robot import SUBJECT, AgreementRobot, Disk, StepResult
 from swarm_consensus.simulation.adversary.scripted import Conspiracy, Scripted
 from swarm_consensus.simulation.adversary.styles import STYLES, Flight, Style
@@ -186,7 +186,7 @@ class AdversaryRun:
         if script is not None:
             conspiracy = Conspiracy(self._mint, plan.faults, tuple(plan.liars), names, pieces)
             return script(random, plan.robots, plan.honest, self._peek, conspiracy)
-        style = RadioOrder if plan.style == RADIO else STYLES[plan.style]
+        style = {**STYLES, RADIO: RadioOrder, WIFI: WifiOrder}[plan.style]
         return style(random, plan.robots, plan.honest, self._peek)
 
     def _peek(self, epoch: int, proposer: int, round_: int) -> int | None:
@@ -401,7 +401,7 @@ class AdversaryRun:
 
 
 def run_seed(
-    seed: int, lines_max: int = 0
+    seed: int, lines_max: int = 0, wifi: bool = False
 ) -> tuple[AdversaryReport | None, Exception | None, AgreementTrace]:
     """
     Run a seed.
@@ -411,6 +411,6 @@ def run_seed(
     """
     trace = AgreementTrace(lines_max)
     try:
-        return AdversaryRun(seed, draw(seed), trace).run(), None, trace
+        return AdversaryRun(seed, draw(seed, wifi), trace).run(), None, trace
     except Exception as error:  # noqa: BLE001 - whatever a seed breaks is its finding
         return None, error, trace

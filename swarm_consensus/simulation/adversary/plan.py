@@ -9,7 +9,7 @@ from swarm_consensus.core.decisions.tolerance import faults_most
 from swarm_consensus.simulation.adversary.follow_coin import COIN_FOLLOWER
 from swarm_consensus.simulation.adversary.follow_throws import THROWS_FOLLOWER
 from swarm_consensus.simulation.adversary.liars import LIARS
-from swarm_consensus.simulation.adversary.radio import RADIO
+from swarm_consensus.simulation.adversary.radio import RADIO, WIFI
 from swarm_consensus.simulation.adversary.styles import STYLES
 
 # (robots, sampling weight): small swarms expose bugs as well as large ones, and run much faster.
@@ -70,8 +70,8 @@ class AdversaryPlan:
         return tuple(robot for robot in range(self.robots) if robot not in self.liars)
 
 
-def draw(seed: int) -> AdversaryPlan:
-    """Generate the plan for a seed."""
+def draw(seed: int, wifi: bool = False) -> AdversaryPlan:
+    """Generate the plan for a seed; with `wifi`, that radio orders the messages."""
     random = Random(f'{seed}/plan')
     lies = random.random() < LYING_SHARE
     sizes = LYING_SIZES if lies else CRASHING_SIZES
@@ -80,7 +80,9 @@ def draw(seed: int) -> AdversaryPlan:
     common = lies and random.random() < 0.6
     script = COIN_FOLLOWER if common else THROWS_FOLLOWER
     style = random.choice([*STYLES, script, script])
-    if style != script and seed % 9 == 5:
+    if wifi:
+        style = WIFI
+    elif style != script and seed % 9 == 5:
         style = RADIO
     faulty = random.sample(range(robots), faults if random.random() < 0.9 else faults - 1)
     liars: dict[int, str] = {}

@@ -8,14 +8,19 @@ show as delay and reordering. The runtime's own retransmission is tested by the 
 from __future__ import annotations
 
 from bisect import insort
+from dataclasses import replace
 
 from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.core.transport.budget import wire_bytes
 from swarm_consensus.simulation.adversary.styles import Flight, Style
 from swarm_consensus.simulation.adversary.words import CODEC
 from swarm_consensus.simulation.network import MTU, Faults, Network, fragments
+from swarm_consensus.simulation.wifi import GAP_NS
 
 RADIO = 'radio'
+WIFI = 'wifi'
+# Longest time from one roaming gap in the swarm to the next.
+ROAM_PAUSE_NS_MAX = 2_000 * MILLISECOND
 RESEND_NS = 100 * MILLISECOND
 # The arena's messages are a few hundred bytes, so only MTUs this small fragment them.
 MTUS = (128, 256, MTU)
@@ -65,3 +70,19 @@ class RadioOrder(Style):
         delay_ns = RESEND_NS if missing else network.delays(sender, receiver, left_ns)[0]
         self._fates[flight.number] = left_ns + delay_ns, missing
         insort(self._flights[0], flight, key=lambda each: -self._fates[each.number][0])
+
+
+class WifiOrder(RadioOrder):
+    """The order on a radio like Wi-Fi, on which random robots roam."""
+
+    def _draw(self) -> None:
+        super()._draw()
+        self._network.faults = replace(self._network.faults, wifi=True)
+        self._roam_ns = self.random.randrange(ROAM_PAUSE_NS_MAX)
+
+    def _transmit(self, flight: Flight, packets: tuple[int, ...]) -> None:
+        if self._now_ns >= self._roam_ns:
+            robot = str(self.random.choice(self.honest))
+            self._network.roam(robot, self._now_ns, self._now_ns + self.random.randint(*GAP_NS))
+            self._roam_ns = self._now_ns + self.random.randrange(ROAM_PAUSE_NS_MAX)
+        super()._transmit(flight, packets)

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 from swarm_consensus.simulation import failures
 from swarm_consensus.simulation.adversary.arena import AdversaryReport, run_seed
 
 
-def command(seed: int) -> str:
+def command(seed: int, wifi: bool = False) -> str:
     """Return the command that replays a seed."""
-    return f'swarm simulate --agreed --seed {seed} --trace'
+    return f'swarm simulate --agreed{" --wifi" if wifi else ""} --seed {seed} --trace'
 
 
 def description(report: AdversaryReport) -> str:
@@ -28,6 +30,6 @@ def description(report: AdversaryReport) -> str:
     )
 
 
-def failure_text(seed: int, error: Exception) -> str:
+def failure_text(seed: int, error: Exception, wifi: bool = False) -> str:
     """Return the failure report for a seed."""
-    return failures.failure_text(seed, error, run_seed, command(seed))
+    return failures.failure_text(seed, error, partial(run_seed, wifi=wifi), command(seed, wifi))

@@ -20,6 +20,7 @@ from swarm_consensus.simulation.nemesis.radio import (
     Gaps,
     SmallMtus,
     Weather,
+    Wifi,
 )
 from swarm_consensus.simulation.nemesis.trouble import Trouble
 from swarm_consensus.simulation.nemesis.undone import Rollbacks
@@ -46,6 +47,7 @@ SOURCES: tuple[tuple[type[Trouble], float, float], ...] = (
     (Blackouts, 0.1, 0.2),
     (Crashes, 0.6, 1.0),
 )
+WIFI_SOURCE = (Wifi, 1.0, 0.3)
 
 
 class Nemesis:
@@ -61,7 +63,7 @@ class Nemesis:
         self._until_ns = 0
         self._vehemence = plan.vehemence
         self._troubles: list[tuple[Trouble, Random, float]] = []
-        for source, likely, often in SOURCES:
+        for source, likely, often in (*SOURCES, WIFI_SOURCE) if plan.wifi else SOURCES:
             # Each source has its own random stream, so adding one does not affect the others.
             random = Random(f'{seed}/{source.__name__}')
             if random.random() < likely and source.__name__ not in plan.absent:

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+from random import Random
+
 from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.simulation.nemesis.trouble import Trouble
 from swarm_consensus.simulation.network import MTU, Faults
+from swarm_consensus.simulation.wifi import GAP_NS
+from swarm_consensus.simulation.world import World
 
 
 class Weather(Trouble):
@@ -17,8 +21,28 @@ class Weather(Trouble):
             loss=choice([0, 0, 0.02, 0.1, 0.3]),
             duplication=choice([0, 0, 0.1, 0.3]),
             delay_max_ns=choice([1, 1, 5, 30, 100]) * MILLISECOND,
+            wifi=self.world.network.faults.wifi,
         )
         self.note(f'weather: {self.world.network.faults}')
+
+    def heal(self) -> None:
+        """Restore a fault-free radio."""
+        super().heal()
+        self.world.network.faults = Faults()
+
+
+class Wifi(Trouble):
+    """A radio like Wi-Fi from the start, on which robots roam. `Weather` varies its mean loss."""
+
+    def __init__(self, world: World, random: Random) -> None:
+        super().__init__(world, random)
+        world.network.faults = Faults(loss=random.choice([0.02, 0.1, 0.3]), wifi=True)
+
+    def strike(self) -> None:
+        """Begin a roaming gap of one robot."""
+        victim, now_ns, gap_ns = self.victim(), self.world.now_ns, self.random.randint(*GAP_NS)
+        self.world.network.roam(victim, now_ns, now_ns + gap_ns)
+        self.note(f'{victim} roams for {gap_ns // MILLISECOND} ms')
 
     def heal(self) -> None:
         """Restore a fault-free radio."""

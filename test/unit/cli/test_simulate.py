@@ -65,6 +65,24 @@ def test_simulate_agreed_failure_prints_the_replay_command(
     assert 'step ' in said
 
 
+@pytest.mark.parametrize(('mode', 'text'), [([], 'roams for'), (['--agreed'], 'network: wifi')])
+def test_simulate_wifi_uses_that_radio(
+    capsys: pytest.CaptureFixture[str], mode: list[str], text: str
+) -> None:
+    assert main(['simulate', *mode, '--wifi', '--seed', '9', '--trace']) == 0
+    assert text in capsys.readouterr().out
+
+
+@pytest.mark.parametrize('flags', ['--wifi', '--agreed --wifi'])
+def test_simulate_wifi_failure_prints_the_flag_in_the_replay_command(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, flags: str
+) -> None:
+    monkeypatch.setattr(LogMatching, 'wrote', lambda rule, *_: rule.broken('made up'))
+    monkeypatch.setattr(Validity, 'settled', lambda check, *_: check.broken('made up'))
+    assert main(['simulate', *flags.split(), '--seed', '9']) == 1
+    assert f'swarm simulate {flags} --seed 9 --trace' in capsys.readouterr().err
+
+
 def test_simulate_reports_a_killed_worker_process(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
