@@ -44,10 +44,17 @@ def row(
 
 
 def point(
-    series: str, x: float, x_unit: str, value: float, unit: str, better: str = 'lower'
+    series: str,
+    x: float,
+    x_unit: str,
+    value: float,
+    unit: str,
+    better: str = 'lower',
+    goal: float | None = None,
 ) -> dict[str, Any]:
     """Create a row that is one point of a curve."""
-    return row(f'{series} at {x:g} {x_unit}', value, unit, better) | {'series': series, 'x': x}
+    name = f'{series} at {x:g} {x_unit}'
+    return row(name, value, unit, better, goal) | {'series': series, 'x': x}
 
 
 def sampled(name: str, samples: Sequence[float], unit: str) -> dict[str, Any]:

@@ -11,6 +11,7 @@ from bench.evaluation.results import ABSOLUTE, BESIDE_PEERS, PARTS, RELATIVE, Re
 # The page is written by hand between these headings.
 BY_HAND, GOALS = '## Longer benchmarks\n', '## Goals\n'
 MISSING = '**not measured**'
+WIFI = '[like Wi-Fi](simulation.md#a-radio-like-wi-fi)'
 WIDTH = 120
 # How the figures of ABSOLUTE are measured.
 METHODS = (
@@ -163,6 +164,11 @@ def _goals(results: Results) -> Iterator[str]:
         ((text, _value(row), *_verdict(row)) for text, row in ratios.items()),
     )
     yield _caveats(results, (each.part for each in RELATIVE))
+    if lossy := [x for x in results.rows('levels') if x['goal'] is not None]:
+        yield _table(
+            ('five simulated robots', 'measured', 'goal', 'holds'),
+            ((x['name'], _value(x), *_verdict(x)) for x in lossy),
+        )
     yield _sources(results)
 
 
@@ -196,15 +202,22 @@ def _fleet(results: Results) -> Iterator[str]:
 
 def _levels(results: Results) -> Iterator[str]:
     levels = ('fused', 'agreed', 'committed')
-    cells = [
-        _curve_lines(results, 'levels', [f'{level}, {each}' for each in ('p50', 'p95', 'answered')])
-        for level in levels
-    ]
+    curves = results.curves('levels')
+
+    def cell(name: str, loss: float) -> str:
+        return ', '.join(
+            _value(curves[f'{name}, {each}'].get(loss)) for each in ('p50', 'p95', 'answered')
+        )
+
     yield '## The three levels against loss'
     yield '![Time to a decision and share of answers against packet loss](performance/levels.png)'
     yield _table(
         ('loss', *(f'`{level}`: p50, p95, answered' for level in levels)),
-        ([f'{loss} %', *(', '.join(each[loss]) for each in cells)] for loss in cells[0]),
+        (
+            [f'{loss} %{label}', *(cell(level + radio, loss) for level in levels)]
+            for radio, label in (('', ''), (' like Wi-Fi', f', {WIFI}, without roaming'))
+            for loss in curves[f'fused{radio}, answered']
+        ),
     )
     yield _text("""
         Five **simulated** robots on that radio each get a belief about a new subject at 4 Hz, for

@@ -102,6 +102,8 @@ def _levels(figure: Figure, results: Results) -> None:
             ('committed', '^:', BLUE),
         ):
             _plot(axes, curves[f'{level}, {series}'], style, color=color, label=level)
+            if wifi := curves[f'{level} like Wi-Fi, {series}']:
+                _plot(axes, wifi, '*', color=color, markersize=11, label=f'{level}, like Wi-Fi')
         axes.set(xlabel='packet loss in %, simulated', ylabel=unit)
         axes.grid(alpha=0.3)
         if series == 'answered':

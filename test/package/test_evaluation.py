@@ -45,6 +45,21 @@ def test_performance_page_marks_a_missed_goal_and_a_short_run(bench):
     assert warning in figures and warning in goals
 
 
+def test_levels_report_wifi_and_bytes_and_count_missing_answers_against_goals(bench, monkeypatch):
+    def simulate(levels, subjects, faults, seed):
+        answered = subjects[:30] if faults.wifi else subjects
+        return dict.fromkeys(answered, 7.0), 100 + 1_000 * faults.loss
+
+    levels = importlib.import_module('bench.evaluation.levels')
+    monkeypatch.setattr(levels, 'simulate', simulate)
+    bench.results.save('levels', bench.results.of('levels') | {'rows': levels.rows()})
+    page = bench.page()
+    assert 'without roaming | 7 ms, 7 ms, 50 % |' in page
+    assert '| fused, p95 at 10 % loss | 7 ms | at most 25 ms | yes |' in page
+    assert '| agreed like Wi-Fi, p95 at 10 % loss | 7 ms | at most 150 ms | **no** |' in page
+    assert 'bytes against no loss at 30 % loss | 4 times | at most 2.5 times | **no** |' in page
+
+
 def test_the_peers_come_first_and_the_goals_last(bench):
     page = bench.page()
     headings = [line for line in page.splitlines() if line.startswith('## ')]
