@@ -75,9 +75,9 @@ def simulate(
     Give all robots a belief about each subject in turn.
 
     :returns: the ms until the last robot's answer, for the subjects that met the deadline, and the
-        bytes that the swarm sent from the first belief to the last deadline.
+        bytes that the swarm sent while it got beliefs.
     """
-    swarm = SimulatedSwarm(ROBOTS, seed, subjects=policies(levels))
+    swarm = SimulatedSwarm(ROBOTS, seed, caching=True, subjects=policies(levels))
     world, began_ns = swarm.world, {}
     world.network.faults = faults
     swarm.run(SETTLE_S)
@@ -87,10 +87,12 @@ def simulate(
         for robot in world.robots:
             world.put(robot, BeliefSeen(subject, 0, LIKELIHOODS, 0))
         swarm.run(period_s)
-    swarm.run(DEADLINE_S)
+    size = world.network.bytes - size
+    if len(swarm.answered) < ROBOTS * len(subjects):
+        swarm.run(DEADLINE_S)
     took_ms = {}
     for subject, at_ns in began_ns.items():
         last_ns = max(swarm.answered.get((subject, robot), world.now_ns) for robot in world.robots)
         if last_ns - at_ns <= DEADLINE_S * SECOND:
             took_ms[subject] = (last_ns - at_ns) / MILLISECOND
-    return took_ms, world.network.bytes - size
+    return took_ms, size

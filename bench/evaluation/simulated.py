@@ -8,12 +8,14 @@ from typing import Any
 
 from bench.load import VALUE
 from swarm_consensus.core.raft.status import Role
+from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Output, StatusReport
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
+from swarm_consensus.simulation.in_process import CachingCodec
 from swarm_consensus.simulation.robot_settings import settings_of
 from swarm_consensus.simulation.world import World
 
@@ -27,19 +29,21 @@ class SimulatedSwarm:
     """
     Robots that share one radio channel and have had time to elect a leader.
 
+    :param caching: decode a frame once for all robots, which is faster but distorts CPU figures.
     :param sections: further sections of swarm.yaml.
     :ivar acknowledged: time in ns at which each put succeeded, by its number.
     :ivar answered: time in ns of the first answer, by subject and robot.
     """
 
-    def __init__(self, robots: int, seed: int, **sections: Any) -> None:
+    def __init__(self, robots: int, seed: int, caching: bool = False, **sections: Any) -> None:
         self.acknowledged: dict[int, int] = {}
         self.answered: dict[tuple[str, str], int] = {}
         self._leaders: dict[int, str] = {}
         self._puts = 0
         text = json.dumps({'swarm': 'bench', 'robots': robots, **sections})
         configs = [each.config for each in settings_of(parse_swarm(text, 'bench.yaml'))]
-        self.world = World(seed, configs, listener=self._listen)
+        codec = CachingCodec() if caching else MESSAGES
+        self.world = World(seed, configs, listener=self._listen, codec=codec)
         self.world.network.bits_per_second = BITS_PER_SECOND
         self.run(START_S if robots > 5 else SMALL_START_S)
 
