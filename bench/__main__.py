@@ -46,6 +46,7 @@ MODULES = {
     'stop': 'bench.features.stop.stop',
     'fusion_rounds': 'bench.fusion_rounds',
     'radio': 'bench.radio',
+    'loss': 'bench.loss',
     'link': 'bench.link',
     'stations': 'bench.features.stations.stations',
     'dashboard': 'bench.dashboard',

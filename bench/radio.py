@@ -45,7 +45,7 @@ SMALL = Sizes((2, 3, 4, 6), (3, 6, 10), Path('build/traffic_small.json'))
 def rows(parts: Sequence[str] = PARTS, sizes: Sizes = FULL, plot: Path = PLOT) -> Rows:
     """Measure the parts, printing each row immediately in case a later part fails."""
     if set(parts) & set(REAL):
-        _require_namespaces()
+        require_namespaces()
     result = []
     for part, measure in (
         ('fleet', _fleet), ('beliefs', _beliefs), ('links', _links),
@@ -61,7 +61,7 @@ def rows(parts: Sequence[str] = PARTS, sizes: Sizes = FULL, plot: Path = PLOT) -
     return result
 
 
-def _require_namespaces() -> None:
+def require_namespaces() -> None:
     """Make the test support importable, and exit if this machine cannot run the real parts."""
     from swarm_testing.namespaces import NamespacesUnavailable
     from swarm_testing.packet_filter import Loopback
@@ -72,7 +72,7 @@ def _require_namespaces() -> None:
                 raise NamespacesUnavailable('there is no command `nft`')
     except NamespacesUnavailable as error:
         sys.exit(
-            f'the radio bench needs root, iproute2 and nftables ({error}).\n'
+            f'this bench needs root, iproute2 and nftables ({error}).\n'
             'The simulated parts run without them: python -m bench.radio channel curve plot'
         )
 
