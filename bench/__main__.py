@@ -47,6 +47,7 @@ MODULES = {
     'fusion_rounds': 'bench.fusion_rounds',
     'radio': 'bench.radio',
     'loss': 'bench.loss',
+    'congestion': 'bench.congestion',
     'link': 'bench.link',
     'stations': 'bench.features.stations.stations',
     'dashboard': 'bench.dashboard',
