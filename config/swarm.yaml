@@ -448,6 +448,9 @@ consensus:
   # Elections and log entries are never delayed. In a series of key-value changes at the leader, the
   # other robots learn of the last commit this much later. Between 0 and 1 s.
   #linger: 0.002
+  # On links that lose packets, resend the frames that a decision, stop or route waits for within a
+  # round trip or two, and catch up at once after roaming. A congested channel suspends this.
+  #loss_repair: true
   # Maximum number of undecided subjects on a robot. Evidence on further subjects is refused.
   # Between 1 and 1000000.
   #subjects_open_max: 1024

@@ -3,17 +3,19 @@ The harness detects known Raft, agreement and client bugs, injected one at a tim
 
 The search starts at a seed known to catch the mutation and continues through all SEEDS_MAX seeds.
 `python test/simulation/test_mutations.py` searches from seed 1 and prints the first seed that
-catches each mutation.
+catches each mutation. Fast repair is off, so that its timers do not change which seeds do.
 """
 
 from __future__ import annotations
 
+from functools import partial
 import importlib.util
 from pathlib import Path
 import sys
 
 import pytest
 
+from swarm_consensus.simulation import plan
 from swarm_consensus.simulation.storm import run_seed
 
 _SPEC = importlib.util.spec_from_file_location(
@@ -51,7 +53,9 @@ def catch(first: int) -> tuple[int, str]:
     """Return the first failing seed and its error, starting at `first` and wrapping around."""
     for offset in range(mutations.SEEDS_MAX):
         seed = (first - 1 + offset) % mutations.SEEDS_MAX + 1
-        _, error, _ = run_seed(seed)
+        with pytest.MonkeyPatch.context() as patch:
+            patch.setattr(plan, 'RuntimeConfig', partial(plan.RuntimeConfig, loss_repair=False))
+            _, error, _ = run_seed(seed)
         if error is not None:
             return seed, f'{type(error).__name__}: {error}'
     return 0, ''

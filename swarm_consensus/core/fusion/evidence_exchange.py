@@ -227,6 +227,13 @@ class EvidenceExchange(Feature):
             return
         self._relay.receive(sender, Items((item,)))
 
+    def resync(self, robot: str, gap_ns: int) -> None:
+        """Resend the evidence that a robot, possibly this one, missed in a gap that just ended."""
+        if self.used:
+            self._stirred = True
+            # The margin covers rounding and the way of the request.
+            self._relay.resync(robot, gap_ns // self._config.tick_ns + 2)
+
     def pass_time(self, ticks: int, ticks_max: int) -> None:
         """Advance the timers by `ticks`."""
         self._stirred = True

@@ -54,11 +54,14 @@ class EvidenceRoutes:
     def send(self, send: FusionSend) -> None:
         """Queue a message of the relay."""
         message, sender, relay = send.message, self._sender, self._relay
+        urgent = isinstance(message, Items) and any(
+            self._core.carried.taker(item.topic) is None for item in message.items
+        )
         if isinstance(message, Hello) and not (send.to or self._needs_range):
             changed, self._digests = message.digests != self._digests, message.digests
             (sender.gossip if changed else sender.gossip_later)(message, send.key)
         elif relay.for_voters is None or send.to:
-            sender.offer(message, send.to, send.key)
+            sender.offer(message, send.to, send.key, urgent=urgent)
         elif isinstance(message, Items) and self._for_voters(message.items[0].topic):
             # Wait an extra half period, so that a robot producing beliefs at that rate never
             # resends.
@@ -66,7 +69,7 @@ class EvidenceRoutes:
             self._repeats[message.items[0].topic] = relay.now + interval * 3 // 2, interval
             self._to_voters(message.items[0])
         elif isinstance(message, Items):
-            sender.offer(message, (), send.key)
+            sender.offer(message, (), send.key, urgent=urgent)
         else:
             sender.gossip(message, send.key)
 
@@ -119,4 +122,4 @@ class EvidenceRoutes:
         if not raft.has_quorum:
             to.update(self._sender.overlay.audience)
         if to := to - {self._robot}:
-            self._sender.offer(Items((item,)), tuple(sorted(to)), f'item {item.topic}')
+            self._sender.offer(Items((item,)), tuple(sorted(to)), f'item {item.topic}', urgent=True)

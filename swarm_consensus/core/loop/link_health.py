@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 
+from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Notice, Output, PeerLink, RadioStatus
+from swarm_consensus.core.transport.link_meter import LOSSY
 
 # Minimum duration of a reported problem, and the age at which a measurement is stale.
 PATIENCE_NS = 5 * SECOND
+CONGESTED_NS = 20 * SECOND
 
 
 class LinkHealth:
@@ -52,6 +55,18 @@ class LinkHealth:
             links=links,
             problem=problem,
         )
+
+    def findings(self, now_ns: int) -> Iterator[Finding]:
+        """Report a channel that is too full for the fast repair of its losses."""
+        links = self._sender.links
+        lossy = any(links.meter(robot).loss >= LOSSY for robot in self._since_ns)
+        impaired = lossy or links.repair.overloaded(now_ns)
+        if impaired and links.repair.suspended_ns(now_ns) >= CONGESTED_NS:
+            yield Finding(
+                'radio-congested',
+                'the radio is too slow or too full for the fast repair of lost packets',
+                'lower the rate of beliefs and other traffic, and check the CPU load',
+            )
 
     def _link(self, robot: str, now_ns: int) -> PeerLink:
         meter = self._sender.links.meter(robot)

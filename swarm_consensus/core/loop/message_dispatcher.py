@@ -13,6 +13,7 @@ from swarm_consensus.core.base.records import has_generation
 from swarm_consensus.core.fusion.protocol.messages import Items
 from swarm_consensus.core.loop.feature_loader import FeatureSet
 from swarm_consensus.core.loop.raft_driver import RaftDriver
+from swarm_consensus.core.loop.roaming import Roaming
 from swarm_consensus.core.membership.admission import Admission, NotNamed
 from swarm_consensus.core.membership.overlay import Reachability
 from swarm_consensus.core.membership.past import Past, remembered
@@ -82,6 +83,7 @@ class MessageDispatcher:
         past: Past,
         swim: MembershipService,
         reach: Reach,
+        roaming: Roaming,
         agreed: AgreedLevel | None,
         features: FeatureSet,
         work: RaftDriver,
@@ -99,6 +101,7 @@ class MessageDispatcher:
         self._past = past
         self._swim = swim
         self._reach = reach
+        self._roaming = roaming
         self._agreed = agreed
         self._features = features
         self._serving_stations = features.having('station_frame')
@@ -145,6 +148,8 @@ class MessageDispatcher:
         if not routine:
             self._new_boot(frame.header, receipt, now_ns)
         if not self._members.probing:
+            if self._roaming.heard(now_ns):
+                routine = False
             in_use = self._members.name_in_use(frame.header, receipt.messages, now_ns)
             if in_use is not None:
                 routine = False

@@ -205,7 +205,7 @@ class Reporter:
         )
         of_features: dict[str, int] = {}
         fields = dict(self._features.idle_status)
-        findings = list(self._forks.findings(status, members, now_ns))
+        findings = [*self._forks.findings(status, members, now_ns), *self._links.findings(now_ns)]
         for feature in self._features.all:
             of_features.update(feature.dropped())
             fields.update(feature.status())

@@ -22,6 +22,7 @@ from swarm_consensus.core.loop.message_dispatcher import MessageDispatcher
 from swarm_consensus.core.loop.raft_driver import RaftDriver
 from swarm_consensus.core.loop.reporting import Reporter
 from swarm_consensus.core.loop.request_dispatcher import RequestDispatcher
+from swarm_consensus.core.loop.roaming import Roaming
 from swarm_consensus.core.loop.subject_requests import SubjectRequests
 from swarm_consensus.core.loop.voter_changes import VoterChanges, begin
 from swarm_consensus.core.manifest import manifests
@@ -296,6 +297,8 @@ class RobotRuntime:
         features.add(SUBJECTS_ORDER, self._subjects, self._evidence)
         self._profiles = ProfileExchange(core, self._formats, self._swim)
         features.add(MEMBERSHIP_ORDER, self._profiles, voter_changes, self._transfers)
+        roaming = Roaming(core, self._evidence, self._agreed)
+        features.add(MEMBERSHIP_ORDER, roaming)
         self._stepping = features.having('step')
         self._timed = features.having('pass_time')
         self._on_ticks = features.having('on_tick')
@@ -329,6 +332,7 @@ class RobotRuntime:
             past=self._past,
             swim=self._swim,
             reach=self._reach,
+            roaming=roaming,
             agreed=self._agreed,
             features=features,
             work=self._work,
@@ -530,7 +534,8 @@ class RobotRuntime:
         self._ticks_done = due
         if self._members.probing:
             return True
-        self._swim.pass_time(passed, self._planned_ticks)
+        overloaded = self._sender.links.repair.overloaded(now_ns)
+        self._swim.pass_time(passed, self._planned_ticks, overloaded)
         ticks_max = self._planned_ticks + self._config.heartbeat_ticks
         self._work.pass_time(passed, ticks_max)
         for feature in self._timed:

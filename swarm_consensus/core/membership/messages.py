@@ -7,6 +7,19 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.protocol.effects import News
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 
+RESYNC_FORMAT = 24
+
+
+@value
+class Resync:
+    """
+    Request for what the sender missed while it received nothing.
+
+    :param gap_ms: length of the gap that has just ended; 0 while it lasts.
+    """
+
+    gap_ms: int
+
 
 @value
 class HandoverRequest:

@@ -97,7 +97,7 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
     """
     from swarm_consensus.core.recording.replay import OtherRelease
 
-    values = {KNOWN_FORMAT: _FORMAT_OF_0_2, **begun.settings}
+    values = {KNOWN_FORMAT: _FORMAT_OF_0_2, 'loss_repair': False, **begun.settings}
     if values.get('keys_folder') and keys_folder is not None:
         values['keys_folder'] = keys_folder
     try:

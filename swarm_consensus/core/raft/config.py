@@ -97,6 +97,8 @@ class RaftConfig:
     :param founding_ticks: how long a candidate without a log waits for responses from all robots,
         beyond a majority, because one may hold a log that excludes this robot (outsiders.py). There
         is no wait if all respond or a log exists. 0 disables the check.
+    :param grace_ticks: how long after election_ticks a robot campaigns or a leader steps down at
+        the earliest, so that a probe after a roaming gap can still be answered.
     :raises ConfigError: the settings are inconsistent; the message says what to change.
     """
 
@@ -124,6 +126,7 @@ class RaftConfig:
     replace_ticks: int = 0
     clock_drift_percent: int = -1
     founding_ticks: int = 0
+    grace_ticks: int = 0
 
     def __post_init__(self) -> None:
         """Validate the constraints that the types cannot express."""
@@ -163,6 +166,7 @@ class RaftConfig:
             'trailing_entries',
             'append_target_bytes',
             'founding_ticks',
+            'grace_ticks',
         ):
             if getattr(self, name) < 0:
                 raise ConfigError(f'{name} ({getattr(self, name)}) must not be negative')

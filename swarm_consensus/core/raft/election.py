@@ -66,8 +66,8 @@ class Elector:
 
     def _draw_timeout(self) -> int:
         """Return a random timeout, so that robots do not campaign simultaneously."""
-        ticks = self._config.election_ticks
-        return ticks + self._random.randrange(ticks)
+        ticks, grace = self._config.election_ticks, self._config.grace_ticks
+        return ticks + grace + self._random.randrange(ticks - grace)
 
     # -- campaigning --------------------------------------------------------------------------
 

@@ -54,6 +54,7 @@ class FollowerProgress:
     mark_round: int = 0
     mark_next: int = 0  # value of `next` when `mark_round` was sent
     mark_match: int = 0  # value of `match` when `mark_round` was sent
+    resynced_at: int = -1  # tick at which the follower last asked for its missing entries
     sent_at: int = field(init=False)  # tick of the last append, or last heartbeat to a learner
     answered_at: int = field(init=False)  # tick of the last response to a heartbeat round
     steady_since: int = field(init=False)  # tick since which each check found it reachable

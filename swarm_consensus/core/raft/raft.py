@@ -297,6 +297,11 @@ class Raft:
             self._proposals.on_resumed()
             self._replicator.on_resumed()
 
+    def resync(self, robot: str) -> None:
+        """Report that a robot, possibly this one, may have missed messages. Only a leader acts."""
+        if self._state.role is _LEADER:
+            self._replicator.resync(robot)
+
     def set_direct(self, direct: bool) -> None:
         """Set whether each recipient of a message costs a packet; see learners.py."""
         if direct != self.host.direct:

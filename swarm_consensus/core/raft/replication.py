@@ -135,6 +135,18 @@ class LogReplicator:
             self.learners.hurry(robot, self._state.now)
             self._appends_due = self._state.dirty = True
 
+    def resync(self, robot: str) -> None:
+        """Resend a follower's missing entries; for the leader, start a round to reveal losses."""
+        state, p = self._state, self.progress.get(robot)
+        if robot == state.robot:
+            self._round_wanted = self.beat = state.dirty = True
+        elif p is not None and p.resynced_at < state.now:
+            p.resynced_at = state.now
+            if p.flow is _REPLICATE and not self._delayed(p):
+                p.resend()
+            self._heartbeat((robot,), min(self._log.commit, p.next - 1), 0)
+            self._appends_due = state.dirty = True
+
     def watch(self, robot: str) -> None:
         """Flush whenever this follower accepts entries; '' for none."""
         self._watched = robot
@@ -175,17 +187,17 @@ class LogReplicator:
             self._appends_due = state.dirty = True
         if state.now < self.beat_at:
             return
-        if not self.quorum_heard():
+        if not self.quorum_heard(self._config.grace_ticks):
             # CheckQuorum: a leader that cannot commit must step down (thesis 6.2).
             state.become_follower(state.term)
             return
         self.beat_at = state.now + self._config.heartbeat_ticks
         self._round_wanted = self.beat = state.dirty = True
 
-    def quorum_heard(self) -> bool:
+    def quorum_heard(self, grace_ticks: int = 0) -> bool:
         """Return whether a quorum, including this robot, responded within the election timeout."""
         state = self._state
-        since = state.now - self._config.election_ticks
+        since = state.now - self._config.election_ticks - grace_ticks
         heard = {p.robot for p in self.followers if p.heard > since and not p.lost}
         heard.add(state.robot)
         return has_quorum(state.membership, heard)

@@ -55,6 +55,10 @@ class AgreedLevel(Feature):
         """Return when the loop must wake up between two ticks; None if it need not."""
         raise NotImplementedError
 
+    def resend(self) -> None:
+        """Retransmit the agreements in progress."""
+        raise NotImplementedError
+
     def compare(self, peer: str, standing: int) -> None:
         """Process the hash in a peer's heartbeat."""
         raise NotImplementedError

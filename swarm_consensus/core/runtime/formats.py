@@ -18,6 +18,7 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.manifest import Manifest, manifests
+from swarm_consensus.core.membership.messages import RESYNC_FORMAT
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
@@ -38,8 +39,8 @@ _CLOSED = {
     ('message', 13): (81,),
     ('message', 16): (82, *range(91, 96)),
 }
-# Formats that several features introduced together.
-_SHARED = {22: ('schedules', 'tasks', 'routes')}
+# Formats that several features introduced together, or that the core added after a feature's.
+_SHARED = {22: ('schedules', 'tasks', 'routes'), RESYNC_FORMAT: ('core',)}
 
 
 def newest_format(features: Iterable[Manifest]) -> int:

@@ -32,6 +32,8 @@ if TYPE_CHECKING:
 SWIM_TYPES = frozenset(MESSAGE_TYPES)
 # Number of times a leave message is sent, since peers cannot request it again.
 FAREWELLS = 3
+# Factor by which the timers slow down on an overloaded channel.
+OVERLOAD_STRETCH = 4
 # Maximum number of silent robots probed by one message.
 TARGETS = 8
 GOSSIP_NS = SECOND // 10
@@ -116,6 +118,7 @@ class MembershipService:
             admitted = None if keyring is None else _RobotsWithKeys(config, keyring)
         self._swim = Swim(swim_config(config, incarnation, admitted), random)
         self._tick_ns = config.tick_ns
+        self._stretch, self._remainder = 1, 0
         self._stall_ticks = max(1, config.probe_timeout_ns // config.tick_ns)
         self._members = members
         self._elapsed = 0
@@ -152,17 +155,21 @@ class MembershipService:
         """Return the number of ticks, at least 1, until the next timer is due."""
         return max(1, self._due - self._elapsed)
 
-    def pass_time(self, ticks: int, planned: int) -> None:
+    def pass_time(self, ticks: int, planned: int, overloaded: bool = False) -> None:
         """
         Count elapsed ticks.
 
         :param planned: ticks that this robot intended to sleep. If far more elapsed, it stalled and
             replies may be unread, so the stall does not count against timeouts.
+        :param overloaded: whether replies wait in a full channel. The timers then run slower, since
+            gossip about false suspicions would keep the channel full.
         """
         if ticks > planned + self._stall_ticks:
             self._swim.stalled()
         else:
-            self._elapsed += ticks
+            self._stretch = OVERLOAD_STRETCH if overloaded else 1
+            passed, self._remainder = divmod(self._remainder + ticks, self._stretch)
+            self._elapsed += passed
 
     def heard(self, robot: str, incarnation: int, now_ns: int) -> None:
         """Immediately record a frame from a previously absent robot or a newer boot."""
@@ -231,7 +238,7 @@ class MembershipService:
         since_ns, self._heard_until_ns = self._heard_until_ns, now_ns
         # The protocol's clock is still `_elapsed` ticks behind, so reduce the age accordingly.
         self._swim.heard_all(
-            (robot, incarnation, (now_ns - at_ns) // self._tick_ns - self._elapsed)
+            (robot, incarnation, (now_ns - at_ns) // self._tick_ns // self._stretch - self._elapsed)
             for robot, incarnation, at_ns in self._members.heard_since(since_ns)
             if robot not in self._members.deaf
         )

@@ -22,6 +22,8 @@ PIECE_BYTES_MIN = 1_000
 # A robot that bootstraps the log first listens for an older one, for 1/FOUNDING_PART of an election
 # timeout.
 FOUNDING_PART = 3
+# One tick for the probe after a roaming gap, and one for its response.
+GRACE_TICKS = 2
 
 
 def raft_config(config: RuntimeConfig) -> RaftConfig:
@@ -65,4 +67,5 @@ def _raft_config(config: RuntimeConfig) -> RaftConfig:
         snapshot_bytes_max=SNAPSHOT_BYTES_MAX,
         # A guest never bootstraps the log, so it need not wait.
         founding_ticks=0 if config.guest else config.election_ticks // FOUNDING_PART,
+        grace_ticks=min(GRACE_TICKS, config.election_ticks // 10) if config.loss_repair else 0,
     )

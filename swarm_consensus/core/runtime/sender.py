@@ -39,6 +39,11 @@ if TYPE_CHECKING:
 DELAY_MAX_MS = 500
 # Share of a byte budget that the extra probes of all lanes may use.
 PROBES_PERCENT = 5
+# Among more robots, evidence and votes are not acknowledged: that traffic grows quadratically.
+REPAIR_ROBOTS_MAX = 10
+# Frames of fast repair without a response: divided among the robots, and at least for each link.
+CREDIT_SWARM, CREDIT_MIN = 80, 4
+_ELECTION, _LOG, _AGREEMENT = TrafficClass.ELECTION, TrafficClass.LOG, TrafficClass.AGREEMENT
 
 
 def open_outbox(
@@ -112,6 +117,10 @@ class Sender:
             applied=applied,
             dropped=dropped,
         )
+        # That budget does not count acknowledgements and retransmissions.
+        self.links.repair.enabled = config.loss_repair and not config.bytes_per_second
+        credit = CREDIT_SWARM // max(SMALL_SWARM, len(config.robots))
+        self.links.credit_max = max(CREDIT_MIN, credit)
         rate = config.radio_bytes_per_second
         self.radio = Radio(Budget(rate, rate, now_ns) if rate else None, self._listeners)
         self._budgets = [each for each in (outbox.budget, self.radio.budget) if each is not None]
@@ -155,6 +164,7 @@ class Sender:
         to: tuple[str, ...] = (),
         key: str = '',
         in_class: TrafficClass | None = None,
+        urgent: bool = False,
     ) -> EnqueueResult:
         """
         Queue a message.
@@ -163,6 +173,8 @@ class Sender:
         :param key: coalescing key: a later message with the same key replaces this one; '' uses
             only the rules in wire.py.
         :param in_class: traffic class, if it differs from the default for the message type.
+        :param urgent: whether a decision or stop waits for it, so that its loss is repaired fast.
+            The log and the agreement are always urgent.
         """
         # Name probes must be broadcast, and an unlisted robot may not support direct frames.
         direct = self._peers.direct and to not in ((), self._own) and type(message) is not NotNamed
@@ -177,7 +189,9 @@ class Sender:
             in_class = rules.traffic_class
         format_ = rules.format
         if format_ == 1 or rules.any_time or self._formats.allows(format_):
-            outcome = self._enqueue(message, to, in_class, slot, DIRECT if direct else format_)
+            urgent = urgent or in_class is _AGREEMENT or (direct and in_class is _LOG)
+            format_ = DIRECT if direct else format_
+            outcome = self._enqueue(message, to, in_class, slot, format_, urgent)
         else:
             outcome = EnqueueResult.TOO_NEW
         if not outcome.taken:
@@ -198,10 +212,16 @@ class Sender:
             self._transport.send(released)
 
     def _enqueue(
-        self, message: object, to: Sequence[str], of_class: TrafficClass, key: object, format_: int
+        self,
+        message: object,
+        to: Sequence[str],
+        of_class: TrafficClass,
+        key: object,
+        format_: int,
+        urgent: bool = False,
     ) -> EnqueueResult:
         try:
-            return self._outbox.offer(message, to, of_class, key, format_)
+            return self._outbox.offer(message, to, of_class, key, format_, urgent)
         except EncodeError:
             # Protocols derive their numbers from those of peers, which may be the largest allowed.
             return EnqueueResult.INVALID
@@ -260,18 +280,29 @@ class Sender:
         return len(self._peers.alive(self.now_ns)) - 1
 
     def _route(
-        self, of_class: TrafficClass, batch: bytes, to: str, receivers: tuple[str, ...]
+        self, of_class: TrafficClass, batch: bytes, to: str, receivers: Sequence[str], urgent: bool
     ) -> list[Frame]:
+        links, frames = self.links, []
+        urgent = urgent and bool(links.lossy) and self._repairs(of_class, receivers)
         if not receivers:
             if to[:1] == DIRECT_MARK:
                 # The frame is for a station, which knows nothing of generations.
                 return [self._outbox.framer.frame(of_class, to, batch, self._station_swarm)]
-            if len(batch) <= self.links.batch_bytes or not self._peers.direct:
+            small = len(batch) <= links.batch_bytes
+            if (small and not urgent) or not self._peers.direct:
                 return [self._outbox.framer.frame(of_class, to, batch)]
-            # Each robot loses different pieces, so a large broadcast is sent to each one
-            # separately.
+            # Each robot loses different pieces, so the broadcast is sent to each one separately.
             receivers = tuple(r for r in self._peers.alive(self.now_ns) if r not in self._own)
-        return self.links.send(of_class, batch, receivers, self.now_ns)
+            if small and of_class is _ELECTION:
+                # A stop must also reach the robots that are not known to be alive.
+                frames.append(self._outbox.framer.frame(of_class, to, batch))
+                receivers = [robot for robot in receivers if robot in links.lossy]
+        return frames + links.send(of_class, batch, receivers, self.now_ns, urgent)
+
+    def _repairs(self, of_class: TrafficClass, receivers: Sequence[str]) -> bool:
+        """Return whether the channel has room for the fast repair of an urgent batch."""
+        copies = len(receivers) if receivers and of_class <= _LOG else self._listeners()
+        return 0 < copies < REPAIR_ROBOTS_MAX and self.links.repair.allowed(self.now_ns)
 
     def _are_all(self, robots: tuple[str, ...]) -> bool:
         """Return whether `robots` covers all peers, or all live ones if guests are allowed."""
@@ -336,6 +367,8 @@ class Sender:
         now_ns, radio = self.now_ns, self.radio
         released = radio.release([], now_ns) if radio.held else []
         held = radio.held
+        if held:
+            self.links.repair.congested(now_ns)
         frames = self._outbox.flush(now_ns, held)
         frames += self.links.take(now_ns, held, acks and TrafficClass.ELECTION not in held)
         if frames:

@@ -21,7 +21,12 @@ from swarm_consensus.core.decisions.types import RobotEvidence
 from swarm_consensus.core.fusion.protocol import messages as fusion
 from swarm_consensus.core.manifest import Manifest, MessageKind, check_unique, manifests
 from swarm_consensus.core.membership.admission import NotNamed
-from swarm_consensus.core.membership.messages import HandoverReply, HandoverRequest
+from swarm_consensus.core.membership.messages import (
+    RESYNC_FORMAT,
+    HandoverReply,
+    HandoverRequest,
+    Resync,
+)
 from swarm_consensus.core.membership.overlay import Reachability
 from swarm_consensus.core.membership.peer_tracker import NameInUse, Presence
 from swarm_consensus.core.membership.protocol import messages as swim
@@ -111,6 +116,7 @@ _CORE: tuple[tuple[int, type, MessageRules], ...] = (
     (59, KnownFormat, MessageRules(_ELECTION, format=2, any_time=True)),
     (60, NotNamed, MessageRules(_ELECTION, format=6)),
     (61, Reachability, MessageRules(_ELECTION, format=DIRECT_FORMAT, any_time=True)),
+    (62, Resync, MessageRules(_ELECTION, format=RESYNC_FORMAT)),
     *[
         (number, cls, MessageRules(format=DIRECT_FORMAT))
         for number, cls in enumerate(LINK_MESSAGES, 84)

@@ -146,6 +146,9 @@ class ConsensusSettings(SettingsGroup):
     """Batching delay of frames with evidence or bulk data, except the first after an idle period.
     Elections and log entries are never delayed. In a series of key-value changes at the leader, the
     other robots learn of the last commit this much later."""
+    loss_repair: bool = True
+    """On links that lose packets, resend the frames that a decision, stop or route waits for within
+    a round trip or two, and catch up at once after roaming. A congested channel suspends this."""
     subjects_open_max: Annotated[int, Option(1, 1_000_000)] = 1024
     """Maximum number of undecided subjects on a robot. Evidence on further subjects is refused."""
     status_period_ns: Annotated[int, Option(0.1, 60.0, 's', tunable=True)] = SECOND

@@ -13,7 +13,8 @@ REPORT_PERIOD_NS = 450_000_000
 DECAY = 0.95
 # Minimum number of datagrams for a loss measurement.
 SAMPLES_MIN = 5
-LOSSY = 0.02
+# A link is lossy from the first share on. Fast repair lasts until the second, between bursts too.
+LOSSY, CLEAN = 0.02, 0.005
 
 
 @value
@@ -58,9 +59,9 @@ class LinkMeter:
         self._echo = False
 
     @property
-    def lossy(self) -> bool:
-        """Return whether the link is known to lose datagrams in either direction."""
-        return max(self.loss_in or 0.0, self.loss_out or 0.0) >= LOSSY
+    def loss(self) -> float:
+        """Return the loss of the worse direction, or 0.0 if none is measured."""
+        return max(self.loss_in or 0.0, self.loss_out or 0.0)
 
     def report(self, applied: int, now_ns: int) -> LinkReport:
         """Return the report for the most recently counted frame."""
@@ -72,11 +73,11 @@ class LinkMeter:
         loss = -1 if self.loss_in is None else round(self.loss_in * 1000)
         return LinkReport(self.sent, loss, now_ns // 1000, echo_us, applied)
 
-    def receive(self, report: LinkReport, applied: int, now_ns: int) -> None:
-        """Process the peer's report; `applied` is this robot's index."""
+    def receive(self, report: LinkReport, applied: int, now_ns: int) -> int | None:
+        """Process a report, given this robot's index; return the round trip that it measures."""
         last = self.last
         if last is not None and report.stamp_us <= last.stamp_us:
-            return
+            return None
         if last is not None and report.sent > last.sent:
             self._expected = DECAY * self._expected + report.sent - last.sent
             self._arrived = DECAY * self._arrived + self.received
@@ -86,8 +87,10 @@ class LinkMeter:
         self.last, self.last_ns, self._echo = report, now_ns, True
         self.lag = max(0, applied - report.applied)
         self.loss_out = None if report.loss_permille < 0 else report.loss_permille / 1000
-        if report.echo_us:
-            self.echoed_ns = now_ns
-            sample_ns = max(0, now_ns - report.echo_us * 1000)
-            before_ns = sample_ns if self.round_trip_ns is None else self.round_trip_ns
-            self.round_trip_ns = before_ns + (sample_ns - before_ns) // 4
+        if not report.echo_us:
+            return None
+        self.echoed_ns = now_ns
+        sample_ns = max(0, now_ns - report.echo_us * 1000)
+        before_ns = sample_ns if self.round_trip_ns is None else self.round_trip_ns
+        self.round_trip_ns = before_ns + (sample_ns - before_ns) // 4
+        return sample_ns

@@ -1,13 +1,14 @@
 """
 The direct links of one robot, which turn a batch into datagrams for each receiver.
 
-A small batch is one frame, sent once. A large one goes through a lane (pieces.py). Acknowledgements
-and link reports are piggybacked on other frames when possible.
+A small batch is one frame, sent once. A large one goes through a lane (pieces.py), and so does an
+urgent one on a lossy link, unless the channel is congested (repair.py). Acknowledgements and link
+reports are piggybacked on other frames when possible.
 """
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, deque
 from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field
 from typing import Any
@@ -16,7 +17,7 @@ from swarm_consensus.core.transport.budget import TokenBucket, wire_bytes
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import DIRECT_MARK, Frame, TrafficClass, batch_bytes_max
 from swarm_consensus.core.transport.framer import Framer
-from swarm_consensus.core.transport.link_meter import LinkMeter, LinkReport
+from swarm_consensus.core.transport.link_meter import CLEAN, LOSSY, LinkMeter, LinkReport
 from swarm_consensus.core.transport.pieces import (
     PIECE_BYTES_MIN,
     PIECE_OVERHEAD_BYTES,
@@ -25,6 +26,7 @@ from swarm_consensus.core.transport.pieces import (
     OutgoingLane,
     PieceAck,
 )
+from swarm_consensus.core.transport.repair import CONGESTED_NS, RepairGate
 
 LINK_MESSAGES = (BatchPiece, PieceAck, LinkReport)
 # IP packet size; it leaves space for DDS overhead below the smallest common MTU, 1,280.
@@ -32,12 +34,24 @@ PACKET_BYTES = 1_200
 # Maximum size of a report in a batch.
 _REPORT_BYTES = 44
 _ELECTION, _LOG, _BULK = TrafficClass.ELECTION, TrafficClass.LOG, TrafficClass.BULK
+_AGREEMENT = TrafficClass.AGREEMENT
 # In these classes a small batch must not overtake a large one, or it would look like a loss.
 _ORDERED = (_LOG, _BULK)
 # Maximum bytes queued in a lane. Data of the other classes goes stale quickly.
 _QUEUE_BYTES = dict.fromkeys(TrafficClass, 128 << 10) | {_LOG: 4 << 20, _BULK: 1 << 20}
 # First bytes of uncompressed batches whose one-byte header can count another message.
 _EXTENSIBLE = range(0x90, 0x9F)
+# Urgent batches outside the log expire, because the age of evidence omits its time in a lane.
+EXPIRY_NS = 150_000_000
+# How long an acknowledgement of a lossy link waits for a frame that can carry it.
+ACK_DELAY_NS = 1_000_000
+# An agreement is a rapid exchange of all with all. Its frames and acknowledgements are this far
+# apart, or their repeats would fill the channel.
+AGREEMENT_SPACING_NS = 4_000_000
+# Repeats are timed by the shortest of this many round trips, so that they overtake a slow frame.
+ROUND_TRIPS = 4
+# Frames of fast repair that one short round trip earns. A full channel may return nothing at all.
+CREDIT_FRAMES = 5
 
 
 @dataclass(slots=True)
@@ -45,6 +59,10 @@ class _Link:
     meter: LinkMeter = field(default_factory=LinkMeter)
     outgoing: dict[TrafficClass, OutgoingLane] = field(default_factory=dict)
     incoming: dict[int, IncomingLane] = field(default_factory=dict)
+    round_trips_ns: deque[int] = field(default_factory=lambda: deque(maxlen=ROUND_TRIPS))
+    repeat_ns: int = 0
+    credit: int = 0
+    ack_at_ns: int = 0
 
 
 class Links:
@@ -57,6 +75,8 @@ class Links:
     :ivar batch_bytes: the largest batch that fits into one packet.
     :ivar probes: whether lanes send extra probes to a peer that is heard on a lossy link.
     :ivar probe_allowance: limits the bytes of those probes; None sets no limit.
+    :ivar repair: whether urgent batches may be repeated on lossy links.
+    :ivar credit_max: maximum number of frames of fast repair that a link sends without a response.
     :ivar lossy: peers whose link loses datagrams.
     :ivar voters: peers for which, on a lossy link, small log batches are also acknowledged and
         resent, so recovery takes a few round trips instead of a heartbeat period.
@@ -77,12 +97,14 @@ class Links:
         self._frame_bytes_max = frame_bytes_max
         self._applied = applied
         self._dropped = dropped
-        header_bytes = wire_bytes(name_bytes, name_bytes + 1, 0, framer.signature_bytes)
-        room = PACKET_BYTES - header_bytes - PIECE_OVERHEAD_BYTES
+        self._header_bytes = wire_bytes(name_bytes, name_bytes + 1, 0, framer.signature_bytes)
+        room = PACKET_BYTES - self._header_bytes - PIECE_OVERHEAD_BYTES
         self._piece_bytes = max(PIECE_BYTES_MIN, room)
         self.batch_bytes = self._piece_bytes + PIECE_OVERHEAD_BYTES
         self.probes = True
         self.probe_allowance: TokenBucket | None = None
+        self.repair = RepairGate()
+        self.credit_max = CREDIT_FRAMES
         self.lossy: set[str] = set()
         self.voters: Collection[str] = ()
         self._links: dict[str, _Link] = {}
@@ -101,10 +123,12 @@ class Links:
 
     def due_ns(self, held: Collection[TrafficClass]) -> int | None:
         """Return when `take` is next due, or None if no timer is pending."""
-        if not self._active:
+        if not self._active and not self._acks_due:
             return None
-        lanes = self._active.items()
-        return min((lane.due_ns for (_, kind), lane in lanes if kind not in held), default=None)
+        times = [lane.due_ns for (_, kind), lane in self._active.items() if kind not in held]
+        if _ELECTION not in held:
+            times += filter(None, (self._links[robot].ack_at_ns for robot in self._acks_due))
+        return min(times, default=None)
 
     def forget(self, robot: str) -> None:
         """Discard the state of a link: the peer has rebooted, or is gone."""
@@ -120,20 +144,34 @@ class Links:
     # -- sending --------------------------------------------------------------------------------
 
     def send(
-        self, traffic_class: TrafficClass, batch: bytes, receivers: Sequence[str], now_ns: int
+        self,
+        traffic_class: TrafficClass,
+        batch: bytes,
+        receivers: Sequence[str],
+        now_ns: int,
+        urgent: bool = False,
     ) -> list[Frame]:
         """Return the frames of a batch to send immediately; `take` returns its pieces."""
         frames = []
         large, whole = len(batch) > self.batch_bytes, b''
         ordered = bool(self._active) and traffic_class in _ORDERED
+        expires_ns = None if large or traffic_class in _ORDERED else now_ns + EXPIRY_NS
         for robot in receivers:
-            urgent = robot in self.lossy and traffic_class is _LOG and robot in self.voters
-            if large or urgent or (ordered and self.busy(robot, traffic_class)):
+            acknowledged = robot in self.lossy and self._needs_ack(robot, traffic_class, urgent)
+            if large or acknowledged or (ordered and self.busy(robot, traffic_class)):
                 whole = whole or self._framer.whole(traffic_class, batch)
-                self._enqueue(robot, traffic_class, whole)
+                self._enqueue(robot, traffic_class, whole, expires_ns)
             else:
                 frames.append(self._frame(robot, traffic_class, batch, now_ns))
         return frames
+
+    def _needs_ack(self, robot: str, traffic_class: TrafficClass, urgent: bool) -> bool:
+        """Return whether a small batch on a lossy link goes through the lane."""
+        urgent = urgent and self._links[robot].credit > 0
+        if traffic_class is _LOG:
+            return urgent or robot in self.voters
+        lane = self._active.get((robot, traffic_class))
+        return urgent and (lane is None or lane.expiring)
 
     def take(self, now_ns: int, held: Collection[TrafficClass], acks: bool) -> list[Frame]:
         """
@@ -145,18 +183,45 @@ class Links:
         frames: list[Frame] = []
         for (robot, traffic_class), lane in tuple(self._active.items()):
             if lane and now_ns >= lane.due_ns and traffic_class not in held:
-                for piece in lane.take(now_ns, robot in self.lossy, self.probe_allowance):
-                    batch = self._codec.encode_batch((piece,))
+                for batch in self._due_batches(robot, traffic_class, lane, now_ns):
                     frames.append(self._frame(robot, traffic_class, batch, now_ns))
             if not lane:
                 del self._active[robot, traffic_class]
-        while acks and self._acks_due:
-            robot, lanes = self._acks_due.popitem()
-            batch = self._codec.encode_batch([lane.ack() for lane in lanes])
-            frames.append(self._frame(robot, _ELECTION, batch, now_ns))
+        for robot in reversed(tuple(self._acks_due)) if acks and self._acks_due else ():
+            if now_ns >= self._links[robot].ack_at_ns:
+                batch = self._codec.encode_batch([lane.ack() for lane in self._acks_due.pop(robot)])
+                frames.append(self._frame(robot, _ELECTION, batch, now_ns))
         return frames
 
-    def _enqueue(self, robot: str, traffic_class: TrafficClass, whole: bytes) -> None:
+    def _due_batches(
+        self, robot: str, traffic_class: TrafficClass, lane: OutgoingLane, now_ns: int
+    ) -> list[bytes]:
+        """Return the batches with a lane's due pieces. Repeated ones share a packet."""
+        link, repeat_ns = self._links[robot], 0
+        if self._repairs(robot, traffic_class, now_ns):
+            if traffic_class is _AGREEMENT and lane.defer(AGREEMENT_SPACING_NS, now_ns):
+                return []
+            repeat_ns = link.repeat_ns + _ack_delay_ns(traffic_class)
+        batches: list[bytes] = []
+        for piece in lane.take(now_ns, robot in self.lossy, self.probe_allowance, repeat_ns):
+            data = self._codec.encode(piece)
+            if repeat_ns and batches and self._fits(batches[-1], len(data)):
+                batches[-1] = _extended(batches[-1], data)
+            else:
+                batches.append(self._codec.join([data]))
+        if repeat_ns:
+            link.credit -= len(batches)
+            self.repair.sent(sum(self._header_bytes + len(each) for each in batches), now_ns)
+        return batches
+
+    def _repairs(self, robot: str, traffic_class: int, now_ns: int) -> bool:
+        if robot not in self.lossy or traffic_class == _BULK:
+            return False
+        return self._links[robot].credit > 0 and self.repair.allowed(now_ns)
+
+    def _enqueue(
+        self, robot: str, traffic_class: TrafficClass, whole: bytes, expires_ns: int | None
+    ) -> None:
         lanes = self._link(robot).outgoing
         if traffic_class not in lanes:
             room = batch_bytes_max(traffic_class, self._frame_bytes_max) - PIECE_OVERHEAD_BYTES
@@ -166,7 +231,7 @@ class Links:
             )
         self._number += 1
         self._active[robot, traffic_class] = lanes[traffic_class]
-        if not lanes[traffic_class].put(whole):
+        if not lanes[traffic_class].put(whole, expires_ns):
             self._dropped['NOT_SENT_FULL'] += 1
 
     def _frame(self, robot: str, traffic_class: TrafficClass, batch: bytes, now_ns: int) -> Frame:
@@ -203,22 +268,42 @@ class Links:
         wholes: list[bytes] = []
         for message in messages:
             if type(message) is LinkReport:
-                link.meter.receive(message, self._applied(), now_ns)
-                (self.lossy.add if link.meter.lossy else self.lossy.discard)(robot)
+                self._measured(link, link.meter.receive(message, self._applied(), now_ns), now_ns)
+                limit = CLEAN if self._repairs(robot, _LOG, now_ns) else LOSSY
+                (self.lossy.add if link.meter.loss >= limit else self.lossy.discard)(robot)
             elif type(message) is PieceAck:
                 if message.traffic_class in link.outgoing:
-                    link.outgoing[message.traffic_class].acknowledged(message, now_ns)
+                    lane = link.outgoing[message.traffic_class]
+                    self._measured(link, lane.acknowledged(message, now_ns), now_ns)
             elif type(message) is BatchPiece:
                 if traffic_class not in link.incoming:
                     size = batch_bytes_max(traffic_class, self._frame_bytes_max)
                     size += self._framer.signature_bytes
                     link.incoming[traffic_class] = IncomingLane(TrafficClass(traffic_class), size)
                 wholes += link.incoming[traffic_class].receive(message)
+                delayed = self._repairs(robot, traffic_class, now_ns)
+                at_ns = now_ns + _ack_delay_ns(traffic_class) if delayed else 0
+                link.ack_at_ns = min(at_ns, link.ack_at_ns) if robot in self._acks_due else at_ns
                 self._acks_due.setdefault(robot, {})[link.incoming[traffic_class]] = None
+        if self.repair.overloaded(now_ns):
+            # This also ends the log's acknowledgements and the extra heartbeats of learners.
+            self.lossy.clear()
         if self.probes and robot in self.lossy and link.meter.round_trip_ns is not None:
             for lane in link.outgoing.values():
                 lane.heard(now_ns, link.meter.round_trip_ns)
         return wholes
+
+    def _measured(self, link: _Link, round_trip_ns: int | None, now_ns: int) -> None:
+        if round_trip_ns is not None:
+            self.repair.measured(round_trip_ns, now_ns)
+            if round_trip_ns < CONGESTED_NS:
+                link.credit = min(link.credit + CREDIT_FRAMES, self.credit_max)
+            link.round_trips_ns.append(round_trip_ns)
+            link.repeat_ns = min(link.round_trips_ns) * 5 // 4
+
+
+def _ack_delay_ns(traffic_class: int) -> int:
+    return AGREEMENT_SPACING_NS if traffic_class == _AGREEMENT else ACK_DELAY_NS
 
 
 def _extended(batch: bytes, message: bytes) -> bytes:

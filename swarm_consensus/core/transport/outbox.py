@@ -47,8 +47,8 @@ SHRINK_MAX = 8
 DIRECT = -1
 # Pseudo format for a message that has a direct frame to itself, and is never split into pieces.
 SINGLE = -2
-# Builds frames from (class, batch, the header's `to`, receivers if the batch is direct).
-Route = Callable[[TrafficClass, bytes, str, tuple[str, ...]], list[Frame]]
+# Builds frames from (class, batch, the header's `to`, receivers if the batch is direct, urgent).
+Route = Callable[[TrafficClass, bytes, str, tuple[str, ...], bool], list[Frame]]
 
 
 class EnqueueResult(Enum):
@@ -99,6 +99,7 @@ class _Waiting:
     to: tuple[str, ...]
     data: bytes
     format: int
+    urgent: bool
 
 
 @dataclass(slots=True)
@@ -162,7 +163,7 @@ class Outbox(Generic[MessageT]):
         self.classes = {traffic_class: ClassCounters() for traffic_class in TrafficClass}
         self.budget = budget
         self.framer = framer = Framer(robot, swarm, incarnation, nonce, signer, counters)
-        self.route: Route = lambda kind, batch, to, _: [framer.frame(kind, to, batch)]
+        self.route: Route = lambda kind, batch, to, *_: [framer.frame(kind, to, batch)]
         self._codec = codec
         self._compressor = compressor
         # Smaller batches are not compressed.
@@ -198,6 +199,7 @@ class Outbox(Generic[MessageT]):
         traffic_class: TrafficClass = TrafficClass.LOG,
         key: object = None,
         format_: int = 1,
+        urgent: bool = False,
     ) -> EnqueueResult:
         """
         Queue a message.
@@ -207,6 +209,7 @@ class Outbox(Generic[MessageT]):
             replaces it (for example, a newer belief about a subject).
         :param format_: the format that introduced the message kind, DIRECT or SINGLE. Formats
             after the first use separate frames, which robots that do not support them ignore.
+        :param urgent: whether the loss of its batch is worth a fast repair.
         :returns: whether the message was queued, or why not.
         :raises EncodeError: the message exceeds the bounds that every robot checks.
         """
@@ -232,7 +235,7 @@ class Outbox(Generic[MessageT]):
         self._waiting_bytes[traffic_class] = waiting_bytes
         if self._ready:
             self._ready.pop(traffic_class, None)
-        queue[slot] = _Waiting(tuple(to), data, format_)
+        queue[slot] = _Waiting(tuple(to), data, format_, urgent)
         if older is None:
             self._waiting += 1
             count.waiting += 1
@@ -424,8 +427,9 @@ class Outbox(Generic[MessageT]):
     def _send(self, traffic_class: TrafficClass, pack: _Pack, now_ns: int) -> list[Frame]:
         """Remove a pack from its queue, and return its frames."""
         queue = self._queues[traffic_class]
+        urgent = False
         for slot in pack.slots:
-            del queue[slot]
+            urgent |= queue.pop(slot).urgent
         sent = len(pack.parts)
         self._waiting -= sent
         self._waiting_bytes[traffic_class] -= pack.size
@@ -438,4 +442,4 @@ class Outbox(Generic[MessageT]):
         count.waiting -= sent
         count.frames += 1
         count.bytes += len(batch)
-        return self.route(traffic_class, batch, pack.to, pack.receivers)
+        return self.route(traffic_class, batch, pack.to, pack.receivers, urgent)

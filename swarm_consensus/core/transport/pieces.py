@@ -9,6 +9,10 @@ batches: the protocols tolerate the loss of any message.
 The backoff is meant for a peer that is silent or slow. On a lossy link whose peer is still heard,
 the lane sends extra probes between its timeouts, at a constant interval.
 
+Small batches that somebody waits for are *repeated*: after about a round trip, and with every new
+batch, the lane sends all that are not acknowledged, as far as one packet holds them (like the
+probe timeout of QUIC, RFC 9002).
+
 A datagram carries a *run* of consecutive pieces. Runs grow while nothing is lost, and reset to one
 piece at the first loss.
 """
@@ -41,6 +45,8 @@ BACKOFF_TIMEOUTS, TIMEOUTS_MAX = 3, 10
 PROBE_NS, PROBE_ROUND_TRIPS = 20_000_000, 8
 # Extra probes end when the peer has been silent for this long.
 SILENCE_NS = 1_000_000_000
+# The interval of repeats grows by an eighth of the waiting time, up to this value.
+REPEAT_BACKOFF_NS_MAX = 25_000_000
 # How long runs stay short after a loss; doubled whenever a longer run is lost.
 HOLD_NS_MIN, HOLD_NS_MAX = 1_000_000_000, 64_000_000_000
 
@@ -92,11 +98,13 @@ class _Transfer:
     One batch at the sender. Masks have a bit for each piece.
 
     :ivar flights: (mask, stamp) of the datagrams that are neither acknowledged nor lost.
+    :ivar expires_ns: when the batch is discarded; None if it does not expire.
     """
 
     data: bytes
     unacked: int
     unsent: int
+    expires_ns: int | None
     flights: list[tuple[int, int]] = field(default_factory=list)
 
 
@@ -137,19 +145,25 @@ class OutgoingLane:
         self._probed_ns = self._heard_until_ns = self._link_round_trip_ns = 0
         # Set until the next acknowledgement: the peer may be heard without hearing this robot.
         self._gave_up = False
+        self._sent_ns = self._waits_since_ns = 0
         self.due_ns = 0
 
     def __len__(self) -> int:
         return len(self._transfers)
 
-    def put(self, data: bytes) -> bool:
+    @property
+    def expiring(self) -> bool:
+        """Return whether all batches expire, so that none can hold up a later one for long."""
+        return all(each.expires_ns is not None for each in self._transfers)
+
+    def put(self, data: bytes, expires_ns: int | None = None) -> bool:
         """Queue a batch, unless an equal one is queued; returns False if the lane is full."""
         if any(each.data == data for each in self._transfers):
             return True
         if self._transfers and self._queue_bytes + len(data) > self._queue_bytes_max:
             return False
         pieces = (1 << -(-len(data) // self._piece_bytes)) - 1
-        self._transfers.append(_Transfer(data, pieces, pieces))
+        self._transfers.append(_Transfer(data, pieces, pieces, expires_ns))
         self._queue_bytes += len(data)
         self.due_ns = 0
         return True
@@ -168,18 +182,22 @@ class OutgoingLane:
         self.due_ns = min(self.due_ns, self._probe_at_ns())
 
     def take(
-        self, now_ns: int, lossy: bool, allowance: TokenBucket | None = None
+        self, now_ns: int, lossy: bool, allowance: TokenBucket | None = None, repeat_ns: int = 0
     ) -> list[BatchPiece]:
         """
         Return the datagrams to send now.
 
         :param lossy: whether the link is known to lose datagrams, which limits runs to one piece.
         :param allowance: limits the bytes of extra probes; None sets no limit.
+        :param repeat_ns: time until small batches are first repeated; 0 sends no repeats.
         """
         if lossy:
             self._run = 1
+        self._expire(now_ns)
         transfers = list(islice(self._transfers, BATCHES_MAX))
         waiting = any(each.flights for each in transfers)
+        if not waiting:
+            self._waits_since_ns = now_ns
         timed_out = waiting and now_ns >= self._timeout_at_ns
         if timed_out:
             self._timeouts += 1
@@ -200,16 +218,65 @@ class OutgoingLane:
                 if allowance is not None:
                     allowance.owe(wire_bytes(0, 0, PIECE_OVERHEAD_BYTES + len(pieces[0].data), 0))
         self.due_ns = self._probe_at_ns()
+        if repeat_ns and not self._gave_up:
+            self._repeat(transfers, pieces, repeat_ns, now_ns)
         return pieces
 
-    def acknowledged(self, ack: PieceAck, now_ns: int) -> None:
-        """Process an acknowledgement; ignores one that is outdated or for another boot."""
+    def defer(self, spacing_ns: int, now_ns: int) -> bool:
+        """Postpone `take` if unacknowledged batches were just sent; return whether it was."""
+        if len(self._transfers) < 2 or now_ns >= self._sent_ns + spacing_ns:
+            return False
+        self.due_ns = self._sent_ns + spacing_ns
+        return True
+
+    def _expire(self, now_ns: int) -> None:
+        transfers = self._transfers
+        while transfers:
+            expires_ns = transfers[0].expires_ns
+            if transfers[0].unacked and (expires_ns is None or now_ns < expires_ns):
+                return
+            self._first += 1
+            self._queue_bytes -= len(transfers.popleft().data)
+
+    def _repeat(
+        self, transfers: list[_Transfer], pieces: list[BatchPiece], repeat_ns: int, now_ns: int
+    ) -> None:
+        """Add the repeats that are due to `pieces`, and set their timer."""
+        if not transfers or len(transfers[0].data) > self._piece_bytes:
+            return
+        if pieces or now_ns >= self._repeat_at_ns(repeat_ns):
+            self._sent_ns = self._probed_ns = now_ns
+            sent = {each.number for each in pieces}
+            room = self._piece_bytes - sum(len(each.data) + PIECE_OVERHEAD_BYTES for each in pieces)
+            for place, transfer in enumerate(transfers):
+                if transfer.unacked and self._first + place not in sent:
+                    if len(transfer.data) > room:
+                        break
+                    room -= len(transfer.data) + PIECE_OVERHEAD_BYTES
+                    transfer.flights.clear()
+                    pieces.append(self._datagram(place, 0, 1, now_ns))
+        self.due_ns = min(self.due_ns, self._repeat_at_ns(repeat_ns))
+
+    def _repeat_at_ns(self, repeat_ns: int) -> int:
+        backoff_ns = max(0, self._sent_ns - self._waits_since_ns) // 8
+        return self._sent_ns + repeat_ns + min(backoff_ns, REPEAT_BACKOFF_NS_MAX)
+
+    def acknowledged(self, ack: PieceAck, now_ns: int) -> int | None:
+        """
+        Process an acknowledgement; ignores one that is outdated or for another boot.
+
+        :returns: the round-trip time that it measures, if any.
+        """
         transfers = self._transfers
         complete = ack.number - self._first
         sample_ns = now_ns - ack.stamp_us * 1000
-        if not 0 <= complete <= len(transfers) or sample_ns < 0:
-            return
-        if ack.stamp_us > self._arrived_us:
+        if complete > len(transfers) or sample_ns < 0:
+            return None
+        if complete < 0:
+            # On a full channel, all batches expire before their acknowledgement arrives.
+            return sample_ns if ack.stamp_us > self._arrived_us else None
+        fresh = ack.stamp_us > self._arrived_us
+        if fresh:
             self._arrived_us = ack.stamp_us
             self._round_trip_ns += (sample_ns - self._round_trip_ns) // 4
         for transfer, mask in zip(islice(transfers, complete, None), ack.masks, strict=False):
@@ -227,7 +294,9 @@ class OutgoingLane:
         self._mark_lost(self._arrived_us - self._round_trip_ns // 2000, now_ns)
         self._timeouts = self.due_ns = 0
         self._gave_up = False
+        self._waits_since_ns = now_ns
         self._start_timer(now_ns)
+        return sample_ns if fresh else None
 
     def _start_timer(self, now_ns: int) -> None:
         timeout_ns = TIMEOUT_NS_MIN + 2 * self._round_trip_ns

@@ -177,6 +177,21 @@ class Relay:
         else:
             self._greet(sender, message)
 
+    def resync(self, robot: str, ticks: int) -> None:
+        """Resend the items of the last ticks, during which a robot, possibly this one, was away."""
+        me = self._config.robot
+        for topic, found in self._topics.items():
+            for origin, known in found.known.items():
+                if known.item is None or known.came < self._now - ticks:
+                    continue
+                if robot == me == origin:
+                    self._out.append(FusionSend(Items((self._aged(known),)), f'item {topic}'))
+                elif robot not in (me, origin) and robot in self.neighbours.places:
+                    # In a small swarm the robot asks every origin, in a large one its neighbours.
+                    if origin == me if self.for_voters is None else self._compared(topic):
+                        known.due = self._now
+                        self._needs(topic, origin, known, (robot,))
+
     def pass_time(self, ticks: int) -> None:
         """Advance time by `ticks`."""
         self._now += ticks

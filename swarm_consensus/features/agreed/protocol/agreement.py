@@ -260,6 +260,11 @@ class Agreement:
         """Start catching up after this robot or a peer was unreachable."""
         self._catch_up.look_around(self._now)
 
+    def resend(self) -> None:
+        """Retransmit the instances in progress now, because a robot has missed their messages."""
+        for (name, epoch), instance in self._under_way.items():
+            self._say_again(name, epoch, instance)
+
     def mute(self, robot: str) -> None:
         """
         Ignore a robot from now on; it counts as crashed, and the swarm size is unchanged.

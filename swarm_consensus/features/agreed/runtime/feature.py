@@ -200,6 +200,11 @@ class AgreedFeature(AgreedLevel):
         if self.used:
             self.agreement.returned()
 
+    def resend(self) -> None:
+        """Retransmit the agreements in progress."""
+        if self.used and not self.held:
+            self.agreement.resend()
+
     @property
     def due_ns(self) -> int | None:
         """Return when the pending batch must be sent; None if it is empty or blocked."""

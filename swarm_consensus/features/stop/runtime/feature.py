@@ -355,7 +355,8 @@ class StopFeature(Feature):
             )
         holds_known = self._state.format >= KINDS[HoldNews].format
         for part, to in parts:
-            self._sender.offer(self.fleet.with_holds(part) if holds_known else part, to)
+            message = self.fleet.with_holds(part) if holds_known else part
+            self._sender.offer(message, to, urgent=True)
 
     def _keep(self, outputs: list[Output]) -> None:
         try:

@@ -16,7 +16,7 @@ from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 def run(seed, loss, size=100, bits_per_second=0, delay_ms=1, **changes):
     """Return how many of 20 writes succeed within 1 s, and the bytes that were sent."""
-    swarm = Swarm(3, seed, **changes)
+    swarm = Swarm(3, seed, loss_repair=False, **changes)
     leader, network = swarm.elect(), swarm.world.network
     swarm.run(2)
     network.bits_per_second = bits_per_second

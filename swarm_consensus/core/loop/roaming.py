@@ -1,0 +1,105 @@
+"""
+Catching up after a short gap in the radio, such as a change of access point (docs/traffic.md).
+
+The leader's heartbeats and their responses are regular, so a robot that hears nobody for longer
+than their period is cut off. It then probes on every tick. On the first frame that arrives, it
+sends its recent evidence again and asks its peers for what it missed.
+"""
+
+from __future__ import annotations
+
+from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
+from swarm_consensus.core.membership.messages import RESYNC_FORMAT, Resync
+from swarm_consensus.core.runtime.agreed_level import AgreedLevel
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
+from swarm_consensus.core.runtime_types.config import MILLISECOND
+from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.transport.guard import Receipt
+
+# Longest gap, in election timeouts. After a longer one, the protocols' own timers apply.
+GAP_TIMEOUTS = 2
+
+
+class Roaming(Feature):
+    """Detects this robot's gaps, and answers the peers that had one."""
+
+    messages = (Resync,)
+
+    def __init__(self, core: Core, evidence: EvidenceExchange, agreed: AgreedLevel | None) -> None:
+        self._core, self._config = core, core.config
+        self._evidence = evidence
+        self._agreed = agreed
+        self._heartbeat_ns = core.config.heartbeat_ticks * core.config.tick_ns
+        self._gap_ns_max = GAP_TIMEOUTS * core.config.election_ticks * core.config.tick_ns
+        self._heard_ns = core.now_ns - self._gap_ns_max
+        # The last known leader, since a robot that campaigns forgets it.
+        self._leader = ''
+        # By peer, when it may be answered again.
+        self._answer_from_ns: dict[str, int] = {}
+
+    def heard(self, now_ns: int) -> bool:
+        """Record an accepted frame, and return whether it ends a gap."""
+        silence_ns, self._heard_ns = now_ns - self._heard_ns, now_ns
+        if silence_ns <= self._heartbeat_ns or not self._is_gap(silence_ns, now_ns):
+            return False
+        core, robot = self._core, self._config.robot
+        peers = {*core.sender.overlay.ring, self._leader} - {robot}
+        # A full channel can silence all learners at once, and their repeats would add to it.
+        urgent = not core.sender.overlay.large
+        core.sender.offer(Resync(silence_ns // MILLISECOND), tuple(sorted(peers)), urgent=urgent)
+        core.raft.resync(robot)
+        self._resend(robot, silence_ns)
+        if self._agreed is not None:
+            self._agreed.look_around()
+        return True
+
+    def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
+        """During a gap, send a probe whose response shows its end."""
+        self._leader = self._core.raft.leader or self._leader
+        if self._is_gap(now_ns - self._heard_ns, now_ns):
+            if self._leader == self._config.robot:
+                self._core.raft.resync(self._leader)
+            else:
+                self._core.sender.offer(Resync(0), (self._leader,))
+
+    def idle_ticks(self, now_ns: int) -> int:
+        """Return the number of ticks until the silence is a gap."""
+        if now_ns - self._heard_ns >= self._gap_ns_max or not self._active(now_ns):
+            return NEVER
+        return ticks_until(self._heard_ns + self._gap_ns_min(), now_ns, self._config.tick_ns)
+
+    def receive(
+        self, receipt: Receipt[object], message: Resync, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Send a peer what it may have missed; its evidence at most once per heartbeat."""
+        peer = receipt.sender
+        if not self._active(now_ns):
+            return
+        self._core.raft.resync(peer)
+        self._answer_from_ns = {r: at for r, at in self._answer_from_ns.items() if at > now_ns}
+        if message.gap_ms and peer not in self._answer_from_ns:
+            self._answer_from_ns[peer] = now_ns + self._heartbeat_ns
+            self._resend(peer, min(message.gap_ms * MILLISECOND, self._gap_ns_max))
+
+    def _resend(self, robot: str, gap_ns: int) -> None:
+        self._evidence.resync(robot, gap_ns)
+        if self._agreed is not None:
+            self._agreed.resend()
+
+    def _gap_ns_min(self) -> int:
+        # Learners get every second heartbeat.
+        beats = 1 if self._config.robot in self._core.raft.membership.voters else 2
+        return beats * self._heartbeat_ns + self._config.tick_ns // 2
+
+    def _is_gap(self, silence_ns: int, now_ns: int) -> bool:
+        if not self._gap_ns_min() <= silence_ns < self._gap_ns_max:
+            return False
+        # The only voter gets no regular responses.
+        alone = self._core.raft.membership.voters == (self._config.robot,)
+        return not alone and self._active(now_ns)
+
+    def _active(self, now_ns: int) -> bool:
+        core = self._core
+        ready = self._leader and core.state.format >= RESYNC_FORMAT and not core.log_held()
+        return bool(ready) and core.sender.links.repair.allowed(now_ns)

@@ -1,0 +1,91 @@
+"""
+Decides whether a robot may spend bytes on the fast repair of losses (docs/traffic.md).
+
+Loss alone does not show whether a channel is noisy or full. A full channel also has a standing
+queue, so that most round trips are long, whereas Wi-Fi without load has only some long ones.
+A fast channel with a short queue hides that, so the rate of repaired traffic is limited too.
+"""
+
+from __future__ import annotations
+
+from collections import deque
+
+from swarm_consensus.core.transport.budget import TokenBucket
+
+# At this round-trip time, repair is no faster than the protocols' own timers.
+CONGESTED_NS = 40_000_000
+# A round trip that exceeds twice the shortest one by this much shows an overload.
+QUEUE_NS = 60_000_000
+# A sample is the shortest round trip of an interval, so that a single pause is no congestion.
+INTERVAL_NS = 20_000_000
+# Congestion begins when this many of the last samples are slow, and lasts until at most one is.
+SAMPLES, SLOW_SAMPLES = 8, 6
+# How long repair stays off; doubled whenever the congestion returns within HOLD_NS_MAX.
+HOLD_NS_MIN, HOLD_NS_MAX = 2_000_000_000, 32_000_000_000
+# Limit for the repaired traffic of one robot, with a burst of one second.
+BYTES_PER_SECOND = 250_000
+
+
+class RepairGate:
+    """
+    Switches fast repair off for all links of a robot while its channel is congested.
+
+    :ivar enabled: whether the settings allow fast repair.
+    """
+
+    def __init__(self) -> None:
+        self.enabled = False
+        self._overloaded_until_ns = 0
+        self._shortest_ns = HOLD_NS_MAX
+        self._slow: deque[bool] = deque(maxlen=SAMPLES)
+        self._full = False
+        self._interval = -1
+        self._hold_ns = HOLD_NS_MIN
+        self._off_since_ns = self._off_until_ns = -HOLD_NS_MAX
+        self._bucket = TokenBucket(BYTES_PER_SECOND, BYTES_PER_SECOND, 0)
+
+    def allowed(self, now_ns: int) -> bool:
+        """Return whether fast repair is on."""
+        return self.enabled and not self._off(now_ns)
+
+    def overloaded(self, now_ns: int) -> bool:
+        """Return whether a long queue has built up, unlike on a path that is always slow."""
+        return now_ns < self._overloaded_until_ns
+
+    def suspended_ns(self, now_ns: int) -> int:
+        """Return for how long congestion has kept fast repair off; 0 if it does not."""
+        return now_ns - self._off_since_ns if self.enabled and self._off(now_ns) else 0
+
+    def _off(self, now_ns: int) -> bool:
+        return self._full or now_ns < self._off_until_ns
+
+    def sent(self, size: int, now_ns: int) -> None:
+        """Record bytes that were sent with fast repair."""
+        if self._bucket.level(now_ns) < size:
+            self.congested(now_ns)
+        self._bucket.owe(size)
+
+    def measured(self, round_trip_ns: int, now_ns: int) -> None:
+        """Record a round-trip time of any link."""
+        if now_ns // INTERVAL_NS == self._interval:
+            self._slow[-1] &= round_trip_ns >= CONGESTED_NS
+            return
+        self._interval = now_ns // INTERVAL_NS
+        self._slow.append(round_trip_ns >= CONGESTED_NS)
+        slow = sum(self._slow)
+        if self._full or slow >= SLOW_SAMPLES:
+            self.congested(now_ns)
+            self._full = slow > 1
+        self._shortest_ns = min(self._shortest_ns, round_trip_ns)
+        queued = self.overloaded(now_ns) or round_trip_ns > 2 * self._shortest_ns + QUEUE_NS
+        drained = round_trip_ns < self._shortest_ns + CONGESTED_NS // 2
+        overloaded = self.enabled and self._full and queued and not drained
+        self._overloaded_until_ns = now_ns + HOLD_NS_MIN if overloaded else 0
+
+    def congested(self, now_ns: int) -> None:
+        """Switch fast repair off, or keep it off."""
+        if not self._off(now_ns):
+            again = now_ns < self._off_until_ns + HOLD_NS_MAX
+            self._hold_ns = min(2 * self._hold_ns, HOLD_NS_MAX) if again else HOLD_NS_MIN
+            self._off_since_ns = now_ns
+        self._off_until_ns = now_ns + self._hold_ns

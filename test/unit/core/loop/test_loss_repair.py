@@ -1,0 +1,153 @@
+"""Fast repair of lost frames, its limits on a full channel, and robots that roam."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from random import Random
+
+import pytest
+from swarm_testing.virtual_swarm import Swarm, policy
+
+from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.runtime_types.config import MILLISECOND
+from swarm_consensus.core.runtime_types.events import StatusReport
+from swarm_consensus.core.subjects.messages import DecisionMade
+from swarm_consensus.features.keyvalue.protocol.operations import Put
+
+LEVELS = (Level.FUSED, Level.AGREED, Level.COMMITTED)
+
+
+def started(level=Level.COMMITTED, robots=5, seed=1, loss=0.0, **changes):
+    swarm = Swarm(robots, seed, policies=[policy(robots, level=level)], **changes)
+    swarm.elect()
+    swarm.run(1)
+    set_radio(swarm, loss=loss)
+    swarm.run(4 if loss else 0)
+    return swarm
+
+
+def set_radio(swarm, **faults):
+    swarm.world.network.faults = replace(swarm.world.network.faults, **faults)
+
+
+def decide(swarm, seconds=0.3):
+    """Give all robots a belief; return the ms until all have decided, or the whole time."""
+    began_ns, known = swarm.world.now_ns, len(swarm.told)
+    subject = f'animal/{began_ns}'
+    for robot in swarm.robots:
+        swarm.believe(robot, 0.98, 0.01, 0.01, subject=subject)
+    swarm.run(seconds)
+    times = dict.fromkeys(swarm.robots, swarm.world.now_ns)
+    for at_ns, robot, output in reversed(swarm.told[known:]):
+        if isinstance(output, DecisionMade) and output.decision.subject == subject:
+            if output.decision.status is Status.DECIDED:
+                times[robot] = at_ns
+    return (max(times.values()) - began_ns) / MILLISECOND
+
+
+def bytes_of_decisions(swarm, count=10, seconds=0.3):
+    before = swarm.world.network.bytes
+    for _ in range(count):
+        decide(swarm, seconds)
+    return swarm.world.network.bytes - before
+
+
+def findings(swarm):
+    return {each.code for robot in swarm.robots for each in swarm.status(robot).status.findings}
+
+
+@pytest.mark.parametrize('level', LEVELS)
+def test_repair_at_least_halves_the_time_to_a_decision_at_30_percent_loss(level):
+    swarms = [started(level, loss=0.3, loss_repair=repair) for repair in (False, True)]
+    slow, fast = ([decide(swarm) for _ in range(6)] for swarm in swarms)
+    assert max(fast) < 80 and 2 * sum(fast) < sum(slow)
+
+
+def test_lossless_links_carry_no_more_bytes_before_and_after_a_lossy_period():
+    plain = bytes_of_decisions(started(robots=3, loss_repair=False))
+    swarm = started(robots=3)
+    assert bytes_of_decisions(swarm) < 1.03 * plain
+    set_radio(swarm, loss=0.3)
+    swarm.run(4)
+    assert bytes_of_decisions(swarm) > 1.2 * plain
+    set_radio(swarm, loss=0.0)
+    swarm.run(75)
+    assert bytes_of_decisions(swarm) < 1.03 * plain
+
+
+@pytest.mark.parametrize('queue_packets', [10, 1000])
+def test_a_full_channel_is_offered_no_more_packets_than_without_repair(queue_packets):
+    offered = []
+    for repair in (False, True):
+        swarm = started(Level.FUSED, 3, loss=0.1, loss_repair=repair)
+        network = swarm.world.network
+        # About four fifths of what the swarm sends without repair.
+        network.bits_per_second, network.queue_packets = 280_000, queue_packets
+        bytes_of_decisions(swarm, 40, 0.1)
+        before = network.packets + network.overflows
+        bytes_of_decisions(swarm, 40, 0.1)
+        offered.append(network.packets + network.overflows - before)
+    assert offered[1] < 1.1 * offered[0]
+
+
+def test_congestion_is_reported_and_repair_resumes_after_it_each_time():
+    swarm = started(robots=3, loss=0.2)
+    for _ in range(2):
+        set_radio(swarm, delay_min_ns=30 * MILLISECOND, delay_max_ns=40 * MILLISECOND)
+        swarm.run(26)
+        assert 'radio-congested' in findings(swarm)
+        set_radio(swarm, delay_min_ns=0, delay_max_ns=MILLISECOND)
+        swarm.run(8)
+        assert 'radio-congested' not in findings(swarm)
+        assert max(decide(swarm) for _ in range(8)) < 45
+
+
+def test_a_learners_proposal_is_repaired_in_a_large_swarm():
+    swarm = started(robots=12, loss=0.2, voters_max=3)
+    learner = next(r for r in swarm.robots if r not in swarm.status(r).status.voters)
+    for number in range(15):
+        key = swarm.change(learner, Put(f'key{number}', b''))
+        swarm.run(0.05)
+        assert swarm.changed(key).status is Status.DECIDED
+        swarm.run(0.1)
+
+
+@pytest.mark.parametrize('level', LEVELS)
+@pytest.mark.parametrize('leads', [False, True])
+def test_a_roaming_robot_catches_up_within_100_ms_without_an_election(level, leads):
+    random = Random(f'{level.name}{leads}')
+    swarm = started(level)
+    leader, known = swarm.leader, len(swarm.told)
+    robot = next(each for each in swarm.robots if (each == leader) == leads)
+    for gap_ms in (500, 100, random.randint(100, 500), 500):
+        swarm.run(random.uniform(0, 0.1))
+        now_ns = swarm.world.now_ns
+        swarm.world.network.roam(robot, now_ns, now_ns + gap_ms * MILLISECOND)
+        swarm.run(0.02)
+        assert 0 <= decide(swarm, 0.8) + 20 - gap_ms < 100
+    reports = [each.status for _, _, each in swarm.told[known:] if isinstance(each, StatusReport)]
+    assert {each.leader for each in reports} == {leader}
+    assert len({each.term for each in reports}) == 1
+
+
+def test_a_leader_keeps_its_term_through_500_ms_at_every_phase_of_its_heartbeat():
+    swarm = started(robots=3)
+    leader, world = swarm.leader, swarm.world
+    term = swarm.status(leader).status.term
+    swarm.run(0.0005)
+    for _ in range(100):
+        world.network.roam(leader, world.now_ns, world.now_ns + 500 * MILLISECOND)
+        swarm.run(0.701)
+    assert {swarm.status(robot).status.term for robot in swarm.robots} == {term}
+
+
+@pytest.mark.parametrize('level', [Level.FUSED, Level.COMMITTED])
+def test_a_roaming_learner_catches_up_within_100_ms(level):
+    swarm = started(level, robots=12, voters_max=3)
+    # The learners announce their format every 5 s.
+    swarm.run(6)
+    learner = next(r for r in swarm.robots if r not in swarm.status(r).status.voters)
+    for gap_ms in (230, 410):
+        now_ns = swarm.world.now_ns
+        swarm.world.network.roam(learner, now_ns, now_ns + gap_ms * MILLISECOND)
+        assert 0 <= decide(swarm, 0.8) - gap_ms < 100

@@ -1,0 +1,62 @@
+"""The congestion signals of fast repair, and the repeats of a lane."""
+
+from __future__ import annotations
+
+from swarm_consensus.core.runtime_types.config import MILLISECOND as MS
+from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.transport.frame import TrafficClass
+from swarm_consensus.core.transport.pieces import IncomingLane, OutgoingLane
+from swarm_consensus.core.transport.repair import RepairGate
+
+
+def enabled():
+    gate = RepairGate()
+    gate.enabled = True
+    return gate
+
+
+def test_a_long_tail_is_no_congestion_but_a_standing_queue_is():
+    gate = enabled()
+    for step in range(100):
+        gate.measured(250 * MS if step % 2 else 5 * MS, step * 100 * MS)
+        assert gate.allowed(step * 100 * MS)
+    for step in range(100, 108):
+        gate.measured(50 * MS, step * 100 * MS)
+    assert not gate.allowed(20 * SECOND)
+    for step in range(200, 208):
+        gate.measured(5 * MS, step * 100 * MS)
+    assert not gate.allowed(21 * SECOND) and gate.allowed(23 * SECOND)
+
+
+def test_repeated_excess_traffic_suspends_repair_for_longer_each_time():
+    gate, on = enabled(), []
+    for second in range(105):
+        if gate.allowed(second * SECOND):
+            on.append(second)
+            gate.sent(300_000, second * SECOND)
+    assert on == [0, 2, 6, 14, 30, 62, 94]
+    gate.congested(200 * SECOND)
+    assert gate.allowed(202 * SECOND)
+
+
+def test_a_lane_repeats_on_its_timer_and_with_a_new_batch_until_the_acknowledgement():
+    lane, peer = OutgoingLane(0, 900, 1, 10_000), IncomingLane(TrafficClass.LOG, 1000)
+    lane.put(b'first')
+    assert len(lane.take(0, True, None, 3 * MS)) == 1
+    assert lane.due_ns == 3 * MS and not lane.take(2 * MS, True, None, 3 * MS)
+    assert len(lane.take(3 * MS, True, None, 3 * MS)) == 1
+    lane.put(b'second')
+    pieces = lane.take(4 * MS, True, None, 3 * MS)
+    assert [batch for each in pieces for batch in peer.receive(each)] == [b'first', b'second']
+    assert lane.acknowledged(peer.ack(), 6 * MS) == 2 * MS
+    assert not lane
+
+
+def test_an_expired_batch_is_not_sent_and_does_not_block_the_next():
+    lane, peer = OutgoingLane(0, 900, 1, 10_000), IncomingLane(TrafficClass.BELIEF, 1000)
+    lane.put(b'stale', 10 * MS)
+    lane.take(0, True, None, 3 * MS)
+    lane.put(b'fresh', 20 * MS)
+    (piece,) = lane.take(10 * MS, True, None, 3 * MS)
+    assert peer.receive(piece) == [b'fresh']
+    assert not lane.take(20 * MS, True, None, 3 * MS) and not lane
