@@ -12,7 +12,7 @@ from swarm_testing.log_checks import check_logs
 from swarm_testing.patience import WAIT_S
 from swarm_testing.proposal_load import ProposalLoad
 from swarm_testing.released import FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, sources_of
-from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.robot_processes import LABELS, RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.cli.main import main
@@ -161,3 +161,31 @@ def test_third_release_clients_robots_and_data_work_with_this_release(
     swarm.kill(['robot_2'])
     swarm.start('robot_2')
     run_client(2, old)
+
+
+def test_a_third_release_robot_acknowledges_repairs_at_all_levels_and_is_replayed(
+    processes, repository, tmp_path
+):
+    old = sources_of(THIRD_RELEASE, repository, tmp_path / 'old')
+    levels = {'animal': 'committed', 'pet': 'fused', 'prey': 'agreed'}
+    parameters = {'subjects': list(levels)}
+    for name, level in levels.items():
+        policy = {'labels': LABELS, 'level': level, 'evidence_age_max': 600.0, 'deadline': 30.0}
+        parameters |= {f'subject.{name}.{key}': value for key, value in policy.items()}
+    swarm = RobotProcesses(processes, 2, parameters)
+    support = {'PYTHONPATH': f'{repository}:{repository / "test" / "support"}'}
+    new = swarm.start('robot_1', environment=support, module='swarm_testing.lossy_node')
+    swarm.start('robot_2', {'record': str(tmp_path / 'records')}, old)
+    with SwarmProbe(swarm.names) as probe:
+        probe.wait_until_ready()
+        deadline, number = time.monotonic() + WAIT_S, 0
+        while not all(f'acknowledged: {x}' in new.output for x in ('LOG', 'AGREEMENT', 'BELIEF')):
+            assert time.monotonic() < deadline, new.output
+            number += 1
+            for subject in (f'{name}/{number}' for name in levels):
+                for robot in swarm.names:
+                    probe.keep_believing(robot, 'cat', repeats=2, subject=subject)
+                probe.wait_for_decision(subject)
+    assert swarm['robot_2'].interrupt() == 0
+    (recording,) = (tmp_path / 'records').rglob('robot_2*.mcap')
+    assert main(['replay', str(recording)]) == 0

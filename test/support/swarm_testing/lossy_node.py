@@ -1,0 +1,29 @@
+"""A consensus_node that loses a fifth of its frames, and prints each acknowledged class."""
+
+from __future__ import annotations
+
+from random import Random
+import runpy
+
+from swarm_consensus.core.transport import links, repair
+from swarm_consensus.core.transport.pieces import OutgoingLane
+from swarm_consensus.core.transport.radio import Radio
+
+
+def main() -> None:
+    """Run the node."""
+    random, release, acknowledged = Random(1), Radio.release, OutgoingLane.acknowledged
+
+    def announce(lane, ack, now_ns):
+        print(f'acknowledged: {ack.traffic_class.name}', flush=True)
+        return acknowledged(lane, ack, now_ns)
+
+    Radio.release = lambda *given: [each for each in release(*given) if random.random() >= 0.2]
+    OutgoingLane.acknowledged = announce
+    # Busy cores must not count as a full channel.
+    links.CONGESTED_NS = repair.CONGESTED_NS = 10**10
+    runpy.run_module('swarm_consensus.nodes.consensus_node', run_name='__main__')
+
+
+if __name__ == '__main__':
+    main()
