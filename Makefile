@@ -126,6 +126,7 @@ soak:  ## the long tests, and many seeds of the simulations and random tests (SE
 	@status=0; \
 	$(MAKE) --no-print-directory test TESTS=long || status=1; \
 	$(BIN)/swarm simulate --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
+	$(BIN)/swarm simulate --wifi --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
 	$(BIN)/swarm simulate --agreed --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
 	SEED_BASE=$(SEED_BASE) SEED_TIMES=$$((($(SEEDS) + 1999) / 2000)) \
 		$(BIN)/pytest -n auto --dist loadscope -m seeds test/unit test/simulation \

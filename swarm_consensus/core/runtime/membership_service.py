@@ -65,6 +65,7 @@ def swim_config(
         robot=config.robot,
         incarnation=incarnation,
         named=config.robots,
+        repeat_refutations=config.loss_repair,
         admitted=admitted,
         ticks_per_second=ticks(SECOND),
         # Even with long ticks, a round must fit both timeouts.

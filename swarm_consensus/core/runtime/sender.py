@@ -12,7 +12,13 @@ from swarm_consensus.core.membership.overlay import SMALL_SWARM, Overlay
 from swarm_consensus.core.membership.peer_tracker import PeerTracker, Presence
 from swarm_consensus.core.membership.ring import ring_neighbours
 from swarm_consensus.core.raft.effects import Send
-from swarm_consensus.core.raft.messages import AppendEntries, Heartbeat
+from swarm_consensus.core.raft.messages import (
+    AppendEntries,
+    Heartbeat,
+    TimeoutNow,
+    VoteReply,
+    VoteRequest,
+)
 from swarm_consensus.core.runtime.formats import Formats
 from swarm_consensus.core.runtime.ports import Transport
 from swarm_consensus.core.runtime.wire import KINDS, MESSAGES, coalescing_key
@@ -39,11 +45,12 @@ if TYPE_CHECKING:
 DELAY_MAX_MS = 500
 # Share of a byte budget that the extra probes of all lanes may use.
 PROBES_PERCENT = 5
-# Among more robots, evidence and votes are not acknowledged: that traffic grows quadratically.
+# Among more robots, evidence and agreements are not acknowledged: they grow quadratically.
 REPAIR_ROBOTS_MAX = 10
 # Frames of fast repair without a response: divided among the robots, and at least for each link.
 CREDIT_SWARM, CREDIT_MIN = 80, 4
 _ELECTION, _LOG, _AGREEMENT = TrafficClass.ELECTION, TrafficClass.LOG, TrafficClass.AGREEMENT
+_VOTES = (VoteRequest, VoteReply, TimeoutNow)
 
 
 def open_outbox(
@@ -174,7 +181,7 @@ class Sender:
             only the rules in wire.py.
         :param in_class: traffic class, if it differs from the default for the message type.
         :param urgent: whether a decision or stop waits for it, so that its loss is repaired fast.
-            The log and the agreement are always urgent.
+            Elections, the log and the agreement are always urgent.
         """
         # Name probes must be broadcast, and an unlisted robot may not support direct frames.
         direct = self._peers.direct and to not in ((), self._own) and type(message) is not NotNamed
@@ -189,7 +196,8 @@ class Sender:
             in_class = rules.traffic_class
         format_ = rules.format
         if format_ == 1 or rules.any_time or self._formats.allows(format_):
-            urgent = urgent or in_class is _AGREEMENT or (direct and in_class is _LOG)
+            of_raft = direct and (in_class is _LOG or type(message) in _VOTES)
+            urgent = urgent or of_raft or in_class is _AGREEMENT
             format_ = DIRECT if direct else format_
             outcome = self._enqueue(message, to, in_class, slot, format_, urgent)
         else:
@@ -283,7 +291,7 @@ class Sender:
         self, of_class: TrafficClass, batch: bytes, to: str, receivers: Sequence[str], urgent: bool
     ) -> list[Frame]:
         links, frames = self.links, []
-        urgent = urgent and bool(links.lossy) and self._repairs(of_class, receivers)
+        urgent = urgent and self._repairs(of_class, receivers)
         if not receivers:
             if to[:1] == DIRECT_MARK:
                 # The frame is for a station, which knows nothing of generations.
@@ -300,7 +308,10 @@ class Sender:
         return frames + links.send(of_class, batch, receivers, self.now_ns, urgent)
 
     def _repairs(self, of_class: TrafficClass, receivers: Sequence[str]) -> bool:
-        """Return whether the channel has room for the fast repair of an urgent batch."""
+        """Return whether an urgent batch needs fast repair, and the channel has room for it."""
+        lossy = self.links.lossy
+        if not lossy or lossy.isdisjoint(receivers or self._peers.alive(self.now_ns)):
+            return False
         copies = len(receivers) if receivers and of_class <= _LOG else self._listeners()
         return 0 < copies < REPAIR_ROBOTS_MAX and self.links.repair.allowed(self.now_ns)
 

@@ -268,13 +268,13 @@ class Links:
         wholes: list[bytes] = []
         for message in messages:
             if type(message) is LinkReport:
-                self._measured(link, link.meter.receive(message, self._applied(), now_ns), now_ns)
+                self._measured(robot, link.meter.receive(message, self._applied(), now_ns), now_ns)
                 limit = CLEAN if self._repairs(robot, _LOG, now_ns) else LOSSY
                 (self.lossy.add if link.meter.loss >= limit else self.lossy.discard)(robot)
             elif type(message) is PieceAck:
                 if message.traffic_class in link.outgoing:
                     lane = link.outgoing[message.traffic_class]
-                    self._measured(link, lane.acknowledged(message, now_ns), now_ns)
+                    self._measured(robot, lane.acknowledged(message, now_ns), now_ns)
             elif type(message) is BatchPiece:
                 if traffic_class not in link.incoming:
                     size = batch_bytes_max(traffic_class, self._frame_bytes_max)
@@ -293,9 +293,10 @@ class Links:
                 lane.heard(now_ns, link.meter.round_trip_ns)
         return wholes
 
-    def _measured(self, link: _Link, round_trip_ns: int | None, now_ns: int) -> None:
+    def _measured(self, robot: str, round_trip_ns: int | None, now_ns: int) -> None:
         if round_trip_ns is not None:
-            self.repair.measured(round_trip_ns, now_ns)
+            link = self._links[robot]
+            self.repair.measured(robot, round_trip_ns, now_ns)
             if round_trip_ns < CONGESTED_NS:
                 link.credit = min(link.credit + CREDIT_FRAMES, self.credit_max)
             link.round_trips_ns.append(round_trip_ns)

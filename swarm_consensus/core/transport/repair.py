@@ -19,7 +19,9 @@ QUEUE_NS = 60_000_000
 # A sample is the shortest round trip of an interval, so that a single pause is no congestion.
 INTERVAL_NS = 20_000_000
 # Congestion begins when this many of the last samples are slow, and lasts until at most one is.
-SAMPLES, SLOW_SAMPLES = 8, 6
+SAMPLES, SLOW_SAMPLES = 8, 5
+# How long a short round trip counts; about two link reports.
+FAST_NS = 1_000_000_000
 # How long repair stays off; doubled whenever the congestion returns within HOLD_NS_MAX.
 HOLD_NS_MIN, HOLD_NS_MAX = 2_000_000_000, 32_000_000_000
 # Limit for the repaired traffic of one robot, with a burst of one second.
@@ -40,6 +42,9 @@ class RepairGate:
         self._slow: deque[bool] = deque(maxlen=SAMPLES)
         self._full = False
         self._interval = -1
+        # The peer of the last round trip, and until when it and the previous peer count as fast.
+        self._peer = ''
+        self._fast_until_ns = self._other_fast_until_ns = 0
         self._hold_ns = HOLD_NS_MIN
         self._off_since_ns = self._off_until_ns = -HOLD_NS_MAX
         self._bucket = TokenBucket(BYTES_PER_SECOND, BYTES_PER_SECOND, 0)
@@ -65,8 +70,17 @@ class RepairGate:
             self.congested(now_ns)
         self._bucket.owe(size)
 
-    def measured(self, round_trip_ns: int, now_ns: int) -> None:
-        """Record a round-trip time of any link."""
+    def measured(self, peer: str, round_trip_ns: int, now_ns: int) -> None:
+        """Record a round-trip time to a peer."""
+        if peer != self._peer:
+            self._peer, self._other_fast_until_ns = peer, self._fast_until_ns
+        fast = round_trip_ns < CONGESTED_NS
+        self._fast_until_ns = now_ns + FAST_NS if fast else 0
+        # One slow or lying peer is no congestion while another responds quickly.
+        if fast or now_ns >= self._other_fast_until_ns:
+            self._sample(round_trip_ns, now_ns)
+
+    def _sample(self, round_trip_ns: int, now_ns: int) -> None:
         if now_ns // INTERVAL_NS == self._interval:
             self._slow[-1] &= round_trip_ns >= CONGESTED_NS
             return

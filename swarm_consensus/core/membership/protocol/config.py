@@ -62,6 +62,7 @@ class SwimConfig:
     :param keep_ticks: how long a robot that is dead or has left is remembered.
     :param awareness_max: maximum factor by which an unhealthy robot extends its timeouts; 1
         disables this Lifeguard feature.
+    :param repeat_refutations: whether a request to probe a robot is answered with its refutation.
     :param buddy: whether a suspect is told of the suspicion immediately when it is probed or heard.
     :param members_max: maximum number of robots tracked; further ones are refused.
     :raises SwimConfigError: the settings are inconsistent; the message says what to change.
@@ -86,6 +87,7 @@ class SwimConfig:
     reconnect_ticks: int = 500
     keep_ticks: int = 30_000
     awareness_max: int = 8
+    repeat_refutations: bool = False
     buddy: bool = True
     members_max: int = 1_024
 

@@ -289,6 +289,7 @@ class Swim:
             self._probes.acked(sender, message)
         elif isinstance(message, PingRequest):
             self._probes.asked(sender, message)
+            self._repeat_refutations(sender, message.robots)
         elif isinstance(message, Nack):
             self._probes.nacked(sender, message)
         elif isinstance(message, MemberGossip):
@@ -330,6 +331,14 @@ class Swim:
         if member is not None and member.state in (MemberState.SUSPECT, MemberState.DEAD):
             if self._config.buddy or member.state is MemberState.DEAD:
                 self._warn(member)
+
+    def _repeat_refutations(self, peer: str, robots: Iterable[str]) -> None:
+        """Tell a peer that cannot hear these robots; a small swarm may have no other relay."""
+        if not self._config.repeat_refutations or self._audience or self.throttled:
+            return
+        claims = (self._table.claim(member) for member in map(self._table.get, robots) if member)
+        if refuted := tuple(x for x in claims if x.state is MemberState.ALIVE and x.refutations):
+            self._sends.append(SwimSend((peer,), MemberGossip(refuted)))
 
     def _recheck(self, peer: str) -> None:
         """Ask a peer about the robots that this one accused while it was partitioned."""

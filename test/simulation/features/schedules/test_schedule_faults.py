@@ -46,4 +46,7 @@ def test_each_occurrence_begins_exactly_once(seed):
     assert swarm.tasks() == ids(*range(first, first + row.started))
     # A second attempt would have been refused, since the task exists.
     assert (row.failed, row.missed, row.skipped) == (0, 0, 0)
+    if len({swarm.state(each).index for each in ROBOTS}) > 1:
+        # The leader's periodic entry of committed time is on its way.
+        swarm.run(0.1)
     assert len({encode_state(swarm.state(each)) for each in ROBOTS}) == 1

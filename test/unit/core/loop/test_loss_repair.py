@@ -76,7 +76,7 @@ def test_lossless_links_carry_no_more_bytes_before_and_after_a_lossy_period():
 
 
 @pytest.mark.parametrize('queue_packets', [10, 1000])
-def test_a_full_channel_is_offered_no_more_packets_than_without_repair(queue_packets):
+def test_a_full_channel_is_offered_about_as_many_packets_as_without_repair(queue_packets):
     offered = []
     for repair in (False, True):
         swarm = started(Level.FUSED, 3, loss=0.1, loss_repair=repair)
@@ -97,9 +97,20 @@ def test_congestion_is_reported_and_repair_resumes_after_it_each_time():
         swarm.run(26)
         assert 'radio-congested' in findings(swarm)
         set_radio(swarm, delay_min_ns=0, delay_max_ns=MILLISECOND)
-        swarm.run(8)
+        swarm.run(12)
         assert 'radio-congested' not in findings(swarm)
         assert max(decide(swarm) for _ in range(8)) < 45
+
+
+def test_a_crash_is_still_detected_on_an_overloaded_channel():
+    swarm = started()
+    set_radio(swarm, delay_min_ns=80 * MILLISECOND, delay_max_ns=100 * MILLISECOND)
+    swarm.run(23)
+    assert 'radio-congested' in findings(swarm)
+    victim = next(each for each in swarm.robots if each != swarm.leader)
+    swarm.world.crash(victim)
+    swarm.run(10)
+    assert set(swarm.status(swarm.leader).status.alive) == set(swarm.robots) - {victim}
 
 
 def test_a_learners_proposal_is_repaired_in_a_large_swarm():

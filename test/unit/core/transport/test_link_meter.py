@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from swarm_consensus.core.transport.link_meter import REPORT_PERIOD_NS, LinkMeter
+from swarm_consensus.core.transport.link_meter import LOSSY, REPORT_PERIOD_NS, LinkMeter
 
 MS = 1_000_000
 
@@ -26,13 +26,13 @@ def test_both_ends_measure_loss_per_direction_and_round_trip_time():
     assert (a.loss_out, a.loss_in) == pytest.approx((0.3, 0.0))
     assert (b.loss_in, b.loss_out) == pytest.approx((0.3, 0.0))
     assert a.round_trip_ns == b.round_trip_ns == 6 * MS
-    assert a.lossy and b.lossy
+    assert a.loss >= LOSSY and b.loss >= LOSSY
 
 
 def test_first_link_report_measures_only_lag():
     a, b = LinkMeter(), LinkMeter()
     send(a, b, MS, applied=(5, 12))
-    assert (b.loss_in, b.loss_out, b.round_trip_ns, b.lossy) == (None, None, None, False)
+    assert (b.loss_in, b.loss_out, b.round_trip_ns, b.loss) == (None, None, None, 0.0)
     assert b.lag == 7
 
 

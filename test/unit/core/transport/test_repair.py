@@ -18,14 +18,31 @@ def enabled():
 def test_a_long_tail_is_no_congestion_but_a_standing_queue_is():
     gate = enabled()
     for step in range(100):
-        gate.measured(250 * MS if step % 2 else 5 * MS, step * 100 * MS)
+        gate.measured('r2', 250 * MS if step % 2 else 5 * MS, step * 100 * MS)
         assert gate.allowed(step * 100 * MS)
     for step in range(100, 108):
-        gate.measured(50 * MS, step * 100 * MS)
+        gate.measured('r2', 50 * MS, step * 100 * MS)
     assert not gate.allowed(20 * SECOND)
     for step in range(200, 208):
-        gate.measured(5 * MS, step * 100 * MS)
+        gate.measured('r2', 5 * MS, step * 100 * MS)
     assert not gate.allowed(21 * SECOND) and gate.allowed(23 * SECOND)
+
+
+def test_one_slow_peer_is_no_congestion_but_two_overload_the_channel():
+    gate = enabled()
+    for ms in range(0, 6000, 20):
+        if ms % 500 == 0:
+            gate.measured('r2', 2 * MS if ms < 3000 else 300 * MS, ms * MS)
+        gate.measured('r3', 300 * MS, ms * MS)
+        assert gate.allowed(ms * MS) or ms >= 3000
+    assert gate.overloaded(6 * SECOND) and not gate.overloaded(9 * SECOND)
+
+
+def test_a_path_that_is_always_slow_is_not_overloaded():
+    gate = enabled()
+    for ms in range(0, 3000, 100):
+        gate.measured('r2', 300 * MS, ms * MS)
+    assert not gate.allowed(3 * SECOND) and not gate.overloaded(3 * SECOND)
 
 
 def test_repeated_excess_traffic_suspends_repair_for_longer_each_time():
