@@ -186,7 +186,7 @@ class AdversaryRun:
         if script is not None:
             conspiracy = Conspiracy(self._mint, plan.faults, tuple(plan.liars), names, pieces)
             return script(random, plan.robots, plan.honest, self._peek, conspiracy)
-        style = {**STYLES, RADIO: RadioOrder, WIFI: WifiOrder}[plan.style]
+        style: type[Style] = {**STYLES, RADIO: RadioOrder, WIFI: WifiOrder}[plan.style]
         return style(random, plan.robots, plan.honest, self._peek)
 
     def _peek(self, epoch: int, proposer: int, round_: int) -> int | None:

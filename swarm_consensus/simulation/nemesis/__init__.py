@@ -47,7 +47,7 @@ SOURCES: tuple[tuple[type[Trouble], float, float], ...] = (
     (Blackouts, 0.1, 0.2),
     (Crashes, 0.6, 1.0),
 )
-WIFI_SOURCE = (Wifi, 1.0, 0.3)
+WIFI_SOURCE: tuple[type[Trouble], float, float] = (Wifi, 1.0, 0.3)
 
 
 class Nemesis:
