@@ -69,6 +69,8 @@ def test_simulation_detects_each_injected_bug(
     seed, found = catch(CAUGHT_AT[mutation.__name__])
     print(f'seed {seed}: {found}')
     assert seed, f'{mutations.SEEDS_MAX} seeds did not catch it'
+    # The mutation must break an invariant, not just raise an unrelated error.
+    assert 'Invariant' in found.partition(':')[0], found
 
 
 def main() -> int:

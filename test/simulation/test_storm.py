@@ -36,6 +36,11 @@ def test_invariants_hold_under_random_faults(seed: int) -> None:
     weathered(seed)
 
 
+def test_replies_to_retried_proposals_do_not_starve_the_log_under_a_budget() -> None:
+    """In this seed, eight robots write 2 kB each with a budget of 9.6 kB/s."""
+    weathered(862)
+
+
 def test_storms_actually_inject_faults() -> None:
     """The drawn faults really occur, so the invariants do not hold trivially."""
     reports: list[StormReport] = []

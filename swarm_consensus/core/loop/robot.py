@@ -29,6 +29,7 @@ from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.membership.handover import HANDOVER_FORMAT
 from swarm_consensus.core.membership.log_members import LogMembers
+from swarm_consensus.core.membership.messages import RESYNC_FORMAT
 from swarm_consensus.core.membership.past import LossNotices, Past
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.membership.reach import Reach
@@ -197,6 +198,7 @@ class RobotRuntime:
         if kept is not None:
             restored = kept.start_from(restored, config.robot)
         self._raft = Raft(raft_config(config), restored, random)
+        self._raft.host.skips_repeated_replies = release_format >= RESYNC_FORMAT
         self._state = ReplicatedState()
         if restored.snapshot is not None and restored.snapshot.mark.index:
             restore_state(self._state, restored.snapshot.data)

@@ -364,7 +364,15 @@ class ProposalIntake:
         self._state, self._config, self._log = state, state.config, state.log
         self._replicator = replicator
         self._transfer = transfer
+        self._paused = False
+        self._paused_replies: set[tuple[str, ProposalReply]] = set()
         self._remembered: dict[tuple[str, str], tuple[int, int]] = {}
+
+    def set_paused(self, paused: bool) -> None:
+        """Record whether log messages are queued; meanwhile each reply is sent only once."""
+        self._paused = paused
+        if not paused:
+            self._paused_replies.clear()
 
     def on_forward(self, message: ProposalForward) -> None:
         """Append a peer's proposals, and respond with their indexes or the refusal."""
@@ -422,6 +430,12 @@ class ProposalIntake:
     ) -> None:
         state = self._state
         reply = ProposalReply(term, state.robot, tuple(ids), tuple(indexes), int(reason))
+        if self._paused:
+            # Replies to retries would keep the queue full, and so pause the appends forever.
+            if (origin, reply) in self._paused_replies:
+                return
+            if len(self._paused_replies) < self._config.proposals_max:
+                self._paused_replies.add((origin, reply))
         if state.role is _LEADER:
             # If the term is not yet durable, the index could be reassigned after a crash.
             self._replicator.send((origin,), reply)

@@ -293,6 +293,7 @@ class Raft:
         host = self.host
         resumed = host.appends_paused and not appends
         host.appends_paused, host.chunks_paused = appends, pieces
+        self._intake.set_paused(appends and host.skips_repeated_replies)
         if resumed:
             self._proposals.on_resumed()
             self._replicator.on_resumed()

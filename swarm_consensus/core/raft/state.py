@@ -41,6 +41,7 @@ class RaftHost:
         whether the snapshot can continue the same log, or None if its data is invalid.
     :ivar may_succeed: returns whether a voter with higher priority may take over now; if not, it is
         called again at the next heartbeat.
+    :ivar skips_repeated_replies: False only in the replay of an earlier release.
     """
 
     in_transit: Callable[[str, bool], bool] = lambda robot, snapshot: False
@@ -49,6 +50,7 @@ class RaftHost:
     may_succeed: Callable[[str], bool] = lambda robot: True
     appends_paused: bool = False
     chunks_paused: bool = False
+    skips_repeated_replies: bool = True
     direct: bool = False
 
 
