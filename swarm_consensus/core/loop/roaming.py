@@ -48,6 +48,8 @@ class Roaming(Feature):
         # A full channel can silence all learners at once, and their repeats would add to it.
         urgent = not core.sender.overlay.large
         core.sender.offer(Resync(silence_ns // MILLISECOND), tuple(sorted(peers)), urgent=urgent)
+        for peer in sorted(peers.union(core.raft.followers)):
+            core.sender.links.retry(peer)
         core.raft.resync(robot)
         self._resend(robot, silence_ns)
         if self._agreed is not None:
@@ -80,6 +82,7 @@ class Roaming(Feature):
         self._answer_from_ns = {r: at for r, at in self._answer_from_ns.items() if at > now_ns}
         if message.gap_ms and peer not in self._answer_from_ns:
             self._answer_from_ns[peer] = now_ns + self._heartbeat_ns
+            self._core.sender.links.retry(peer)
             self._resend(peer, min(message.gap_ms * MILLISECOND, self._gap_ns_max))
 
     def _resend(self, robot: str, gap_ns: int) -> None:

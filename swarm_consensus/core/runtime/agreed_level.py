@@ -56,7 +56,7 @@ class AgreedLevel(Feature):
         raise NotImplementedError
 
     def resend(self) -> None:
-        """Retransmit the agreements in progress."""
+        """Retransmit the stalled agreements."""
         raise NotImplementedError
 
     def compare(self, peer: str, standing: int) -> None:

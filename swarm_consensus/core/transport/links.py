@@ -130,6 +130,11 @@ class Links:
             times += filter(None, (self._links[robot].ack_at_ns for robot in self._acks_due))
         return min(times, default=None)
 
+    def retry(self, robot: str) -> None:
+        """End the backoff of the lanes to a peer that is reachable again."""
+        for lane in self._link(robot).outgoing.values():
+            lane.retry()
+
     def forget(self, robot: str) -> None:
         """Discard the state of a link: the peer has rebooted, or is gone."""
         self._links.pop(robot, None)

@@ -176,6 +176,10 @@ class OutgoingLane:
         self._timeouts = min(self._timeouts, BACKOFF_TIMEOUTS)
         self._run = 1
 
+    def retry(self) -> None:
+        """End the backoff, and probe at once."""
+        self._timeouts = self._timeout_at_ns = self.due_ns = 0
+
     def heard(self, now_ns: int, round_trip_ns: int) -> None:
         """Record a frame from the peer of a lossy link, which enables extra probes."""
         self._heard_until_ns, self._link_round_trip_ns = now_ns + SILENCE_NS, round_trip_ns

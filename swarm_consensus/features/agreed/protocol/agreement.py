@@ -261,9 +261,10 @@ class Agreement:
         self._catch_up.look_around(self._now)
 
     def resend(self) -> None:
-        """Retransmit the instances in progress now, because a robot has missed their messages."""
+        """Retransmit the stalled instances now, because a robot has missed their messages."""
         for (name, epoch), instance in self._under_way.items():
-            self._say_again(name, epoch, instance)
+            if instance.stalled(self._now):
+                self._say_again(name, epoch, instance)
 
     def mute(self, robot: str) -> None:
         """

@@ -93,6 +93,10 @@ class Instance:
         self._repeated = True
         return True
 
+    def stalled(self, now: int) -> bool:
+        """Return whether this robot has had nothing new to send for at least a whole tick."""
+        return self._wait > self._resend_ticks or now > self._due - self._wait + 1
+
     def may_answer(self, robot: int, now: int) -> bool:
         """
         Return whether the rate limit allows answering a lagging robot.

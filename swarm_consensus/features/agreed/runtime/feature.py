@@ -201,7 +201,7 @@ class AgreedFeature(AgreedLevel):
             self.agreement.returned()
 
     def resend(self) -> None:
-        """Retransmit the agreements in progress."""
+        """Retransmit the stalled agreements."""
         if self.used and not self.held:
             self.agreement.resend()
 

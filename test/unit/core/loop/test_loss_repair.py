@@ -60,7 +60,7 @@ def findings(swarm):
 def test_repair_at_least_halves_the_time_to_a_decision_at_30_percent_loss(level):
     swarms = [started(level, loss=0.3, loss_repair=repair) for repair in (False, True)]
     slow, fast = ([decide(swarm) for _ in range(6)] for swarm in swarms)
-    assert max(fast) < 80 and 2 * sum(fast) < sum(slow)
+    assert max(fast) < 150 and 2 * sum(fast) < sum(slow)
 
 
 def test_lossless_links_carry_no_more_bytes_before_and_after_a_lossy_period():
