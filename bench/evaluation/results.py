@@ -30,6 +30,8 @@ PARTS = {
 }
 # The share of all cores that other programs may use before a part, on a quiet machine.
 BUSY_SHARE = 0.25
+# These parts measure only virtual time, which the machine's load does not change.
+VIRTUAL = ('levels', 'recovery_simulated')
 
 Row = dict[str, Any]
 
@@ -192,6 +194,6 @@ class Results:
         result = self.of(part)
         reasons = {
             'short run of one round': result.get('short'),
-            'busy machine': result.get('busy_share', 0) > BUSY_SHARE,
+            'busy machine': result.get('busy_share', 0) > BUSY_SHARE and part not in VIRTUAL,
         }
         return [reason for reason, applies in reasons.items() if applies]
