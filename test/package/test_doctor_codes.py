@@ -16,11 +16,11 @@ def test_every_doctor_finding_code_has_a_test(repository: Path) -> None:
     codes = set(re.findall(r'`([a-z-]+)`', ' '.join(cells)))
     assert {'robot-absent', 'node-problem', *NOT_OF_THE_DOCTOR} <= codes
     files = (repository / 'test' / 'node' / 'operations').glob('test_doctor*.py')
-    # The findings about work take minutes to show, so they are tested on virtual time.
+    # Findings about work and congestion take long to show, so they are tested on virtual time.
     patterns = (
         *('unit/**/test_work*.py', 'unit/**/test_route_findings.py', '**/test_transports.py'),
         *('unit/**/test_schedule_runtime.py', '**/test_route_driver.py'),
-        'simulation/features/search/test_*.py',
+        *('simulation/features/search/test_*.py', 'unit/**/test_loss_repair.py'),
     )
     work = [file for pattern in patterns for file in (repository / 'test').glob(pattern)]
     tests = ''.join(each.read_text() for each in (*files, *work))
