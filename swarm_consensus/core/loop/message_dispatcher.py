@@ -148,7 +148,7 @@ class MessageDispatcher:
         if not routine:
             self._new_boot(frame.header, receipt, now_ns)
         if not self._members.probing:
-            if self._roaming.heard(now_ns):
+            if self._roaming.heard(frame.header, now_ns):
                 routine = False
             in_use = self._members.name_in_use(frame.header, receipt.messages, now_ns)
             if in_use is not None:

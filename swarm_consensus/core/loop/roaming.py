@@ -15,6 +15,7 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
 from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.transport.frame import FrameHeader, TrafficClass
 from swarm_consensus.core.transport.guard import Receipt
 
 # Longest gap, in election timeouts. After a longer one, the protocols' own timers apply.
@@ -32,17 +33,24 @@ class Roaming(Feature):
         self._agreed = agreed
         self._heartbeat_ns = core.config.heartbeat_ticks * core.config.tick_ns
         self._gap_ns_max = GAP_TIMEOUTS * core.config.election_ticks * core.config.tick_ns
-        self._heard_ns = core.now_ns - self._gap_ns_max
+        self._heard_ns = self._appended_ns = core.now_ns - self._gap_ns_max
         # The last known leader, since a robot that campaigns forgets it.
         self._leader = ''
         # By peer, when it may be answered again.
         self._answer_from_ns: dict[str, int] = {}
 
-    def heard(self, now_ns: int) -> bool:
+    def heard(self, header: FrameHeader, now_ns: int) -> bool:
         """Record an accepted frame, and return whether it ends a gap."""
-        silence_ns, self._heard_ns = now_ns - self._heard_ns, now_ns
-        if silence_ns <= self._heartbeat_ns or not self._is_gap(silence_ns, now_ns):
-            return False
+        silence_ns = now_ns - self._heard_ns
+        ends_gap = silence_ns > self._heartbeat_ns and self._in_gap(now_ns)
+        self._heard_ns = now_ns
+        if header.traffic_class == TrafficClass.LOG:
+            self._appended_ns = now_ns
+        if ends_gap:
+            self._catch_up(silence_ns)
+        return ends_gap
+
+    def _catch_up(self, silence_ns: int) -> None:
         core, robot = self._core, self._config.robot
         peers = {*core.sender.overlay.ring, self._leader} - {robot}
         # A full channel can silence all learners at once, and their repeats would add to it.
@@ -54,12 +62,11 @@ class Roaming(Feature):
         self._resend(robot, silence_ns)
         if self._agreed is not None:
             self._agreed.look_around()
-        return True
 
     def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
         """During a gap, send a probe whose response shows its end."""
         self._leader = self._core.raft.leader or self._leader
-        if self._is_gap(now_ns - self._heard_ns, now_ns):
+        if self._in_gap(now_ns):
             if self._leader == self._config.robot:
                 self._core.raft.resync(self._leader)
             else:
@@ -67,9 +74,9 @@ class Roaming(Feature):
 
     def idle_ticks(self, now_ns: int) -> int:
         """Return the number of ticks until the silence is a gap."""
-        if now_ns - self._heard_ns >= self._gap_ns_max or not self._active(now_ns):
+        if not self._expects_frames(now_ns):
             return NEVER
-        return ticks_until(self._heard_ns + self._gap_ns_min(), now_ns, self._config.tick_ns)
+        return ticks_until(self._overdue_ns(), now_ns, self._config.tick_ns)
 
     def receive(
         self, receipt: Receipt[object], message: Resync, now_ns: int, outputs: list[Output]
@@ -90,13 +97,23 @@ class Roaming(Feature):
         if self._agreed is not None:
             self._agreed.resend()
 
-    def _gap_ns_min(self) -> int:
-        # Learners get every second heartbeat.
-        beats = 1 if self._config.robot in self._core.raft.membership.voters else 2
-        return beats * self._heartbeat_ns + self._config.tick_ns // 2
+    def _overdue_ns(self) -> int:
+        """Return the time from which the silence is a gap."""
+        core, beat_ns = self._core, self._heartbeat_ns
+        due_ns = self._heard_ns + beat_ns
+        if self._config.robot not in core.raft.membership.voters:
+            # An append postpones a learner's heartbeat, and a lossless link gets only every second
+            # one (raft/learners.py).
+            due_ns = max(due_ns, self._appended_ns + 2 * beat_ns)
+            if self._leader not in core.sender.links.lossy:
+                due_ns += beat_ns
+        return due_ns + self._config.tick_ns // 2
 
-    def _is_gap(self, silence_ns: int, now_ns: int) -> bool:
-        if not self._gap_ns_min() <= silence_ns < self._gap_ns_max:
+    def _in_gap(self, now_ns: int) -> bool:
+        return now_ns >= self._overdue_ns() and self._expects_frames(now_ns)
+
+    def _expects_frames(self, now_ns: int) -> bool:
+        if now_ns - self._heard_ns >= self._gap_ns_max:
             return False
         # The only voter gets no regular responses.
         alone = self._core.raft.membership.voters == (self._config.robot,)

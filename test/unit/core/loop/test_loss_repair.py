@@ -9,6 +9,7 @@ import pytest
 from swarm_testing.virtual_swarm import Swarm, policy
 
 from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.loop.roaming import Roaming
 from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.core.runtime_types.events import StatusReport
 from swarm_consensus.core.subjects.messages import DecisionMade
@@ -158,7 +159,18 @@ def test_a_roaming_learner_catches_up_within_100_ms(level):
     # The learners announce their format every 5 s.
     swarm.run(6)
     learner = next(r for r in swarm.robots if r not in swarm.status(r).status.voters)
-    for gap_ms in (230, 410):
+    # The first gaps make the link lossy, after which the learner also notices short ones.
+    for gap_ms in (230, 410, 110, 150, 190, 120):
         now_ns = swarm.world.now_ns
         swarm.world.network.roam(learner, now_ns, now_ns + gap_ms * MILLISECOND)
         assert 0 <= decide(swarm, 0.8) - gap_ms < 100
+
+
+def test_learners_do_not_mistake_the_pause_after_an_append_for_a_gap(monkeypatch):
+    swarm, random, requests = started(robots=12, voters_max=3), Random(1), []
+    swarm.run(6)
+    monkeypatch.setattr(Roaming, '_catch_up', lambda _, silence_ns: requests.append(silence_ns))
+    for number in range(20):
+        swarm.change(swarm.leader, Put(f'key{number}', b''))
+        swarm.run(random.uniform(0.3, 0.7))
+    assert not requests
