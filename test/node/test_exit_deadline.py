@@ -59,3 +59,18 @@ time.sleep(4)
 """
     process = processes.start([sys.executable, '-c', program])
     assert (process.wait(WAIT_S), process.output) == (0, '')
+
+
+@pytest.mark.parametrize('is_node', [False, True])
+def test_the_interpreter_never_shuts_down_during_a_cleanup(processes, is_node):
+    program = f"""
+import atexit, time
+from swarm_consensus.core.ros.exit_deadline import CleanupThread, skip_cleanup
+atexit.register(print, 'finalized')
+CleanupThread(lambda: time.sleep({WAIT_S if is_node else 0.5}) or print('closed')).start()
+if {is_node}:
+    skip_cleanup(3)
+"""
+    process = processes.start([sys.executable, '-c', program])
+    expected = (3, []) if is_node else (0, ['closed', 'finalized'])
+    assert (process.wait(WAIT_S), process.output.split()) == expected

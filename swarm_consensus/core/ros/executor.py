@@ -11,7 +11,7 @@ from __future__ import annotations
 
 import atexit
 from collections.abc import Callable, Iterable, Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from functools import partial
 import gc
 import os
@@ -31,10 +31,11 @@ from swarm_consensus.core.processes.interface_imports import import_type_support
 from swarm_consensus.core.processes.ros_home import NoLogFolderError
 from swarm_consensus.core.processes.shared_memory import SegmentWatch, resume_udp
 from swarm_consensus.core.ros.context import SPIN_PERIOD, init_ros, make_executor
-from swarm_consensus.core.ros.exit_deadline import ExitDeadline
+from swarm_consensus.core.ros.exit_deadline import ExitDeadline, skip_cleanup
 from swarm_consensus.core.ros.host_addresses import loopback_too
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION, ManagedNode, StartError
 from swarm_consensus.core.ros.participant import destroy_last_node
+from swarm_consensus.core.ros.receive_watch import ReceiveWatch, open_descriptors
 from swarm_consensus.core.ros.stall_watch import StallWatch
 from swarm_consensus.core.settings.given_parameters import why_unreadable
 
@@ -184,6 +185,7 @@ def run(build: Callable[[], ManagedNode], arguments: Sequence[str] | None = None
         atexit.register(deadline.start, code)
     if anew and not stop.signalled:
         _begin_anew()
+    skip_cleanup(code)
     return code
 
 
@@ -214,10 +216,12 @@ def _run_node(
         node.when_finalized(stop.event.set)
         if node.autostart and not stop.event.is_set():
             node.start()
+        blocked = partial(executor.create_task, _restart_blocked, node, stop, deadline)
+        receiving = ReceiveWatch(node.context.get_domain_id(), blocked)
         with tamed_garbage_collector():
             spinning = True
             with (
-                closing(StallWatch(partial(executor.create_task, node.stalled))),
+                closing(StallWatch(partial(executor.create_task, node.stalled), receiving.check)),
                 closing(SegmentWatch(partial(executor.create_task, node.restart_or_ask))),
             ):
                 spin(executor, stop.event)
@@ -242,6 +246,16 @@ def _run_node(
     return node.exit_code, node.anew
 
 
+def _restart_blocked(
+    node: ManagedNode, stop: StopOnSignal, deadline: ExitDeadline, reason: str
+) -> None:
+    """Deactivate and restart a node without destroying its DDS entities, which would hang."""
+    if node.can_restart:
+        deadline.start(1)
+        node.when_finished(lambda: os._exit(0) if stop.signalled else _begin_anew())
+    node.restart_or_ask(reason)
+
+
 def _begin_anew() -> NoReturn:
     """
     Restart by re-executing the same program in this process.
@@ -252,4 +266,8 @@ def _begin_anew() -> NoReturn:
     signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT, signal.SIGTERM})
     sys.stdout.flush()
     sys.stderr.flush()
+    # Fast DDS opens its sockets without close-on-exec.
+    for descriptor in set(open_descriptors()) - {0, 1, 2}:
+        with suppress(OSError):  # closed meanwhile
+            os.set_inheritable(descriptor, False)
     os.execv(sys.executable, [sys.executable, *sys.orig_argv[1:]])  # noqa: S606

@@ -8,10 +8,12 @@ without running any Python.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 import ctypes
 import faulthandler
 import os
 import sys
+import threading
 import time
 
 # Teardown takes half a second, or a few seconds on an overloaded machine.
@@ -62,6 +64,25 @@ class ExitDeadline:
             faulthandler.cancel_dump_traceback_later()
             _library().timer_delete(self._timer)
             self._timer = None
+
+
+class CleanupThread(threading.Thread):
+    """
+    Runs slow native cleanup. Python waits for it at exit, but a node does not (`skip_cleanup`).
+
+    A daemon thread would abort the process if it returned from Rust during interpreter shutdown.
+    """
+
+    def __init__(self, cleanup: Callable[[], None]) -> None:
+        super().__init__(target=cleanup, name='cleanup', daemon=False)
+
+
+def skip_cleanup(code: int) -> None:
+    """Exit immediately with this code if a `CleanupThread` is still running."""
+    if any(isinstance(each, CleanupThread) for each in threading.enumerate()):
+        sys.stdout.flush()
+        sys.stderr.flush()
+        os._exit(code)
 
 
 def _library() -> ctypes.CDLL:

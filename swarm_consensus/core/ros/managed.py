@@ -197,9 +197,14 @@ class ManagedNode(LifecycleNode):
             f'this process stalled for {seconds:.0f} s, and DDS may have lost other nodes'
         )
 
+    @property
+    def can_restart(self) -> bool:
+        """Return whether the node would come back in the same state after a restart."""
+        return self.restartable and self.autostart and self._is_active
+
     def restart_or_ask(self, reason: str) -> None:
-        """Restart the process if the node comes back in the same state; else log an error."""
-        if self.restartable and self.autostart and self._is_active:
+        """Restart the process if `can_restart`; else log an error."""
+        if self.can_restart:
             self.start_anew(f'{reason}: this node restarts')
         else:
             self.get_logger().error(

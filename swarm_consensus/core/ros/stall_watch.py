@@ -22,10 +22,12 @@ class StallWatch:
     Polls the clock in its own thread, since a blocked executor does not stall DDS.
 
     :param stalled: called in that thread after each stall, with its length in s.
+    :param check: called in that thread at each poll.
     """
 
-    def __init__(self, stalled: Callable[[float], object]) -> None:
+    def __init__(self, stalled: Callable[[float], object], check: Callable[[], None]) -> None:
         self._stalled = stalled
+        self._check = check
         self._closed = threading.Event()
         self._looked_at = time.monotonic()
         self._thread = threading.Thread(target=self._watch, name='stalls', daemon=True)
@@ -41,3 +43,4 @@ class StallWatch:
             before, self._looked_at = self._looked_at, time.monotonic()
             if self._looked_at - before > STALL_S:
                 self._stalled(self._looked_at - before)
+            self._check()

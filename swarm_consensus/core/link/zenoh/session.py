@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 import threading
 
 import zenoh
@@ -19,6 +20,7 @@ from swarm_consensus.core.link.zenoh import config
 from swarm_consensus.core.link.zenoh.addresses import router_endpoints
 from swarm_consensus.core.link.zenoh.causes import connection_problems
 from swarm_consensus.core.processes.host_names import HostNames
+from swarm_consensus.core.ros.exit_deadline import CleanupThread
 from swarm_consensus.core.ros.host_addresses import interface_addresses
 
 CHECK_PERIOD_S = 0.5
@@ -100,7 +102,7 @@ class SessionKeeper:
                 with self.lock:
                     self.session = None
                 self._connected = False
-                closer = threading.Thread(target=_close, args=(session,), name='zenoh', daemon=True)
+                closer = CleanupThread(partial(_close, session))
                 closer.start()
                 closer.join(CLOSE_S_MAX if self._closing.is_set() else CHECK_PERIOD_S)
 

@@ -1,0 +1,77 @@
+"""Nodes whose DDS has stopped reading its sockets."""
+
+from __future__ import annotations
+
+from functools import partial
+import socket
+import subprocess
+
+import pytest
+from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.swarm_probe import DECIDED, SwarmProbe
+
+from swarm_consensus.core.ros.receive_watch import CHECKS, ReceiveWatch
+
+# A receive thread of Fast DDS that finds the file `block` never returns, as in a deadlock.
+BLOCKER = """
+#include <dlfcn.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <unistd.h>
+extern "C" long recvfrom(int fd, void *data, size_t size, int flags, void *from, void *length) {
+  char name[16];
+  prctl(PR_GET_NAME, name);
+  if (!strncmp(name, "dds.udp", 7) && !unlink("block")) for (;;) pause();
+  return ((decltype(&recvfrom))dlsym(RTLD_NEXT, "recvfrom"))(fd, data, size, flags, from, length);
+}
+"""
+ROBOT = """
+import sys
+from swarm_consensus.core.node.consensus_node import main
+from swarm_consensus.core.ros import stall_watch
+stall_watch.LOOK_S = 0.5
+sys.exit(main())
+"""
+
+
+def test_robot_restarts_and_commits_each_time_a_receive_thread_blocks(
+    processes, tmp_path, monkeypatch
+):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / 'quick.py').write_text(ROBOT)
+    (tmp_path / 'blocker.cpp').write_text(BLOCKER)
+    subprocess.run(['c++', '-shared', '-fPIC', '-o', 'blocker.so', 'blocker.cpp'], check=True)
+    robots = RobotProcesses(processes, 2, {'status_period': 0.2})
+    healthy, victim = robots.names
+    with SwarmProbe(robots.names) as probe:
+        robots.start(healthy)
+        processes.environment['LD_PRELOAD'] = str(tmp_path / 'blocker.so')
+        robots.start(victim, module='quick')
+        probe.wait_until_ready()
+
+        def has_restarted(times):
+            runs = robots[victim].output.split('DDS no longer reads UDP port')
+            return len(runs) > times and 'in contact with a quorum' in runs[-1]
+
+        for times in (1, 2):
+            (tmp_path / 'block').touch()
+            probe.wait_for(partial(has_restarted, times))
+            asked = partial(probe.propose, victim, 'round', str(times))
+            assert probe.insist(asked).decision.status == DECIDED
+    assert robots[victim].interrupt() == 0
+
+
+@pytest.mark.parametrize('case', ['unread', 'backlog', 'idle', 'other domain', 'other protocol'])
+def test_only_a_dds_datagram_that_stays_unread_is_reported(domain_id, case):
+    reasons, address = [], ('127.0.0.1', 7411 + 250 * domain_id)
+    watch = ReceiveWatch(domain_id + (case == 'other domain'), reasons.append)
+    magic = b'ABCD' if case == 'other protocol' else b'RTPS'
+    with socket.socket(type=socket.SOCK_DGRAM) as own:
+        own.bind(address)
+        for number in range(2 * CHECKS):
+            if case != 'idle':
+                own.sendto(magic + bytes([number]), address)
+            watch.check()
+            if case == 'backlog':
+                assert own.recv(8) == magic + bytes([number])
+    assert len(reasons) == (case == 'unread')
