@@ -43,9 +43,13 @@ def _measure(robots: int, seconds: int) -> list[dict[str, Any]]:
     swarm = SimulatedSwarm(robots, seed=1)
     world, began_ns = swarm.world, {}
     sent, cpu_s = world.network.bytes, time.process_time()
-    for _ in range(seconds * PUT_HZ):
+    puts = seconds * PUT_HZ
+    for number in range(puts):
+        # Heartbeats have the same period, and fill the channel for a moment. Sample all phases.
+        offset_s = number / puts / PUT_HZ
+        swarm.run(offset_s)
         began_ns[swarm.put(swarm.leader)] = world.now_ns
-        swarm.run(1 / PUT_HZ)
+        swarm.run(1 / PUT_HZ - offset_s)
     sent, cpu_s = world.network.bytes - sent, time.process_time() - cpu_s
     swarm.run(REQUEST_NS / SECOND)
     if failed := began_ns.keys() - swarm.acknowledged.keys():
