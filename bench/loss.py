@@ -31,7 +31,7 @@ from swarm_consensus.simulation.network import Faults
 LOSS_PERCENT = (0, 10, 30)
 # Each subject has the name of its level.
 LEVELS = {level: level for level in levels.LEVELS}
-# No multiple of the tick, so that beliefs meet the timers in all phases.
+# Not a multiple of the tick, to avoid phase locking with the timers.
 PERIOD_S = 0.137
 DISCOVERY_S = 6
 

@@ -12,7 +12,7 @@ from swarm_consensus.core.transport.link_meter import LOSSY
 
 # Minimum duration of a reported problem, and the age at which a measurement is stale.
 PATIENCE_NS = 5 * SECOND
-CONGESTED_NS = 20 * SECOND
+CONGESTION_REPORT_NS = 20 * SECOND
 
 
 class LinkHealth:
@@ -61,7 +61,7 @@ class LinkHealth:
         links = self._sender.links
         lossy = any(links.meter(robot).loss >= LOSSY for robot in self._since_ns)
         impaired = lossy or links.repair.overloaded(now_ns)
-        if impaired and links.repair.suspended_ns(now_ns) >= CONGESTED_NS:
+        if impaired and links.repair.suspended_ns(now_ns) >= CONGESTION_REPORT_NS:
             yield Finding(
                 'radio-congested',
                 'the radio is too slow or too full for the fast repair of lost packets',

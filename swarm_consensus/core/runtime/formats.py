@@ -39,7 +39,7 @@ _CLOSED = {
     ('message', 13): (81,),
     ('message', 16): (82, *range(91, 96)),
 }
-# Formats that several features introduced together, or that the core added after a feature's.
+# Owners of the formats that no single feature's manifest declares.
 _SHARED = {22: ('schedules', 'tasks', 'routes'), RESYNC_FORMAT: ('core',)}
 
 

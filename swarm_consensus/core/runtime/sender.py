@@ -47,7 +47,7 @@ DELAY_MAX_MS = 500
 PROBES_PERCENT = 5
 # Among more robots, evidence and agreements are not acknowledged: they grow quadratically.
 REPAIR_ROBOTS_MAX = 10
-# Frames of fast repair without a response: divided among the robots, and at least for each link.
+# A link sends CREDIT_SWARM / robots frames of fast repair without a response, at least CREDIT_MIN.
 CREDIT_SWARM, CREDIT_MIN = 80, 4
 _ELECTION, _LOG, _AGREEMENT = TrafficClass.ELECTION, TrafficClass.LOG, TrafficClass.AGREEMENT
 _VOTES = (VoteRequest, VoteReply, TimeoutNow)

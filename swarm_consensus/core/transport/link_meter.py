@@ -13,7 +13,7 @@ REPORT_PERIOD_NS = 450_000_000
 DECAY = 0.95
 # Minimum number of datagrams for a loss measurement.
 SAMPLES_MIN = 5
-# A link is lossy from the first share on. Fast repair lasts until the second, between bursts too.
+# Loss rates at which fast repair starts and ends. The hysteresis keeps it on between bursts.
 LOSSY, CLEAN = 0.02, 0.005
 
 

@@ -60,7 +60,6 @@ class _Link:
     outgoing: dict[TrafficClass, OutgoingLane] = field(default_factory=dict)
     incoming: dict[int, IncomingLane] = field(default_factory=dict)
     round_trips_ns: deque[int] = field(default_factory=lambda: deque(maxlen=ROUND_TRIPS))
-    repeat_ns: int = 0
     credit: int = 0
     ack_at_ns: int = 0
 
@@ -206,7 +205,7 @@ class Links:
         if self._repairs(robot, traffic_class, now_ns):
             if traffic_class is _AGREEMENT and lane.defer(AGREEMENT_SPACING_NS, now_ns):
                 return []
-            repeat_ns = link.repeat_ns + _ack_delay_ns(traffic_class)
+            repeat_ns = min(link.round_trips_ns) * 5 // 4 + _ack_delay_ns(traffic_class)
         batches: list[bytes] = []
         for piece in lane.take(now_ns, robot in self.lossy, self.probe_allowance, repeat_ns):
             data = self._codec.encode(piece)
@@ -215,7 +214,7 @@ class Links:
             else:
                 batches.append(self._codec.join([data]))
         if repeat_ns:
-            link.credit -= len(batches)
+            link.credit = max(0, link.credit - len(batches))
             self.repair.sent(sum(self._header_bytes + len(each) for each in batches), now_ns)
         return batches
 
@@ -305,7 +304,6 @@ class Links:
             if round_trip_ns < CONGESTED_NS:
                 link.credit = min(link.credit + CREDIT_FRAMES, self.credit_max)
             link.round_trips_ns.append(round_trip_ns)
-            link.repeat_ns = min(link.round_trips_ns) * 5 // 4
 
 
 def _ack_delay_ns(traffic_class: int) -> int:

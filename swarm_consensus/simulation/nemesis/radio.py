@@ -32,7 +32,7 @@ class Weather(Trouble):
 
 
 class Wifi(Trouble):
-    """A radio like Wi-Fi from the start, on which robots roam. `Weather` varies its mean loss."""
+    """Enables the Wi-Fi model and injects roaming gaps. `Weather` varies the mean loss."""
 
     def __init__(self, world: World, random: Random) -> None:
         super().__init__(world, random)
