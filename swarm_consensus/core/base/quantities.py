@@ -1,5 +1,5 @@
 """
-Parsing of quantities in swarm.yaml and commands: `7 d`, `2 GB`, `1h30min`, `07:00`.
+Quantities in swarm.yaml and commands: `7 d`, `2 GB`, `1h30min`, `07:00`.
 
 Conversion is exact. Ambiguous input is rejected with its possible meanings. Similar spellings are
 not suggested, because a similar unit usually means a different amount.
@@ -172,3 +172,8 @@ def _time(text: str, now: float, after: float) -> float | None:
         return None
     ago = read_quantity(duration, 's')
     return None if ago is None or ago < 0 else now - float(ago)
+
+
+def floor_percent(share: float) -> int:
+    """Return a share in percent, rounded down so that 100 means all."""
+    return int(share * 100 + 1e-9)

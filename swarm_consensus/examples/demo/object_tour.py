@@ -26,6 +26,7 @@ from swarm_consensus.client import (
     TaskState,
     TaskStatus,
 )
+from swarm_consensus.core.base.quantities import floor_percent
 
 SEARCH, VISIT = 'tour/', 'visit/'
 # A swarm refuses a search while it starts, so the reason is printed only after this many attempts.
@@ -69,7 +70,10 @@ class SearchProgress:
                 print(f'the search has not started: {started.reason}', flush=True)
             return False
         if int(10 * self.share) > int(10 * before):
-            print(f'{self.share:.0%} of the floor seen in {self.search.seconds:.0f} s', flush=True)
+            print(
+                f'{floor_percent(self.share)}% of the floor seen in {self.search.seconds:.0f} s',
+                flush=True,
+            )
         looking = any(each.phase is QuestionPhase.OPEN for each in self.questions)
         return self.search.phase is not SearchPhase.RUNNING and not looking
 
@@ -140,7 +144,10 @@ async def _run(robots: Sequence[str]) -> None:
     async with SwarmClient.connect(robots, timeout=DISCOVERY_S) as swarm:
         while not all([await progress.step(swarm), await tour.step(swarm)]):
             await asyncio.sleep(LOOK_S)
-    print(f'search complete: {len(tour.objects)} objects, {progress.share:.0%} seen', flush=True)
+    print(
+        f'search complete: {len(tour.objects)} objects, {floor_percent(progress.share)}% seen',
+        flush=True,
+    )
     for each in tour.objects:
         print(f'{described(each)}, seen by {", ".join(each.voters)}', flush=True)
 

@@ -23,6 +23,7 @@ from rich.console import Console
 from sensor_msgs.msg import Image
 
 from swarm_consensus.client import AsyncioSwarmClient, MapObject, SwarmClient
+from swarm_consensus.core.base.quantities import floor_percent
 from swarm_consensus.core.ros.context import make_executor
 from swarm_consensus.core.ros.executor import spin
 from swarm_consensus.core.storage.folder import holder_of, robot_folder
@@ -141,7 +142,9 @@ class Referee:
 
     def _on_overview(self, image: Image) -> None:
         if self._began_s:
-            caption = f'{self._now_s:.0f} s    {self._progress.share:.0%} of the floor seen'
+            caption = (
+                f'{self._now_s:.0f} s    {floor_percent(self._progress.share)}% of the floor seen'
+            )
             killed = f'    leader {self._killed} was killed' if self._killed else ''
             self.animation.add(image, self._objects, caption + killed)
 

@@ -8,6 +8,7 @@ import math
 from rich.table import Table
 
 from swarm_consensus.client import Level, MapObject, Status
+from swarm_consensus.core.base.quantities import floor_percent
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.objects.perception.assignment import assign
 from swarm_consensus.simulation.embedded.arena import Thing
@@ -66,7 +67,7 @@ def table(objects: int, runs: Sequence[RunScore]) -> Table:
     for each in runs:
         name = f'swarm of {each.robots}' if each.robots > 1 else 'one robot'
         counts = map(str, (each.found, each.right, each.false))
-        found.add_row(name, f'{each.seconds:.0f} s', f'{each.share:.0%}', *counts)
+        found.add_row(name, f'{each.seconds:.0f} s', f'{floor_percent(each.share)}%', *counts)
     return found
 
 

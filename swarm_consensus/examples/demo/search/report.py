@@ -12,6 +12,7 @@ import numpy as np
 from PIL import Image, ImageDraw, ImageFont
 from rich.table import Table
 
+from swarm_consensus.core.base.quantities import floor_percent
 from swarm_consensus.examples.demo.search.mission import (
     SPLIT_FROM_S,
     SPLIT_TO_S,
@@ -72,7 +73,7 @@ def lines(outcome: SearchOutcome) -> list[str]:
     said = [
         f'{outcome.seconds:.0f} s of search in {outcome.real_s:.0f} s '
         f'({outcome.seconds / max(outcome.real_s, 1e-9):.1f} times real time)',
-        f'{outcome.share:.0%} of the floor seen; looks: {done}',
+        f'{floor_percent(outcome.share)}% of the floor seen; looks: {done}',
         second_looks(outcome.questions, outcome.second_looks),
         f'{outcome.reach:.0%} of the pairs of robots heard each other; the radio had them in '
         f'{outcome.parts_max} part{"s" if outcome.parts_max > 1 else ""} at most',

@@ -8,6 +8,7 @@ import sys
 from typing import Any
 
 from swarm_consensus.core.base.json_text import json_text
+from swarm_consensus.core.base.quantities import floor_percent
 from swarm_consensus.core.cli.arguments import metres, seconds
 from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped, print_json
@@ -46,18 +47,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_robot_arguments(parser, timeout=5.0)
 
 
-def _percent(share: float) -> str:
-    """Round down, so that 100 % means all."""
-    return f'{int(share * 100 + 1e-9)} %'
-
-
 def object_text(seen: SeenObject) -> str:
     """Describe an object with its place and probability."""
-    return f'{seen.label} at {seen.x:.1f}, {seen.y:.1f}, {_percent(seen.probability)} sure'
+    return f'{seen.label} at {seen.x:.1f}, {seen.y:.1f}, {floor_percent(seen.probability)} % sure'
 
 
 def _progress(search: SearchState) -> str:
-    text = f'{_percent(search.share)} of {search.area:.0f} m2 seen, {len(search.found)} found'
+    text = (
+        f'{floor_percent(search.share)} % of {search.area:.0f} m2 seen, {len(search.found)} found'
+    )
     if search.phase is SearchPhase.RUNNING:
         text += f'; looking: {", ".join(search.robots) or "no robot"}'
     return text

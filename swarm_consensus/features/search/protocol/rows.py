@@ -104,7 +104,7 @@ class SeenObject:
             raise ValueError(f'invalid probability {self.probability}')
 
     def is_same(self, other: SeenObject) -> bool:
-        """Return whether both have one id or one place."""
+        """Return whether both have the same id or nearly the same position."""
         dx, dy, dz = self.x - other.x, self.y - other.y, self.z - other.z
         return bool(self.id and self.id == other.id) or dx * dx + dy * dy + dz * dz <= SAME_M**2
 
