@@ -30,7 +30,7 @@ Mutation = Callable[[pytest.MonkeyPatch], None]
 
 
 def no_check_of_the_quorum(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(LogReplicator, 'quorum_heard', lambda replicator: True)
+    monkeypatch.setattr(LogReplicator, 'quorum_heard', lambda *_: True)
 
 
 def a_heard_leader_does_not_matter(monkeypatch: pytest.MonkeyPatch) -> None:
