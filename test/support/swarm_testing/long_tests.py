@@ -7,8 +7,8 @@ from pathlib import Path
 import re
 
 LIST = Path(__file__).resolve().parents[2] / 'long_tests.txt'
-# Each slice takes about 10 minutes on two cores.
-SLICES = 8
+# A slice takes about 5 minutes on two cores, or more if it has a Gazebo scenario.
+SLICES = 24
 
 
 def entries() -> list[str]:
