@@ -47,6 +47,8 @@ DELAY_MAX_MS = 500
 PROBES_PERCENT = 5
 # Among more robots, evidence and agreements are not acknowledged: they grow quadratically.
 REPAIR_ROBOTS_MAX = 10
+# In a large swarm, a learner's appends are repaired only for this long after a proposal or read.
+AWAIT_NS = 100_000_000
 # A link sends CREDIT_SWARM / robots frames of fast repair without a response, at least CREDIT_MIN.
 CREDIT_SWARM, CREDIT_MIN = 80, 4
 _ELECTION, _LOG, _AGREEMENT = TrafficClass.ELECTION, TrafficClass.LOG, TrafficClass.AGREEMENT
@@ -147,6 +149,7 @@ class Sender:
         # halves the message count of a robot that proposes sequentially.
         self.notice: Send | None = None
         # Appends for many learners are sent after the step, so that responses to clients go first.
+        self._awaits_until_ns: dict[str, int] = {}
         self._deferred: list[Send] = []
 
     @property
@@ -181,7 +184,7 @@ class Sender:
             only the rules in wire.py.
         :param in_class: traffic class, if it differs from the default for the message type.
         :param urgent: whether a decision or stop waits for it, so that its loss is repaired fast.
-            Elections, the log and the agreement are always urgent.
+            Elections, the log and the agreement need no such mark.
         """
         # Name probes must be broadcast, and an unlisted robot may not support direct frames.
         direct = self._peers.direct and to not in ((), self._own) and type(message) is not NotNamed
@@ -197,6 +200,8 @@ class Sender:
         format_ = rules.format
         if format_ == 1 or rules.any_time or self._formats.allows(format_):
             of_raft = direct and (in_class is _LOG or type(message) in _VOTES)
+            if of_raft and self.overlay.large:
+                of_raft = self._is_awaited(message, to)
             urgent = urgent or of_raft or in_class is _AGREEMENT
             format_ = DIRECT if direct else format_
             outcome = self._enqueue(message, to, in_class, slot, format_, urgent)
@@ -314,6 +319,16 @@ class Sender:
             return False
         copies = len(receivers) if receivers and of_class <= _LOG else self._listeners()
         return 0 < copies < REPAIR_ROBOTS_MAX and self.links.repair.allowed(self.now_ns)
+
+    def _is_awaited(self, message: object, to: tuple[str, ...]) -> bool:
+        """Return whether a request waits for a Raft message; track the learners that wait."""
+        waiting, voters, now_ns = self._awaits_until_ns, self.links.voters, self.now_ns
+        if isinstance(message, AppendEntries):
+            return any(robot in voters or now_ns < waiting.get(robot, 0) for robot in to)
+        if to[0] not in voters:
+            self._awaits_until_ns = {robot: at for robot, at in waiting.items() if at > now_ns}
+            self._awaits_until_ns[to[0]] = now_ns + AWAIT_NS
+        return True
 
     def _are_all(self, robots: tuple[str, ...]) -> bool:
         """Return whether `robots` covers all peers, or all live ones if guests are allowed."""

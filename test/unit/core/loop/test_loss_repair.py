@@ -13,6 +13,7 @@ from swarm_consensus.core.loop.roaming import Roaming
 from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.core.runtime_types.events import StatusReport
 from swarm_consensus.core.subjects.messages import DecisionMade
+from swarm_consensus.core.transport.links import Links
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 LEVELS = (Level.FUSED, Level.AGREED, Level.COMMITTED)
@@ -112,6 +113,20 @@ def test_a_crash_is_still_detected_on_an_overloaded_channel():
     swarm.world.crash(victim)
     swarm.run(10)
     assert set(swarm.status(swarm.leader).status.alive) == set(swarm.robots) - {victim}
+
+
+def test_entries_for_idle_learners_of_a_large_swarm_are_not_repeated(monkeypatch):
+    swarm, repaired, send = started(robots=12, loss=0.2, voters_max=3), set(), Links.send
+
+    def spy(links, traffic_class, batch, receivers, now_ns, urgent=False):
+        repaired.update(receivers if urgent else ())
+        return send(links, traffic_class, batch, receivers, now_ns, urgent)
+
+    monkeypatch.setattr(Links, 'send', spy)
+    for number in range(10):
+        swarm.change(swarm.leader, Put(f'key{number}', b''))
+        swarm.run(0.1)
+    assert repaired == set(swarm.status(swarm.leader).status.voters)
 
 
 def test_a_learners_proposal_is_repaired_in_a_large_swarm():
