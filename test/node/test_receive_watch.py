@@ -10,7 +10,7 @@ import pytest
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 
-from swarm_consensus.core.ros.receive_watch import CHECKS, ReceiveWatch
+from swarm_consensus.core.processes.receive_watch import CHECKS, ReceiveWatch
 
 # A receive thread of Fast DDS that finds the file `block` never returns, as in a deadlock.
 BLOCKER = """
