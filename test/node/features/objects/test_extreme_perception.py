@@ -74,6 +74,7 @@ class Robot(ManagedNode):
     def configure(self) -> None:
         requests: Any = SimpleNamespace(ask=None, in_turn=lambda *_: None)
         config: Any = SimpleNamespace(robot=self.name, robots=ROBOTS, policies=())
+        config.of = lambda settings: settings()
         self.part: Any = ObjectPart(
             PartContext(
                 self, config, self._values, requests, requests, ReentrantCallbackGroup(),
