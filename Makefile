@@ -132,8 +132,8 @@ soak:  ## the long tests, and many seeds of the simulations and random tests (SE
 		$(BIN)/pytest -n auto --dist loadscope -m seeds test/unit test/simulation \
 			--ignore test/simulation/test_storm.py \
 			--ignore test/simulation/features/agreed/test_adversary.py \
-			test/node/test_warehouse.py test/node/features/tasks/test_tasks_through_kills.py \
-			test/node/features/event_log/test_event_log_faults.py test/node/test_extreme_values.py \
+			test/node/examples/test_warehouse.py test/node/features/tasks/test_tasks_through_kills.py \
+			test/node/features/event_log/test_event_log_faults.py test/node/core/ros/test_extreme_values.py \
 			test/node/features/objects/test_extreme_perception.py || status=1; \
 	exit $$status
 

@@ -61,7 +61,7 @@ def test_marker_message_carries_all_marker_fields(shape: Shape, kind: int) -> No
 
 
 def test_rviz_config_matches_view_node_markers(repository: Path) -> None:
-    """swarm.rviz matches view_node's markers; test/node/test_view.py checks the publisher."""
+    """swarm.rviz matches view_node's markers; test/node/views/test_view.py checks the publisher."""
     rviz = yaml.safe_load((repository / 'config' / 'swarm.rviz').read_text())
     manager = rviz['Visualization Manager']
     default = {parameter.name: parameter.default for parameter in VIEW_PARAMETERS}

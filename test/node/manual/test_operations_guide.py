@@ -25,7 +25,7 @@ from swarm_consensus.core.processes.node_commands import node_commands
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
 
-GUIDE = Path(__file__).resolve().parents[2] / 'docs' / 'operations.md'
+GUIDE = Path(__file__).resolve().parents[3] / 'docs' / 'operations.md'
 ROBOTS = ('robot_1', 'robot_2', 'robot_3')
 LAPTOP = 'the laptop'
 MACHINES = (*ROBOTS, LAPTOP)

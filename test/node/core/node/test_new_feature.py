@@ -19,8 +19,8 @@ from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 
-SUPPORT = Path(__file__).parents[1] / 'support'
-PACKAGE = Path(__file__).parents[2] / 'swarm_consensus'
+SUPPORT = Path(__file__).parents[3] / 'support'
+PACKAGE = Path(__file__).parents[4] / 'swarm_consensus'
 NEW = SUPPORT / 'new_feature'
 SWARM = ('-m', 'swarm_consensus.cli.main')
 FORMAT = NEWEST_FORMAT + 1
