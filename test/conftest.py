@@ -13,7 +13,8 @@ from typing import Any
 
 from hypothesis import HealthCheck, settings
 import pytest
-from swarm_testing import long_tests, skips
+from swarm_testing import skips
+from swarm_testing.costs import Costs
 from swarm_testing.environment import UNWANTED, loopback_variables, process_environment
 from swarm_testing.processes import ProcessGroup, heed_interrupts
 
@@ -30,22 +31,15 @@ settings.load_profile('untimed')
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Declare `--slice`."""
-    parser.addoption('--slice', type=int, help='do not mark this slice of the long tests as long')
+    """Declare the options of this project."""
+    parser.addoption('--costs', type=Path, help='append the time of each test to this file')
 
 
-def pytest_configure() -> None:
-    """Handle interrupts in a background run as in a terminal."""
+def pytest_configure(config: pytest.Config) -> None:
+    """Handle interrupts in a background run as in a terminal, and measure tests on request."""
     heed_interrupts()
-
-
-@pytest.hookimpl(tryfirst=True)
-def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Mark the long tests before `-m` selects tests."""
-    is_long = long_tests.is_long(long_tests.entries(), config.getoption('slice'))
-    for item in items:
-        if is_long(item.nodeid):
-            item.add_marker(pytest.mark.long)
+    if file := config.getoption('costs'):
+        config.pluginmanager.register(Costs(file.absolute()))
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)

@@ -15,7 +15,7 @@ def test_every_doctor_finding_code_has_a_test(repository: Path) -> None:
     cells = re.findall(r'^\| ([^|]+) \|', section, re.MULTILINE)
     codes = set(re.findall(r'`([a-z-]+)`', ' '.join(cells)))
     assert {'robot-absent', 'node-problem', *NOT_OF_THE_DOCTOR} <= codes
-    files = (repository / 'test' / 'node' / 'operations').glob('test_doctor*.py')
+    files = (repository / 'test' / 'node' / 'operations').rglob('test_doctor*.py')
     # Findings about work and congestion take long to show, so they are tested on virtual time.
     patterns = (
         *('unit/**/test_work*.py', 'unit/**/test_route_findings.py', '**/test_transports.py'),
