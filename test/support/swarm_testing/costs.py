@@ -3,7 +3,7 @@ A pytest plugin that measures the wall and CPU time of each test, with its child
 
 `--costs FILE` appends one line of JSON for each test. A shared fixture counts for the first test
 that uses it, and a shared swarm for the test during which it works. A process that outlives its
-parent is not counted. `build_support/test_costs.py` prints the file as tables.
+parent is not counted. `build_support/show_costs.py` prints the file as tables.
 """
 
 from __future__ import annotations
