@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-from dataclasses import replace
 
 from swarm_consensus.cli._support.examining import add_examining_arguments, examine
 from swarm_consensus.core.base.json_text import json_text
@@ -39,13 +38,7 @@ def _print_file_error(error: SwarmFileError) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
-    result = examine(arguments)
-    ignored = sorted({each.code for each in result.findings}.intersection(arguments.ignore))
-    result = replace(
-        result,
-        findings=tuple(each for each in result.findings if each.code not in ignored),
-        unexamined=(*result.unexamined, *(f'{code}: found, but ignored' for code in ignored)),
-    )
+    result = examine(arguments).ignoring(arguments.ignore)
     if arguments.json:
         print_json(json_text(result.to_json()))
     else:

@@ -38,8 +38,10 @@ def examine(arguments: argparse.Namespace) -> Diagnosis:
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
     # Imported late, so that `--help` does not wait for ROS.
     from swarm_consensus.operations.doctor.diagnosis import diagnose
+    from swarm_consensus.operations.doctor.observation import observe
 
     timeout_s = arguments.timeout
     deadline_s = max(arguments.began_s + timeout_s, time.monotonic() + LISTEN_SHARE * timeout_s)
     own_domain = next(iter(arguments.domains[1:]), None)
-    return diagnose(arguments.described, arguments.swarm, deadline_s, arguments.shell, own_domain)
+    observation = observe(arguments.described, arguments.swarm, deadline_s, own_domain)
+    return diagnose(arguments.described, observation, arguments.shell)

@@ -1,5 +1,5 @@
 """
 `swarm doctor`: examines a swarm and this machine, and reports findings (docs/doctor.md).
 
-`diagnosis.py` runs the examinations and combines their results.
+`observation.py` collects plain data, and `diagnosis.py` runs the examinations on it.
 """

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 import os
 
 from swarm_consensus.core.health.finding import Finding
@@ -32,8 +32,38 @@ WRITE_S_MAX = 0.1
 _SYNCHRONIZE = 'synchronize the clocks with chrony or systemd-timesyncd'
 
 
+@dataclass(frozen=True, slots=True)
+class LocalStorage:
+    """
+    The storage of the swarm on this machine.
+
+    :param reports: a report for each robot of the file whose storage directory is here.
+    :param holds_all: whether the directories that the robots report are all here.
+    :param file_is_temporary: whether the swarm.yaml is in a place that does not last.
+    """
+
+    reports: Mapping[str, MachineReport]
+    holds_all: bool
+    file_is_temporary: bool
+
+
+def observe_storage(
+    swarm: Swarm | None, statuses: Mapping[str, Sequence[NodeStatus]]
+) -> LocalStorage:
+    """Look for the storage directories of the robots on this machine."""
+    reported = [x.machine for each in statuses.values() for x in each if x.machine is not None]
+    return LocalStorage(
+        reports=_local_reports(swarm),
+        holds_all=all(os.path.isdir(report.directory) for report in reported),
+        file_is_temporary=swarm is not None and bool(why_temporary(swarm.file)),
+    )
+
+
 def examine_machines(
-    swarm: Swarm | None, view: SwarmView, statuses: Mapping[str, Sequence[NodeStatus]]
+    swarm: Swarm | None,
+    view: SwarmView,
+    statuses: Mapping[str, Sequence[NodeStatus]],
+    storage: LocalStorage,
 ) -> Examination:
     """
     Examine the machines of the robots that are heard, and this one for robots that have run here.
@@ -42,7 +72,7 @@ def examine_machines(
     """
     sources = {robot: x for robot, each in statuses.items() for x in each if x.machine is not None}
     reports = {robot: each.machine for robot, each in sources.items() if each.machine is not None}
-    here = {x: each for x, each in _local_reports(swarm).items() if x not in reports}
+    here = {x: each for x, each in storage.reports.items() if x not in reports}
     clocks_s = {
         robot: each.clock_s
         for robot, each in sources.items()
@@ -57,7 +87,8 @@ def examine_machines(
         ]
     reports |= here
     slow = {robot for each in view.findings if each.code == 'disk-slow' for robot in each.robots}
-    trial = _is_trial(swarm, reports)
+    # In a trial, the swarm is on this machine, and its file lasts no longer than its data.
+    trial = storage.holds_all and storage.file_is_temporary
     for robot, report in sorted(reports.items()):
         found = [] if trial or not report.temporary else [_temporary(report)]
         if (report.write_s or 0.0) > WRITE_S_MAX and robot not in slow:
@@ -112,12 +143,6 @@ def _temporary(report: MachineReport) -> Finding:
         'set `storage: {folder: ...}` to a persistent directory, and move the data there while '
         f'the robot is stopped (now {report.directory})',
     )
-
-
-def _is_trial(swarm: Swarm | None, reports: Mapping[str, MachineReport]) -> bool:
-    """Return whether a swarm is on this machine, and its file lasts no longer than its data."""
-    local = all(os.path.isdir(report.directory) for report in reports.values())
-    return swarm is not None and local and bool(why_temporary(swarm.file))
 
 
 def _local_reports(swarm: Swarm | None) -> dict[str, MachineReport]:

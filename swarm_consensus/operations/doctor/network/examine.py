@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import replace
+from dataclasses import dataclass, replace
 import os
 
 from swarm_consensus.core.health.finding import Finding, Severity
@@ -22,6 +22,7 @@ from swarm_consensus.operations.doctor.network.ports import (
 )
 from swarm_consensus.operations.doctor.network.survey import NetworkSurvey, survey_network
 from swarm_consensus.operations.doctor.separation import separated_robots
+from swarm_consensus.views.values import SwarmView
 
 # Robots announce themselves within this time, and the kernel gives up on a neighbour.
 SURVEY_S_MIN = 4.0
@@ -31,16 +32,39 @@ _RUN_THERE = 'start it with `swarm up`; if it runs, run `swarm doctor FILE` on i
 _SYMPTOMS = frozenset({'link-problem', 'no-progress', 'no-quorum', 'no-spare-voter'})
 
 
-def examine_network(scope: Scope) -> Examination:
-    """Examine the network. It runs in a thread of its own, and returns by `scope.deadline_s`."""
+@dataclass(frozen=True, slots=True)
+class NetworkObservation:
+    """A survey, and the view of the swarm at its end."""
+
+    survey: NetworkSurvey
+    view: SwarmView
+
+
+def observe_network(scope: Scope) -> NetworkObservation | None:
+    """
+    Survey the network. It runs in a thread of its own, and returns by `scope.deadline_s`.
+
+    :return: None if the file does not determine the ports, or keeps the swarm on this machine.
+    """
     swarm = scope.swarm
+    network = swarm.network if swarm else NetworkSettings()
+    if swarm and configured_elsewhere(network):
+        return None
+    if swarm and not _reaches_out(network) and not any(robot.host for robot in swarm.robots):
+        return None
+    survey = survey_network(scope, network)
+    return NetworkObservation(survey, scope.look())
+
+
+def examine_network(swarm: Swarm | None, observation: NetworkObservation | None) -> Examination:
+    """Return the faults of the network that the result of `observe_network` shows."""
     network = swarm.network if swarm else NetworkSettings()
     if swarm and (setting := configured_elsewhere(network)):
         return Examination(unexamined=(f'the network: {setting} determines its hosts and ports',))
-    if swarm and not _reaches_out(network) and not any(robot.host for robot in swarm.robots):
+    if observation is None:
         return Examination()
-    survey = survey_network(scope, network)
-    view = scope.look()
+    survey = observation.survey
+    view = observation.view
     # The probes do not explain why a robot has fallen silent meanwhile.
     reported = {row.robot for row in view.robots if row.age_s >= 0}
     absent = [robot for robot in absent_robots(swarm, view) if robot not in reported]
@@ -133,7 +157,7 @@ def _no_network(network: NetworkSettings, absent: Iterable[str]) -> Finding:
 def _of_routers(survey: NetworkSurvey, absent: Iterable[str]) -> list[Finding]:
     """Return the fault of each router, unless one of them answers."""
     found = []
-    for router, host in survey.routers.items():
+    for router, host in survey.routers:
         if (finding := host_causes.router_finding(host, router)) is None:
             return []
         found.append(_about(f'not heard; the router {router.host}', finding, absent))

@@ -44,7 +44,7 @@ class NetworkSurvey:
 
     addresses: frozenset[str]
     hosts: dict[str, HostEvidence] = field(default_factory=dict)
-    routers: dict[Router, HostEvidence] = field(default_factory=dict)
+    routers: list[tuple[Router, HostEvidence]] = field(default_factory=list)
     announced: Mapping[str, set[LinkChannel]] = field(default_factory=dict)
     deaf: frozenset[str] = frozenset()
     unexamined: tuple[str, ...] = ()
@@ -99,8 +99,9 @@ def _host_probes(
     if scope.swarm is None or not survey.addresses:
         return {}
     probes = {}
-    for router in routers(network):
-        evidence = survey.routers[router] = HostEvidence()
+    for router in dict.fromkeys(routers(network)):
+        evidence = HostEvidence()
+        survey.routers.append((router, evidence))
         start = partial(prober.probe_router, evidence=evidence, router=router)
         probes[_at_address(router.host, evidence, start)] = evidence
     channel, others = channel_of(network), tuple(other_channels(network))
