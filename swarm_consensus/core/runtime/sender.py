@@ -34,6 +34,7 @@ from swarm_consensus.core.transport.frame import (
     TrafficClass,
 )
 from swarm_consensus.core.transport.hashes import swarm_hash
+from swarm_consensus.core.transport.link_meter import outage_ns
 from swarm_consensus.core.transport.links import Links
 from swarm_consensus.core.transport.outbox import DIRECT, SINGLE, EnqueueResult, Outbox
 from swarm_consensus.core.transport.radio import Radio
@@ -123,6 +124,8 @@ class Sender:
             MESSAGES,
             frame_bytes_max=config.frame_bytes_max,
             name_bytes=config.name_bytes,
+            tick_ns=config.tick_ns,
+            outage_ns=outage_ns(config.peer_timeout_ns),
             applied=applied,
             dropped=dropped,
         )

@@ -15,6 +15,13 @@ DECAY = 0.95
 SAMPLES_MIN = 5
 # Loss rates at which fast repair starts and ends. The hysteresis keeps it on between bursts.
 LOSSY, CLEAN = 0.02, 0.005
+# Lower limit of `outage_ns`.
+OUTAGE_NS_MIN = 5_000_000_000
+
+
+def outage_ns(peer_timeout_ns: int) -> int:
+    """Return the time without a report after which a link is down and its statistics are stale."""
+    return max(OUTAGE_NS_MIN, 2 * peer_timeout_ns)
 
 
 @value
@@ -41,17 +48,22 @@ class LinkMeter:
     """
     Statistics of one link; values are None until measured.
 
+    :param outage_ns: if two reports are further apart, the link was down. The frames between them
+        do not count as loss, because they say nothing about the link that has come back.
     :ivar sent: number of direct frames sent; counted by the caller, like `received`.
     :ivar last: the peer's newest report, which arrived at `last_ns`.
     :ivar echoed_ns: when the peer last showed that it receives this robot's reports.
+    :ivar lost_ns: when a report last showed a new loss in either direction; 0 if none has.
     :ivar lag: number of entries by which the peer's log lagged when its report arrived.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, outage_ns: int = OUTAGE_NS_MIN) -> None:
+        self._outage_ns = outage_ns
         self.sent = self.received = 0
         self.due_ns = 0
         self.last: LinkReport | None = None
         self.last_ns = self.echoed_ns = self.lag = 0
+        self.lost_ns = 0
         self.loss_in: float | None = None
         self.loss_out: float | None = None
         self.round_trip_ns: int | None = None
@@ -78,11 +90,8 @@ class LinkMeter:
         last = self.last
         if last is not None and report.stamp_us <= last.stamp_us:
             return None
-        if last is not None and report.sent > last.sent:
-            self._expected = DECAY * self._expected + report.sent - last.sent
-            self._arrived = DECAY * self._arrived + self.received
-            if self._expected >= SAMPLES_MIN:
-                self.loss_in = max(0.0, 1.0 - self._arrived / self._expected)
+        if last is not None and now_ns - self.last_ns <= self._outage_ns:
+            self._measure_loss(last, report, now_ns)
         self.received = 0
         self.last, self.last_ns, self._echo = report, now_ns, True
         self.lag = max(0, applied - report.applied)
@@ -94,3 +103,14 @@ class LinkMeter:
         before_ns = sample_ns if self.round_trip_ns is None else self.round_trip_ns
         self.round_trip_ns = before_ns + (sample_ns - before_ns) // 4
         return sample_ns
+
+    def _measure_loss(self, last: LinkReport, report: LinkReport, now_ns: int) -> None:
+        sent = report.sent - last.sent
+        if sent > 0:
+            self._expected = DECAY * self._expected + sent
+            self._arrived = DECAY * self._arrived + self.received
+            if self._expected >= SAMPLES_MIN:
+                self.loss_in = max(0.0, 1.0 - self._arrived / self._expected)
+        # The peer reports only its average, which rises with a new loss.
+        if sent > self.received or report.loss_permille > max(0, last.loss_permille):
+            self.lost_ns = now_ns

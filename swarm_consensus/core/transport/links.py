@@ -56,7 +56,7 @@ CREDIT_FRAMES = 5
 
 @dataclass(slots=True)
 class _Link:
-    meter: LinkMeter = field(default_factory=LinkMeter)
+    meter: LinkMeter
     outgoing: dict[TrafficClass, OutgoingLane] = field(default_factory=dict)
     incoming: dict[int, IncomingLane] = field(default_factory=dict)
     round_trips_ns: deque[int] = field(default_factory=lambda: deque(maxlen=ROUND_TRIPS))
@@ -69,6 +69,8 @@ class Links:
     The links to all peers.
 
     :param name_bytes: length of the longest robot name.
+    :param tick_ns: see `RepairGate`.
+    :param outage_ns: see `LinkMeter`.
     :param applied: returns the index up to which this robot has applied the log.
     :param dropped: counter of batches dropped because their lane was full.
     :ivar batch_bytes: the largest batch that fits into one packet.
@@ -88,12 +90,15 @@ class Links:
         *,
         frame_bytes_max: int,
         name_bytes: int,
+        tick_ns: int,
+        outage_ns: int,
         applied: Callable[[], int],
         dropped: Counter[str],
     ) -> None:
         self._framer = framer
         self._codec = codec
         self._frame_bytes_max = frame_bytes_max
+        self._outage_ns = outage_ns
         self._applied = applied
         self._dropped = dropped
         self._header_bytes = wire_bytes(name_bytes, name_bytes + 1, 0, framer.signature_bytes)
@@ -102,7 +107,7 @@ class Links:
         self.batch_bytes = self._piece_bytes + PIECE_OVERHEAD_BYTES
         self.probes = True
         self.probe_allowance: TokenBucket | None = None
-        self.repair = RepairGate()
+        self.repair = RepairGate(tick_ns)
         self.credit_max = CREDIT_FRAMES
         self.lossy: set[str] = set()
         self.voters: Collection[str] = ()
@@ -143,7 +148,10 @@ class Links:
             self._active.pop((robot, traffic_class), None)
 
     def _link(self, robot: str) -> _Link:
-        return self._links.get(robot) or self._links.setdefault(robot, _Link())
+        link = self._links.get(robot)
+        if link is None:
+            link = self._links[robot] = _Link(LinkMeter(self._outage_ns))
+        return link
 
     # -- sending --------------------------------------------------------------------------------
 

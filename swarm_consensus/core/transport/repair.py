@@ -16,6 +16,8 @@ from swarm_consensus.core.transport.budget import TokenBucket
 CONGESTED_NS = 40_000_000
 # A round trip that exceeds twice the shortest one by this much shows an overload.
 QUEUE_NS = 60_000_000
+# The same in ticks, if that is longer: slow timers do not notice a shorter queue.
+QUEUE_TICKS = 3
 # A sample is the shortest round trip of an interval, so that a single pause is no congestion.
 INTERVAL_NS = 20_000_000
 # Congestion begins when this many of the last samples are slow, and lasts until at most one is.
@@ -32,11 +34,14 @@ class RepairGate:
     """
     Switches fast repair off for all links of a robot while its channel is congested.
 
+    :param tick_ns: length of the protocols' tick.
     :ivar enabled: whether the settings allow fast repair.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, tick_ns: int) -> None:
         self.enabled = False
+        self._queued_ns = max(QUEUE_NS, QUEUE_TICKS * tick_ns)
+        self._drained_ns = max(CONGESTED_NS // 2, tick_ns)
         self._overloaded_until_ns = 0
         self._shortest_ns = HOLD_NS_MAX
         self._slow: deque[bool] = deque(maxlen=SAMPLES)
@@ -91,8 +96,8 @@ class RepairGate:
             self.congested(now_ns)
             self._full = slow > 1
         self._shortest_ns = min(self._shortest_ns, round_trip_ns)
-        queued = self.overloaded(now_ns) or round_trip_ns > 2 * self._shortest_ns + QUEUE_NS
-        drained = round_trip_ns < self._shortest_ns + CONGESTED_NS // 2
+        queued = self.overloaded(now_ns) or round_trip_ns > 2 * self._shortest_ns + self._queued_ns
+        drained = round_trip_ns < self._shortest_ns + self._drained_ns
         overloaded = self.enabled and self._full and queued and not drained
         self._overloaded_until_ns = now_ns + HOLD_NS_MIN if overloaded else 0
 

@@ -9,8 +9,8 @@ from swarm_consensus.core.transport.pieces import IncomingLane, OutgoingLane
 from swarm_consensus.core.transport.repair import RepairGate
 
 
-def enabled():
-    gate = RepairGate()
+def enabled(tick_ns=20 * MS):
+    gate = RepairGate(tick_ns)
     gate.enabled = True
     return gate
 
@@ -43,6 +43,15 @@ def test_a_path_that_is_always_slow_is_not_overloaded():
     for ms in range(0, 3000, 100):
         gate.measured('r2', 300 * MS, ms * MS)
     assert not gate.allowed(3 * SECOND) and not gate.overloaded(3 * SECOND)
+
+
+def test_the_queue_that_overloads_a_channel_grows_with_the_tick():
+    gate = enabled(tick_ns=200 * MS)
+    gate.measured('r2', 50 * MS, 0)
+    for second, round_trip_ms, overloaded in ((2, 400, False), (4, 900, True), (6, 200, False)):
+        for ms in range(0, 1000, 100):
+            gate.measured('r2', round_trip_ms * MS, second * SECOND + ms * MS)
+        assert gate.overloaded((second + 1) * SECOND) == overloaded
 
 
 def test_repeated_excess_traffic_suspends_repair_for_longer_each_time():
