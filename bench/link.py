@@ -44,6 +44,7 @@ def _hosts(count: int) -> Iterator[tuple[ProcessGroup, Hosts, Path]]:
             for name in ('CYCLONEDDS_URI', *UNWANTED):
                 os.environ.pop(name, None)
             os.environ['ROS_AUTOMATIC_DISCOVERY_RANGE'] = 'LOCALHOST'
+            group.environment = dict(os.environ)
             yield group, hosts, Path(folder)
 
 

@@ -17,9 +17,9 @@ from typing import Any
 import pytest
 from swarm_testing.agent_script import BOXES
 from swarm_testing.manual import examples
-from swarm_testing.mission_robots import SUPPORT
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
+from swarm_testing.robot_processes import SUPPORT
 import yaml
 
 from swarm_consensus.client import (

@@ -14,8 +14,8 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.patient import PATIENT, with_support
 from swarm_testing.processes import ProcessGroup
+from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.small_network import first_parameters, write_onnx
-from swarm_testing.swarm_processes import SwarmProcesses
 
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
 from swarm_consensus.examples._small_network import accuracy
@@ -39,11 +39,11 @@ async def propose(choice: str) -> None:
 def test_example_behaviours_react_to_a_decision_and_only_one_claims_it(
     processes: ProcessGroup, tmp_path: Path
 ) -> None:
-    swarm = SwarmProcesses(processes, tmp_path / 'swarm', YAML)
-    swarm.start()
+    swarm = RobotProcesses.from_text(processes, tmp_path / 'swarm', YAML)
+    swarm.start_all()
     swarm.wait_for_quorum()
     with NodeProbe('/') as probe:
-        robots = swarm.robots[:2]
+        robots = swarm.names[:2]
         said = {robot: probe.collect(String, f'/{robot}/behaviour') for robot in robots}
         for robot in robots:
             command = [*PATIENT, 'swarm_consensus.examples.behaviour_node']
@@ -88,8 +88,8 @@ def test_example_behaviours_react_to_a_decision_and_only_one_claims_it(
 def test_example_client_proposes_and_prints_decisions(
     processes: ProcessGroup, tmp_path: Path
 ) -> None:
-    swarm = SwarmProcesses(processes, tmp_path / 'swarm', YAML)
-    swarm.start()
+    swarm = RobotProcesses.from_text(processes, tmp_path / 'swarm', YAML)
+    swarm.start_all()
     swarm.wait_for_quorum()
     watcher = [sys.executable, '-m', 'swarm_consensus.examples.asyncio_watcher']
     patient, environment = [*PATIENT, watcher[-1]], with_support(processes.environment)
@@ -128,11 +128,11 @@ def test_federated_learning_example_learns_all_classes_from_one_per_robot(
     begun = first_parameters(12, 16, 3, random)
     write_onnx(tmp_path / 'model.onnx', begun)
     np.savez(tmp_path / 'held_out.npz', inputs=inputs[::2], labels=labels[::2])
-    swarm = SwarmProcesses(processes, tmp_path, ADAPTING)
-    swarm.start()
+    swarm = RobotProcesses.from_text(processes, tmp_path, ADAPTING)
+    swarm.start_all()
     swarm.wait_for_quorum()
     adapting = []
-    for number, robot in enumerate(swarm.robots):
+    for number, robot in enumerate(swarm.names):
         own = (labels == number) & (np.arange(180) % 2 == 1)
         data = tmp_path / f'{robot}.npz'
         np.savez(data, inputs=inputs[own], labels=labels[own])

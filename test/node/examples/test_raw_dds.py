@@ -10,7 +10,7 @@ import pytest
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
-from swarm_testing.swarm_processes import SwarmProcesses
+from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.client import Reading, Status, SwarmClient
 from swarm_consensus.msg import Belief
@@ -35,9 +35,9 @@ sys.exit(f'imported {ros}' if ros else code)
 
 
 @pytest.fixture
-def swarm(processes: ProcessGroup, tmp_path: Path) -> SwarmProcesses:
-    robots = SwarmProcesses(processes, tmp_path / 'swarm', YAML)
-    robots.start()
+def swarm(processes: ProcessGroup, tmp_path: Path) -> RobotProcesses:
+    robots = RobotProcesses.from_text(processes, tmp_path / 'swarm', YAML)
+    robots.start_all()
     robots.wait_for_quorum()
     return robots
 
@@ -57,9 +57,9 @@ def read(robot: str, subject: str) -> Reading:
 
 
 def test_raw_dds_member_proposes_through_any_robot_and_gets_the_result(
-    swarm: SwarmProcesses, processes: ProcessGroup
+    swarm: RobotProcesses, processes: ProcessGroup
 ) -> None:
-    for number, robot in enumerate(swarm.robots, start=1):
+    for number, robot in enumerate(swarm.names, start=1):
         proposing = member(
             *(processes, 'propose', f'/{robot}', 'mode', f'mode {number}', '--value', 'grün')
         )
@@ -71,7 +71,7 @@ def test_raw_dds_member_proposes_through_any_robot_and_gets_the_result(
 
 
 def test_raw_dds_member_request_is_applied_once(
-    swarm: SwarmProcesses, processes: ProcessGroup
+    swarm: RobotProcesses, processes: ProcessGroup
 ) -> None:
     for choice in ('first', 'second'):
         proposing = member(
@@ -83,7 +83,7 @@ def test_raw_dds_member_request_is_applied_once(
 
 
 def test_raw_dds_member_prints_the_refusal_reason(
-    swarm: SwarmProcesses, processes: ProcessGroup
+    swarm: RobotProcesses, processes: ProcessGroup
 ) -> None:
     proposing = member(processes, 'propose', '/robot_1', 'sign', 'halt')
     assert proposing.wait() == 1
@@ -97,11 +97,11 @@ def test_raw_dds_member_times_out_on_a_missing_robot(processes: ProcessGroup) ->
 
 
 def test_raw_dds_member_receives_beliefs_and_decisions_of_all_robots(
-    swarm: SwarmProcesses, processes: ProcessGroup
+    swarm: RobotProcesses, processes: ProcessGroup
 ) -> None:
     watching = member(processes, 'watch', '--seconds', str(4 * WAIT_S))
     with NodeProbe('/') as probe:
-        publishers = {robot: probe.publisher(Belief, f'/{robot}/belief') for robot in swarm.robots}
+        publishers = {robot: probe.publisher(Belief, f'/{robot}/belief') for robot in swarm.names}
 
         def believe_until(text: str) -> None:
             def heard() -> bool:
@@ -115,7 +115,7 @@ def test_raw_dds_member_receives_beliefs_and_decisions_of_all_robots(
 
             probe.wait_for(heard)
 
-        for robot in swarm.robots:
+        for robot in swarm.names:
             believe_until(f'/{robot} believes sign/1: go')
             believe_until(f'/{robot} decided sign/1: go (committed, DECIDED')
     assert watching.alive
@@ -123,13 +123,13 @@ def test_raw_dds_member_receives_beliefs_and_decisions_of_all_robots(
 
 
 def test_late_raw_dds_member_receives_past_decisions(
-    swarm: SwarmProcesses, processes: ProcessGroup
+    swarm: RobotProcesses, processes: ProcessGroup
 ) -> None:
     assert member(processes, 'propose', '/robot_1', 'early', 'yes').wait() == 0
     watching = member(processes, 'watch', '--seconds', str(4 * WAIT_S))
-    for robot in swarm.robots:
+    for robot in swarm.names:
         watching.wait_for_output(f'/{robot} decided early: yes')
     # Killing one robot does not affect the watcher, which still sees the others' decisions.
-    swarm.kill('robot_3')
+    swarm.kill(['robot_3'])
     assert member(processes, 'propose', '/robot_1', 'later', 'yes').wait() == 0
     watching.wait_for_output('/robot_2 decided later: yes')

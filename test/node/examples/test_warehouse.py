@@ -15,8 +15,8 @@ from typing import Any
 
 import pytest
 from swarm_testing.processes import Process, ProcessGroup
+from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.seeds import TIMES
-from swarm_testing.swarm_processes import SwarmProcesses
 
 from swarm_consensus.client import (
     AsyncioSwarmClient,
@@ -53,8 +53,8 @@ class Shift:
 
     def __init__(self, processes: ProcessGroup, folder: Path) -> None:
         self._processes = processes
-        self._swarm = SwarmProcesses(processes, folder, YAML, guests=[GUEST])
-        self.robots = self._swarm.robots
+        self._swarm = RobotProcesses.from_text(processes, folder, YAML, guests=[GUEST])
+        self.robots = tuple(self._swarm.names)
         self.names = [f'order_{number:03}' for number in range(1, ORDERS + 1)]
         self._unwanted = set(self.names[2::10])
         self.ends: dict[str, MissionStatus] = {}
@@ -66,7 +66,7 @@ class Shift:
 
     def begin(self) -> None:
         """Start the swarm, the robot programs and the supervisor."""
-        self._swarm.start()
+        self._swarm.start_all()
         self._swarm.wait_for_quorum()
         self._run('warehouse_robots', *self.robots)
         self.supervisor = self._run('warehouse', 'follow', *self.robots)
@@ -106,9 +106,9 @@ class Shift:
 
     def _kill(self, robots: Collection[str]) -> None:
         for robot in robots:
-            self._swarm.kill(robot)
+            self._swarm.kill([robot])
             warehouse_robots.note('killed', who=robot)
-        self._swarm.start(robots)
+        self._swarm.start_all(robots)
 
     async def _kill_one(self, client: AsyncioSwarmClient) -> None:
         leader = (await client.status()).leader
@@ -118,7 +118,7 @@ class Shift:
         self._kill([(await client.status()).leader or self.robots[0]])
 
     async def _add_one(self, client: AsyncioSwarmClient) -> None:
-        self._swarm.start([GUEST])
+        self._swarm.start(GUEST)
         while True:
             status = await client.status()
             if GUEST in status.learners:

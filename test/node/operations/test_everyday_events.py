@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import os
+from pathlib import Path
 import shutil
 import signal
 import subprocess
@@ -14,7 +15,7 @@ from swarm_testing.doctor_fleet import until
 from swarm_testing.fleet import on_hosts
 from swarm_testing.namespaces import Namespaces, ip
 from swarm_testing.patience import WAIT_S
-from swarm_testing.swarm_processes import IN_CONTACT
+from swarm_testing.robot_processes import RobotProcesses, names
 
 SWARM = [sys.executable, '-m', 'swarm_consensus.cli.main']
 LAPTOP = 3
@@ -26,14 +27,16 @@ class Site:
 
     def __init__(self, processes, hosts, directory):
         self.processes, self.hosts, self.directory = processes, hosts, directory
-        self.addresses, self.units, self.writes = {}, {}, 0
+        self.addresses = {}
+        self.writes = 0
+        self.robots = RobotProcesses.from_swarm_up(processes, names(LAPTOP), Path('swarm.yaml'))
         (directory / 'nsswitch').write_text('passwd: files\ngroup: files\nhosts: files\n')
         self.name(LAPTOP, hosts.address(LAPTOP))
         for host in range(hosts.count):
             ip('link', 'set', f'{hosts.tag}v{host}', 'type', 'bridge_slave', 'mcast_flood', 'off')
             (directory / f'tmp{host}').mkdir()
-        names = ','.join(f'host{host}.local' for host in range(LAPTOP))
-        assert self.run('init', '.', '--name', 'depot', '--network', '--hosts', names) == 0
+        peers = ','.join(f'host{host}.local' for host in range(LAPTOP))
+        assert self.run('init', '.', '--name', 'depot', '--network', '--hosts', peers) == 0
 
     def name(self, host, address):
         self.addresses[host] = address
@@ -52,8 +55,7 @@ class Site:
 
     def boot(self, host):
         self.name(host, self.hosts.address(host))
-        command = [*self.on(host), *SWARM, 'up', 'swarm.yaml', '--robots', f'robot_{host + 1}']
-        self.units[host] = self.processes.start(command, f'robot_{host + 1}')
+        self.robots.start(f'robot_{host + 1}', wrapper=self.on(host))
 
     def node(self, host):
         """Return the process id of a robot's consensus_node."""
@@ -87,8 +89,7 @@ def test_fleet_with_host_names_survives_an_absent_robot_a_cleaned_tmp_and_a_new_
         hosts.take_address(2)
         for host in (0, 1):
             site.boot(host)
-        for host in (0, 1):
-            site.units[host].wait_for_output(IN_CONTACT)
+        site.robots.wait_for_quorum()
         site.write_at(0)
         off = site.doctor(2, 'host-unreachable').findings
         assert any('host2.local' in each.text and each.robots == ('robot_3',) for each in off)

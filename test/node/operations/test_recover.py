@@ -13,7 +13,6 @@ from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
 from swarm_testing.patience import WAIT_S
 from swarm_testing.released import SECOND_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
-from swarm_testing.swarm_processes import SwarmProcesses
 
 FENCED = 'the swarm was recovered without'
 
@@ -53,20 +52,22 @@ class Fleet:
         if link != 'shared':
             content += write_keys_section(folder, 'lost', self.names)
             self._station = ('--as', OPERATOR)
-        self._machines = {x: SwarmProcesses(processes, folder / x, content) for x in self.names}
+        self._machines = {
+            x: RobotProcesses.from_text(processes, folder / x, content) for x in self.names
+        }
 
     def __getitem__(self, robot):
-        return self._machines[robot].consensus(robot)
+        return self._machines[robot][robot]
 
     def start(self, robots, until=None):
         for robot in robots:
-            self._machines[robot].start([robot])
+            self._machines[robot].start(robot)
         for robot in robots if until else ():
             self[robot].wait_for_output(until)
 
     def kill(self, robots):
         for robot in robots:
-            self._machines[robot].kill(robot)
+            self._machines[robot].kill([robot])
 
     def recover(self, robot, *words):
         return command(self._processes, 'recover', self._folder / robot / 'swarm.yaml', *words)
@@ -143,8 +144,7 @@ def test_recovery_ignores_and_reports_voters_of_an_older_release(processes, repo
     for robot in old:
         robots.start(robot, environment=release)
     robots[first].wait_for_output('it is used from now on')
-    for robot in robots.names:
-        robots[robot].kill()
+    robots.kill(robots.names)
     (file := tmp_path / 'swarm.yaml').write_text('swarm: lost\nrobots: 3\n')
     folder = next(tmp_path.rglob(f'lost/{first}')).parent
     folder.rename(tmp_path / 'all')

@@ -7,9 +7,9 @@ import sys
 
 from swarm_testing.browser import PHONE, SIZE, assert_accessible, console_page, keep_screenshot
 from swarm_testing.dashboard import EVIL, Served
-from swarm_testing.mission_robots import CODE, MissionRobots, begun
+from swarm_testing.mission_robots import CODE, begun
 from swarm_testing.patience import WAIT_S
-from swarm_testing.robot_processes import LONG_DUTY
+from swarm_testing.robot_processes import LONG_DUTY, RobotProcesses
 
 from swarm_consensus.client import SwarmClient
 
@@ -108,7 +108,7 @@ def signal_a_mission_twice_and_cancel_another(page):
 def test_an_operator_adds_and_cancels_tasks_and_signals_a_mission(processes, tmp_path):
     code = {'missions': [f'{CODE}:retry_then_wait'], 'activities': [f'{CODE}:fail_once']}
     # An expired duty or lease would add attempts.
-    MissionRobots(processes, 1, {**code, **LONG_DUTY, 'mission_lease': 600.0}).start_all()
+    RobotProcesses(processes, 1, {**code, **LONG_DUTY, 'mission_lease': 600.0}).start_all()
     (tmp_path / 'worker.py').write_text(WORKER)
     worker = processes.start([sys.executable, str(tmp_path / 'worker.py')], 'worker')
     served = Served(processes, tmp_path / 'token', patient=True)

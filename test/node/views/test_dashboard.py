@@ -20,13 +20,13 @@ import pytest
 from rclpy.qos import DurabilityPolicy, QoSProfile
 from swarm_testing.browser import browser_page, find_browser, keep_screenshot
 from swarm_testing.dashboard import EVIL, Served
-from swarm_testing.fleet import on_hosts, start_each
+from swarm_testing.fleet import on_hosts
 from swarm_testing.namespaces import Namespaces
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus import msg
 from swarm_consensus.core.ros.convert import radio_to_message, status_to_message
@@ -211,7 +211,7 @@ def test_browser_user_proposes_transfers_leadership_and_sees_the_decision(
 def test_dashboard_shows_detector_status(processes):
     """The page shows one working detector and one that receives no images."""
     find_browser()
-    robots = Swarm(1)
+    robots = VirtualSwarm(1)
     robots.elect()
     status = status_to_message(robots.status('r1').status, Time())
     values = {'model': 'm.onnx', 'rate_hz': '9.5', 'result_age_s': '0', 'last_detections': EVIL}
@@ -242,7 +242,7 @@ def test_dashboard_shows_detector_status(processes):
 def test_dashboard_shows_link_metrics_and_leaves_unmeasured_ones_blank(processes):
     """Link figures are shown even if published only once, before the first status."""
     find_browser()
-    robots = Swarm(3)
+    robots = VirtualSwarm(3)
     robots.elect()
     robots.run(2.0)
     status = status_to_message(robots.status('r1').status, Time())
@@ -365,7 +365,7 @@ def hosts(processes) -> Iterator[Namespaces]:
 def test_a_partition_appears_in_the_page_and_heals(hosts, processes):
     """The page shows a partition, first from the isolated robot and then from the majority."""
     robots = RobotProcesses(processes, 3)
-    start_each(hosts, robots)
+    robots.start_all(hosts=hosts)
     with ExitStack() as stack:
         with hosts.entered(0):
             served = Served(processes, None)

@@ -23,7 +23,7 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import answering_model
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
-from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
+from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.core.settings.version import package_version
 from swarm_consensus.msg import Belief
@@ -153,7 +153,9 @@ def test_camera_image_through_a_station_needs_the_look_permission(tmp_path):
             f'network: {{link: private, domain_id: {os.environ["ROS_DOMAIN_ID"]}}}\n'
             f'inference: [{{task: detection, model: {detector(tmp_path, "ball")}}}]\n'
         )
-        SwarmProcesses(group, tmp_path, text + write_keys_section(tmp_path, 'one', ['r1'])).start()
+        RobotProcesses.from_text(
+            group, tmp_path, text + write_keys_section(tmp_path, 'one', ['r1'])
+        ).start_all()
         camera = probe.publisher(Image, 'image', qos_profile_sensor_data)
         probe.node.create_timer(0.2, lambda: camera.publish(gray_image()))
 

@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable
 import time
 
-from swarm_testing.mission_robots import PARAMETERS, MissionRobots, begun, ended
+from swarm_testing.mission_robots import PARAMETERS, begun, ended
 from swarm_testing.patience import WAIT_S
 from swarm_testing.released import FIRST_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
@@ -37,7 +37,7 @@ def with_client(action):
 def test_follower_reads_all_pages_follows_events_and_survives_a_reboot(
     processes, tmp_path, monkeypatch
 ):
-    robots = MissionRobots(processes, 1, PARAMETERS)
+    robots = RobotProcesses(processes, 1, PARAMETERS)
     robots.start_all()
 
     async def fill(client):

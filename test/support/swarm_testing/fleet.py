@@ -62,13 +62,6 @@ def on_hosts(processes: ProcessGroup, hosts: HostsT) -> Iterator[HostsT]:
         yield hosts
 
 
-def start_each(hosts: Hosts, robots: RobotProcesses) -> None:
-    """Start a robot on each host."""
-    for host, robot in enumerate(robots.names):
-        with hosts.entered(host):
-            robots.start(robot)
-
-
 class Fleet:
     """
     Context manager that runs a robot and a probe on each host.
@@ -91,8 +84,8 @@ class Fleet:
             # A namespace is removed only after its last process exits.
             undo.callback(self._processes.end)
             for host, name in enumerate(self.names):
+                self._robots.start(name, hosts=self.hosts)
                 with self.hosts.entered(host):
-                    self._robots.start(name)
                     probe = self._probes[name] = ProbeProcess([name], f'probe_{host}')
                 undo.callback(probe.close)
             self._undo = undo.pop_all()

@@ -9,7 +9,6 @@ from contextlib import ExitStack, closing, contextmanager
 import multiprocessing
 import os
 from pathlib import Path
-import sys
 import time
 from typing import Any
 
@@ -34,7 +33,8 @@ from swarm_testing.keyed_swarm import (
 from swarm_testing.namespaces import Hosts
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
-from swarm_testing.processes import Process, ProcessGroup
+from swarm_testing.processes import ProcessGroup
+from swarm_testing.robot_processes import RobotProcesses
 
 SWARM = 'guarded'
 ROBOTS = ['robot_1', 'robot_2', 'robot_3']
@@ -57,6 +57,8 @@ OTHER_KEY: Disguise = (OPERATOR, secret_of(KEYLESS))
 UNKNOWN_KEY: Disguise = (KEYLESS, secret_of(KEYLESS))
 REVOKED_KEY: Disguise = (REVOKED, secret_of(REVOKED))
 
+# These variables would override the network settings of swarm.yaml.
+_TEST_NETWORK = ('CYCLONEDDS_URI', *UNWANTED)
 _SETTINGS = f"""
 swarm: {SWARM}
 robots:
@@ -202,36 +204,35 @@ class GuardedSwarm:
     """
 
     def __init__(self, hosts: Hosts, processes: ProcessGroup, file: Path, stack: ExitStack) -> None:
-        self._hosts, self._processes, self._file = hosts, processes, file
+        self._hosts = hosts
+        timeout = ('--ready-timeout', str(2 * WAIT_S))
+        self._robots = RobotProcesses.from_swarm_up(processes, ROBOTS, file, *timeout)
         inherited = processes.environment or os.environ
-        unwanted = ('CYCLONEDDS_URI', *UNWANTED)
-        self._environment = {key: each for key, each in inherited.items() if key not in unwanted}
+        plain = {key: each for key, each in inherited.items() if key not in _TEST_NETWORK}
         # A namespace is removed only after its last process exits.
         stack.callback(processes.end)
-        self._target, *_ = [self._start(robot) for robot in ROBOTS]
+        for robot in ROBOTS:
+            self._start(robot)
         with hosts.entered(0):
             self.inspector = stack.enter_context(closing(Remote(dict(inherited), Inspector)))
         keys = {**{name: KEYS[name] for name in STATIONS}, KEYLESS: None}
         with hosts.entered(len(ROBOTS)):
-            intruder = Remote(self._environment, Intruder, file, TARGET, keys, OPERATOR)
+            intruder = Remote(plain, Intruder, file, TARGET, keys, OPERATOR)
         self.intruder = stack.enter_context(closing(intruder))
         self._wait_until_ready()
 
     def _wait_until_ready(self) -> None:
-        self._target.wait_for_output('ready after', 2 * WAIT_S)
+        self._robots[TARGET].wait_for_output('ready after', 2 * WAIT_S)
         self.inspector.wait_until_ready()
 
     def reboot_target(self) -> None:
         """Restart the target robot, and wait until it leads again."""
-        self._target.interrupt()
-        self._target = self._start(TARGET)
+        self._robots[TARGET].interrupt()
+        self._start(TARGET)
         self._wait_until_ready()
 
-    def _start(self, robot: str) -> Process:
-        command = [str(Path(sys.executable).with_name('swarm')), 'up', str(self._file)]
-        command += ['--robots', robot, '--ready-timeout', str(2 * WAIT_S)]
-        with self._hosts.entered(ROBOTS.index(robot)):
-            return self._processes.start(command, robot, self._environment)
+    def _start(self, robot: str) -> None:
+        self._robots.start(robot, environment=dict.fromkeys(_TEST_NETWORK), hosts=self._hosts)
 
 
 @contextmanager

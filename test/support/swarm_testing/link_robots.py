@@ -5,17 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager, suppress
 import json
-import os
 from pathlib import Path
 import socket
 import threading
 from typing import Any
 
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.settings.compose import compose
-from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_testing.namespaces import Hosts
 from swarm_testing.processes import Process, ProcessGroup
+from swarm_testing.robot_processes import RobotProcesses
 
 _ETH_P_ALL = 3
 _SO_RCVBUFFORCE = 33
@@ -44,11 +41,10 @@ def start_robot(
         'network': {'discovery': 'subnet', **network},
         'subjects': {'mode': {'level': 'committed'}},
     }
-    swarm = parse_swarm(json.dumps(content), folder / 'swarm.yaml')
-    (command,) = node_commands(compose(swarm, f'robot_{host + 1}'), folder)
-    with hosts.entered(host):
-        words = [*prefix, *command.arguments]
-        return processes.start(words, command.robot, os.environ | command.environment)
+    robot = f'robot_{host + 1}'
+    file = folder / f'{robot}.yaml'
+    file.write_text(json.dumps(content))
+    return RobotProcesses.from_file(processes, file).start(robot, hosts=hosts, wrapper=prefix)
 
 
 @contextmanager

@@ -1,19 +1,15 @@
-"""Robot processes that load `mission_code`, and helpers that wait for their missions."""
+"""Parameters of robots that load `mission_code`, and helpers that wait for their missions."""
 
 from __future__ import annotations
 
 import asyncio
 from collections.abc import Mapping
-from pathlib import Path
 import time
 from typing import Any
 
 from swarm_consensus.client import AsyncioSwarmClient, MissionList
 from swarm_testing.patience import WAIT_S
-from swarm_testing.processes import Process
-from swarm_testing.robot_processes import RobotProcesses
 
-SUPPORT = Path(__file__).parents[1]
 CODE = 'swarm_testing.mission_code'
 # Parameters for robots that are killed and replaced while a client waits.
 PARAMETERS: Mapping[str, Any] = {
@@ -27,20 +23,6 @@ PARAMETERS: Mapping[str, Any] = {
     'mission_lease': 1.5,
     'peer_timeout': 1.0,
 }
-
-
-class MissionRobots(RobotProcesses):
-    """Robot processes that can import the mission code."""
-
-    def start(
-        self,
-        robot: str,
-        parameters: Mapping[str, Any] | None = None,
-        environment: Mapping[str, str] | None = None,
-        module: str = 'swarm_consensus.core.node.consensus_node',
-    ) -> Process:
-        environment = {'PYTHONPATH': str(SUPPORT), 'ROBOT': robot, **(environment or {})}
-        return super().start(robot, parameters, environment, module)
 
 
 async def ended(client: AsyncioSwarmClient, mission: str) -> MissionList:

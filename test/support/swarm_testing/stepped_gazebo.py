@@ -26,7 +26,6 @@ from sensor_msgs.msg import LaserScan
 
 from swarm_consensus.core.node.simulated_radio import LINKS_QOS
 from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.processes.supervisor import Supervisor
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.msg import RadioLinks, RadioReach
 from swarm_consensus.simulation.gazebo.installation import network_environment
@@ -35,6 +34,8 @@ from swarm_consensus.simulation.manifest import GAZEBO_BRIDGE
 from swarm_consensus.simulation.node.settings import ARENA_FILE, read_arena
 from swarm_testing import gazebo, gazebo_steps
 from swarm_testing.node_probe import NodeProbe
+from swarm_testing.processes import ProcessGroup
+from swarm_testing.robot_processes import RobotProcesses
 
 STEP_S = gazebo_steps.STEPS * 0.01
 # The true poses may lag behind the world by this much.
@@ -57,18 +58,28 @@ class SteppedGazebo:
         swarm, self._gazebo = load_swarm(file), gazebo.require()
         plan = prepare(swarm, self._gazebo, GazeboOptions(), directory)
         self._commands = [*node_commands(plan.nodes, directory), *plan.programs]
+        self._processes = ProcessGroup({**os.environ, 'PYTHONUNBUFFERED': '1'})
+        names = [robot.name for robot in swarm.robots]
+        self._robots = RobotProcesses.from_commands(self._processes, names, self._commands)
         self._nodes = [x.label for x in plan.nodes if x.executable != GAZEBO_BRIDGE]
         self._paused = threading.Event()
         self._killed, self._killing = set(), threading.Lock()
         self._network = network_environment(swarm.network)
         self.arena = read_arena(directory / ARENA_FILE)
         self.tracks = {robot.name: {} for robot in swarm.robots}
-        self.now_s, self.lines, self._ending = 0.0, [], False
+        self.now_s = 0.0
+        self._ending = False
+
+    @property
+    def lines(self):
+        """The output of all processes so far."""
+        return self._processes.report().splitlines()
 
     def __enter__(self):
         with ExitStack() as stack:
-            self._processes = stack.enter_context(Supervisor(self._commands, on_line=self._on_line))
-            self._processes.start()
+            stack.callback(lambda: print(self._processes.report()))
+            stack.enter_context(self._processes)
+            self._robots.start_all(command.label for command in self._commands)
             self._probe = stack.enter_context(NodeProbe('/', 'pacer'))
             self._radio = self._probe.publisher(RadioLinks, RADIO, LINKS_QOS)
             self.cut_off(None)
@@ -97,11 +108,11 @@ class SteppedGazebo:
         """Kill a node with SIGKILL."""
         with self._killing:
             self._killed.add(label)
-        self._processes.kill([label])
+        self._robots.kill([label])
 
     def restart(self, label):
         """Start a killed node; time stands still until it responds."""
-        self._processes.start([label])
+        self._robots.start(label)
         self._killed.remove(label)
 
     def cut_off(self, robot):
@@ -117,10 +128,6 @@ class SteppedGazebo:
             if self._pacing.done():
                 self._pacing.result()
             await asyncio.sleep(0.05)
-
-    def _on_line(self, label, line):
-        self.lines.append(line)
-        print(f'{self.now_s:6.1f} {label} | {line}')
 
     def _on_truth(self, robot, message):
         stamp, pose = message.header.stamp, message.pose.pose

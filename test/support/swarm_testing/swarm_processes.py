@@ -1,73 +1,21 @@
-"""Runs the robots of a swarm.yaml as test processes."""
+"""Processes and swarms that all tests of a module share."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 
 from swarm_consensus.core.processes.domains import reserve_domain_id
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.settings.compose import compose
-from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_testing.environment import UNWANTED, loopback_variables, process_environment
-from swarm_testing.processes import Process, ProcessGroup
+from swarm_testing.processes import ProcessGroup
+from swarm_testing.robot_processes import IN_CONTACT as IN_CONTACT
+from swarm_testing.robot_processes import RobotProcesses
 
-IN_CONTACT = 'in contact with a quorum'
 # Process groups of the current module; a failing test prints their output (test/node/conftest.py).
 SHARED: list[ProcessGroup] = []
-
-
-class SwarmProcesses:
-    """
-    Starts and kills robots.
-
-    :param processes: process group that provides the robots' environment and stops them after the
-        test.
-    :param folder: directory for swarm.yaml, parameter files and the robots' storage.
-    :param content: text of swarm.yaml; `storage` is added. Network settings come from the
-        environment.
-    :param guests: robots that are not in the file and will be started later.
-    """
-
-    def __init__(
-        self, processes: ProcessGroup, folder: Path, content: str, guests: Sequence[str] = ()
-    ) -> None:
-        folder.mkdir(parents=True, exist_ok=True)
-        text = f'{content.rstrip()}\nstorage: {{folder: {folder / "storage"}}}\n'
-        file = folder / 'swarm.yaml'
-        file.write_text(text)
-        swarm = parse_swarm(text, file, guests=guests)
-        self.robots = tuple(robot.name for robot in swarm.robots)
-        self._commands = node_commands(compose(swarm), folder)
-        self._processes = processes
-        self.running: dict[str, Process] = {}
-
-    def start(self, robots: Collection[str] | None = None) -> None:
-        """Start the given robots (None for all in the file) without waiting for them."""
-        for command in self._commands:
-            if command.robot in (self.robots if robots is None else robots):
-                environment = {**command.environment, **(self._processes.environment or {})}
-                self.running[command.label] = self._processes.start(
-                    command.arguments, command.label, environment
-                )
-
-    def consensus(self, robot: str) -> Process:
-        """Return the process of a robot's consensus_node."""
-        return self.running[f'{robot}/consensus_node']
-
-    def wait_for_quorum(self, robots: Collection[str] | None = None) -> None:
-        """Wait until the given robots (None for all running) are in contact with a quorum."""
-        for robot in self.robots if robots is None else robots:
-            if f'{robot}/consensus_node' in self.running:
-                self.consensus(robot).wait_for_output(IN_CONTACT)
-
-    def kill(self, robot: str) -> None:
-        """Kill the processes of a robot with -9."""
-        for label in [label for label in self.running if label.startswith(f'{robot}/')]:
-            self.running.pop(label).kill()
 
 
 @contextmanager
@@ -91,14 +39,14 @@ def shared_processes(folder: Path) -> Iterator[ProcessGroup]:
 
 
 @contextmanager
-def shared_swarm(folder: Path, content: str) -> Iterator[SwarmProcesses]:
+def shared_swarm(folder: Path, content: str) -> Iterator[RobotProcesses]:
     """
     Run a swarm for all tests of a module; see `shared_processes`.
 
     :param content: text of swarm.yaml.
     """
     with shared_processes(folder) as group:
-        robots = SwarmProcesses(group, folder, content)
-        robots.start()
+        robots = RobotProcesses.from_text(group, folder, content)
+        robots.start_all()
         robots.wait_for_quorum()
         yield robots

@@ -9,10 +9,10 @@ from pathlib import Path
 import numpy as np
 
 from swarm_consensus.missions import Mission
-from swarm_testing.mission_robots import MissionRobots
 from swarm_testing.onnx_models import linear_model
 from swarm_testing.processes import Process
-from swarm_testing.swarm_processes import IN_CONTACT, shared_processes
+from swarm_testing.robot_processes import IN_CONTACT, RobotProcesses
+from swarm_testing.swarm_processes import shared_processes
 
 ROBOT = 'robot_1'
 STREAM = 'orders'
@@ -43,6 +43,6 @@ def unicode_robot(folder: Path) -> Iterator[Process]:
     """Run the robot, which is a quorum by itself, on the domain of this process."""
     model = linear_model(folder / 'model.onnx', [1, 2], ARRAYS['weights'])
     with shared_processes(folder) as group:
-        process = MissionRobots(group, 1, _PARAMETERS).start(ROBOT, {'model_files': [str(model)]})
+        process = RobotProcesses(group, 1, _PARAMETERS).start(ROBOT, {'model_files': [str(model)]})
         process.wait_for_output(IN_CONTACT)
         yield process

@@ -11,7 +11,8 @@ import pytest
 from rclpy.executors import SingleThreadedExecutor
 from rclpy.node import Node
 from swarm_testing.patience import WAIT_S
-from swarm_testing.swarm_processes import SwarmProcesses, shared_swarm
+from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.swarm_processes import shared_swarm
 
 from swarm_consensus.client import (
     AssignedTask,
@@ -38,7 +39,7 @@ subjects:
 
 
 @pytest.fixture(scope='module')
-def swarm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SwarmProcesses]:
+def swarm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RobotProcesses]:
     with shared_swarm(tmp_path_factory.mktemp('swarm'), YAML) as robots:
         yield robots
 
@@ -62,7 +63,7 @@ async def stands(client: AsyncioSwarmClient, task: str, status: TaskStatus) -> A
         await asyncio.sleep(0.05)
 
 
-def test_asyncio_task_handler_completes_fails_and_cancels_tasks(swarm: SwarmProcesses) -> None:
+def test_asyncio_task_handler_completes_fails_and_cancels_tasks(swarm: RobotProcesses) -> None:
     """One task is done, one fails, and one is cancelled while the robot works on it."""
     seen: list[str] = []
 
@@ -95,7 +96,7 @@ def test_asyncio_task_handler_completes_fails_and_cancels_tasks(swarm: SwarmProc
     assert sorted(seen) == ['broken', 'long', 'quick']
 
 
-def test_task_data_is_passed_to_the_task_handler(swarm: SwarmProcesses) -> None:
+def test_task_data_is_passed_to_the_task_handler(swarm: RobotProcesses) -> None:
     seen: list[bytes] = []
 
     async def work(task: AssignedTask) -> None:
@@ -117,7 +118,7 @@ def test_task_data_is_passed_to_the_task_handler(swarm: SwarmProcesses) -> None:
 
 
 def test_task_handler_in_a_ros_node_awaits_futures_and_can_be_cancelled(
-    swarm: SwarmProcesses,
+    swarm: RobotProcesses,
 ) -> None:
     """A handler in a node can await rclpy futures, and is cancelled as in asyncio."""
     begun: list[str] = []
@@ -182,7 +183,7 @@ async def until(condition: Callable[[], Any]) -> None:
         await asyncio.sleep(0.05)
 
 
-def test_watches_miss_no_events_when_the_client_fails_over(swarm: SwarmProcesses) -> None:
+def test_watches_miss_no_events_when_the_client_fails_over(swarm: RobotProcesses) -> None:
     """The client fails over to the next robot and receives all events that it missed."""
     tasks: dict[str, list[TaskStatus]] = {}
     missions: dict[str, list[MissionStatus]] = {}
@@ -219,7 +220,7 @@ def test_watches_miss_no_events_when_the_client_fails_over(swarm: SwarmProcesses
             again = await client.begin_mission('m0', 'fetch', order)
             assert again.result is MissionResultStatus.EXISTS
             await until(lambda: 'f0' in tasks and 'm0' in missions and keys and len(members) >= 3)
-            swarm.kill('robot_1')
+            swarm.kill(['robot_1'])
             # The next robot answers each request.
             for number in range(1, 4):
                 name = f'f{number}'
@@ -237,13 +238,13 @@ def test_watches_miss_no_events_when_the_client_fails_over(swarm: SwarmProcesses
     try:
         with_client(play, ['robot_1', 'robot_2', 'robot_3'])
     finally:
-        swarm.start(['robot_1'])
+        swarm.start('robot_1')
     assert keys == [f'follow/{number}' for number in range(4)]
     assert all(tasks[f'f{n}'][-1] is TaskStatus.CANCELLED for n in range(1, 4)), tasks
     assert members[:3] == [(f'robot_{n}', True) for n in (1, 2, 3)]
 
 
-def test_transactions_are_atomic_and_a_lock_is_exclusive(swarm: SwarmProcesses) -> None:
+def test_transactions_are_atomic_and_a_lock_is_exclusive(swarm: RobotProcesses) -> None:
     """Of two conflicting transactions at different robots, the later one changes nothing."""
     inside: list[str] = []
 

@@ -13,7 +13,8 @@ import pytest
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
-from swarm_testing.swarm_processes import SwarmProcesses, shared_swarm
+from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.swarm_processes import shared_swarm
 
 from swarm_consensus.client import (
     AsyncioSwarmClient,
@@ -43,17 +44,17 @@ subjects:
 
 
 @pytest.fixture(scope='module')
-def swarm(tmp_path_factory: pytest.TempPathFactory, client_path: str) -> Iterator[SwarmProcesses]:
+def swarm(tmp_path_factory: pytest.TempPathFactory, client_path: str) -> Iterator[RobotProcesses]:
     """Three robots shared by the tests of this module that do not kill them."""
     with shared_swarm(tmp_path_factory.mktemp('swarm'), YAML) as robots:
         yield robots
 
 
 @pytest.fixture
-def own_swarm(processes: ProcessGroup, tmp_path: Path) -> SwarmProcesses:
+def own_swarm(processes: ProcessGroup, tmp_path: Path) -> RobotProcesses:
     """Three robots for a single test, which may kill them."""
-    robots = SwarmProcesses(processes, tmp_path / 'swarm', YAML)
-    robots.start()
+    robots = RobotProcesses.from_text(processes, tmp_path / 'swarm', YAML)
+    robots.start_all()
     robots.wait_for_quorum()
     return robots
 
@@ -94,7 +95,7 @@ async def believe(probe: NodeProbe, robot: str, subject: str, label: str) -> Non
 # -- from asyncio ---------------------------------------------------------------------------------
 
 
-def test_a_proposal_is_committed_and_every_robot_reads_it(swarm: SwarmProcesses) -> None:
+def test_a_proposal_is_committed_and_every_robot_reads_it(swarm: RobotProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> tuple[Decision, int]:
         decision = await client.propose('map', 'cellar', b'\x00\xff')
         return decision, (await client.status()).term
@@ -106,13 +107,13 @@ def test_a_proposal_is_committed_and_every_robot_reads_it(swarm: SwarmProcesses)
     assert (decision.level, decision.revision, decision.proposer) == (Level.COMMITTED, 1, 'robot_1')
     assert decision.index > 0 and decision.term == term and decision.stamp_ns > 0
 
-    for robot in swarm.robots:
+    for robot in swarm.names:
         reading = with_client(lambda client: client.read('map'), robot).raise_for_status()
         assert (reading.decision.choice, reading.decision.index) == ('cellar', decision.index)
         assert reading.applied_index >= decision.index and reading.applied_digest
 
 
-def test_read_log_is_paginated(swarm: SwarmProcesses) -> None:
+def test_read_log_is_paginated(swarm: RobotProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         made = [await client.propose('page', str(number)) for number in range(5)]
         first = (await client.read_log(made[0].index, 3)).raise_for_status()
@@ -123,12 +124,12 @@ def test_read_log_is_paginated(swarm: SwarmProcesses) -> None:
     with_client(work)
 
 
-def test_read_of_an_undecided_subject_returns_no_decision(swarm: SwarmProcesses) -> None:
+def test_read_of_an_undecided_subject_returns_no_decision(swarm: RobotProcesses) -> None:
     reading = with_client(lambda client: client.read('never')).raise_for_status()
     assert reading.decision is None and reading.decisions == ()
 
 
-def test_decide_waits_for_evidence_and_reports_progress(swarm: SwarmProcesses) -> None:
+def test_decide_waits_for_evidence_and_reports_progress(swarm: RobotProcesses) -> None:
     progress: list[Progress] = []
 
     async def work(client: AsyncioSwarmClient) -> Decision:
@@ -137,7 +138,7 @@ def test_decide_waits_for_evidence_and_reports_progress(swarm: SwarmProcesses) -
         assert not waiting.done()
         with NodeProbe('/') as probe:
             sources = []
-            for robot in swarm.robots:
+            for robot in swarm.names:
                 sources.append(asyncio.create_task(believe(probe, robot, 'sign/1', 'go')))
                 # A new client may miss feedback, but gets it again when it renews its goal.
                 while not (progress or waiting.done()):
@@ -150,13 +151,13 @@ def test_decide_waits_for_evidence_and_reports_progress(swarm: SwarmProcesses) -
 
     decision = with_client(work)
     assert (decision.status, decision.choice) == (Status.DECIDED, 'go')
-    assert decision.voters == swarm.robots and decision.confidence > 0.95
+    assert list(decision.voters) == swarm.names and decision.confidence > 0.95
     assert progress and all(step.leading == 'go' for step in progress if step.robots)
     assert [len(step.robots) for step in progress] == sorted(len(s.robots) for s in progress)
 
 
 def test_decide_returns_an_existing_decision_or_waits_for_a_later_revision(
-    swarm: SwarmProcesses,
+    swarm: RobotProcesses,
 ) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         await client.propose('mode', 'search')
@@ -171,7 +172,7 @@ def test_decide_returns_an_existing_decision_or_waits_for_a_later_revision(
     with_client(work)
 
 
-def test_decide_returns_undecided_status_on_timeout(swarm: SwarmProcesses) -> None:
+def test_decide_returns_undecided_status_on_timeout(swarm: RobotProcesses) -> None:
     decision = with_client(lambda client: answered(lambda: client.decide('silence', timeout=0.5)))
     assert decision.status is Status.UNDECIDED and not decision.answered and decision.reason
     with pytest.raises(NoAnswerError, match='silence: UNDECIDED: ') as caught:
@@ -179,7 +180,7 @@ def test_decide_returns_undecided_status_on_timeout(swarm: SwarmProcesses) -> No
     assert caught.value.status is Status.UNDECIDED
 
 
-def test_refused_proposal_returns_a_status_and_the_current_decision(swarm: SwarmProcesses) -> None:
+def test_refused_proposal_returns_a_status_and_the_current_decision(swarm: RobotProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         await client.propose('base', 'north')
         refused = await client.propose('base', 'south', expected_revision=0)
@@ -191,7 +192,7 @@ def test_refused_proposal_returns_a_status_and_the_current_decision(swarm: Swarm
     with_client(work)
 
 
-def test_a_request_id_is_applied_once(swarm: SwarmProcesses) -> None:
+def test_a_request_id_is_applied_once(swarm: RobotProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         first, second = await asyncio.gather(
             client.propose('once', 'a', request_id='same'),
@@ -204,7 +205,7 @@ def test_a_request_id_is_applied_once(swarm: SwarmProcesses) -> None:
     with_client(work)
 
 
-def test_decision_iterator_yields_each_decision_of_its_subject_once(swarm: SwarmProcesses) -> None:
+def test_decision_iterator_yields_each_decision_of_its_subject_once(swarm: RobotProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         await client.propose('zone/1', 'past')
         watch = client.decisions('zone')
@@ -229,7 +230,7 @@ def test_decision_iterator_yields_each_decision_of_its_subject_once(swarm: Swarm
     with_client(work)
 
 
-def test_late_watch_starts_at_the_current_decision(swarm: SwarmProcesses) -> None:
+def test_late_watch_starts_at_the_current_decision(swarm: RobotProcesses) -> None:
     """Superseded decisions are delivered only with `past=True`."""
 
     async def work(client: AsyncioSwarmClient) -> None:
@@ -246,7 +247,7 @@ def test_late_watch_starts_at_the_current_decision(swarm: SwarmProcesses) -> Non
     with_client(work)
 
 
-def test_decision_iterator_skips_undecided_results_unless_requested(swarm: SwarmProcesses) -> None:
+def test_decision_iterator_skips_undecided_results_unless_requested(swarm: RobotProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         everything = client.decisions('sign/alone', answered_only=False)
         answers = client.decisions('sign/alone')
@@ -260,12 +261,12 @@ def test_decision_iterator_skips_undecided_results_unless_requested(swarm: Swarm
     with_client(work)
 
 
-def test_status_reports_the_leader_and_streams_updates(swarm: SwarmProcesses) -> None:
+def test_status_reports_the_leader_and_streams_updates(swarm: RobotProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         status = await client.status()
         assert (status.swarm, status.robot) == ('client_test', 'robot_1')
-        assert status.leader in swarm.robots and status.has_quorum and status.quorum_size == 2
-        assert {peer.robot for peer in status.peers} == set(swarm.robots) - {'robot_1'}
+        assert status.leader in swarm.names and status.has_quorum and status.quorum_size == 2
+        assert {peer.robot for peer in status.peers} == set(swarm.names) - {'robot_1'}
         watch = client.statuses()
         before = await anext(watch)
         index = (await client.propose('tick', '1')).index
@@ -276,7 +277,7 @@ def test_status_reports_the_leader_and_streams_updates(swarm: SwarmProcesses) ->
     with_client(work)
 
 
-def test_connect_to_a_missing_robot_raises_robot_not_found(swarm: SwarmProcesses) -> None:
+def test_connect_to_a_missing_robot_raises_robot_not_found(swarm: RobotProcesses) -> None:
     async def main() -> None:
         async with SwarmClient.connect(robot='robot_9', timeout=1.0):
             pytest.fail('connected to nobody')
@@ -288,7 +289,7 @@ def test_connect_to_a_missing_robot_raises_robot_not_found(swarm: SwarmProcesses
     assert time.monotonic() - begin < WAIT_S / 2
 
 
-def test_cancelling_decide_cancels_the_action_goal(swarm: SwarmProcesses) -> None:
+def test_cancelling_decide_cancels_the_action_goal(swarm: RobotProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         with pytest.raises(TimeoutError):
             await asyncio.wait_for(client.decide('nothing', timeout=WAIT_S), 0.3)
@@ -297,7 +298,7 @@ def test_cancelling_decide_cancels_the_action_goal(swarm: SwarmProcesses) -> Non
     with_client(work)
 
 
-def test_close_aborts_pending_calls_and_leaves_no_thread(swarm: SwarmProcesses) -> None:
+def test_close_aborts_pending_calls_and_leaves_no_thread(swarm: RobotProcesses) -> None:
     async def main() -> None:
         async with SwarmClient.connect(robot='robot_1', node_name='leaver') as client:
             waiting = asyncio.create_task(client.decide('nothing', timeout=WAIT_S))
@@ -314,7 +315,7 @@ def test_close_aborts_pending_calls_and_leaves_no_thread(swarm: SwarmProcesses) 
     assert 'leaver' not in {thread.name for thread in threading.enumerate()}
 
 
-def test_clients_of_several_robots_coexist_in_one_process(swarm: SwarmProcesses) -> None:
+def test_clients_of_several_robots_coexist_in_one_process(swarm: RobotProcesses) -> None:
     async def main() -> None:
         async with (
             SwarmClient.connect(robot='robot_1') as one,
@@ -330,11 +331,11 @@ def test_clients_of_several_robots_coexist_in_one_process(swarm: SwarmProcesses)
 # -- when robots fail -----------------------------------------------------------------------------
 
 
-def test_requests_without_quorum_return_no_quorum_or_unknown(own_swarm: SwarmProcesses) -> None:
+def test_requests_without_quorum_return_no_quorum_or_unknown(own_swarm: RobotProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         kept = await client.propose('kept', 'yes')
         for robot in ('robot_2', 'robot_3'):
-            own_swarm.kill(robot)
+            own_swarm.kill([robot])
         while (await client.status()).has_quorum:
             await asyncio.sleep(0.2)
         proposed = await client.propose('lost', 'no', timeout=1.0)
@@ -344,17 +345,17 @@ def test_requests_without_quorum_return_no_quorum_or_unknown(own_swarm: SwarmPro
         assert read.status is decided.status is Status.NO_QUORUM
         at_once = await client.read('kept', linearizable=False)
         assert at_once.decision.index == kept.index
-        own_swarm.start(['robot_2'])
+        own_swarm.start('robot_2')
         own_swarm.wait_for_quorum(['robot_2'])
         assert (await client.propose('again', 'yes', timeout=WAIT_S)).answered
 
     with_client(work)
 
 
-def test_stalled_robot_applies_a_retried_request_once(own_swarm: SwarmProcesses) -> None:
+def test_stalled_robot_applies_a_retried_request_once(own_swarm: RobotProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         await client.propose('warm', 'up')
-        process = own_swarm.consensus('robot_1')
+        process = own_swarm['robot_1']
         process.suspend()
         waiting = asyncio.create_task(client.propose('stalled', 'a', timeout=WAIT_S))
         await asyncio.sleep(2.5)  # by now the request has been retried twice
@@ -368,15 +369,15 @@ def test_stalled_robot_applies_a_retried_request_once(own_swarm: SwarmProcesses)
 
 
 def test_request_is_unknown_while_the_robot_is_down_and_succeeds_after_restart(
-    own_swarm: SwarmProcesses,
+    own_swarm: RobotProcesses,
 ) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         await client.propose('before', '1')
-        own_swarm.kill('robot_1')
+        own_swarm.kill(['robot_1'])
         dead = await client.propose('during', '2', timeout=1.0)
         assert dead.status is Status.UNKNOWN and 'no answer within 1 s' in dead.reason
         waiting = asyncio.create_task(client.read('before', timeout=WAIT_S))
-        own_swarm.start(['robot_1'])
+        own_swarm.start('robot_1')
         assert (await waiting).raise_for_status().decision.choice == '1'
         # A watcher receives no decision twice across the restart.
         await client.propose('after', '3', timeout=WAIT_S)
@@ -384,7 +385,7 @@ def test_request_is_unknown_while_the_robot_is_down_and_succeeds_after_restart(
     with_client(work)
 
 
-def test_a_watch_outlives_the_restart_of_its_robot(own_swarm: SwarmProcesses) -> None:
+def test_a_watch_outlives_the_restart_of_its_robot(own_swarm: RobotProcesses) -> None:
     async def work(client: AsyncioSwarmClient) -> None:
         watch = client.decisions()
         await client.propose('a', '1')
@@ -392,8 +393,8 @@ def test_a_watch_outlives_the_restart_of_its_robot(own_swarm: SwarmProcesses) ->
         late = client.decisions(past=False)
         # This read completes after the watch's own initial request.
         await client.read('a')
-        own_swarm.kill('robot_1')
-        own_swarm.start(['robot_1'])
+        own_swarm.kill(['robot_1'])
+        own_swarm.start('robot_1')
         own_swarm.wait_for_quorum(['robot_1'])
         # A response to this new action client shows that the robot has matched the watches too.
         assert (await client.decide('a')).answered

@@ -13,7 +13,8 @@ from typing import Any
 import pytest
 from swarm_testing.manual import examples
 from swarm_testing.patience import WAIT_S
-from swarm_testing.swarm_processes import SwarmProcesses, shared_swarm
+from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.swarm_processes import shared_swarm
 
 from swarm_consensus.client import AsyncioSwarmClient, SwarmClient
 
@@ -31,10 +32,10 @@ subjects:
 
 
 @pytest.fixture(scope='module')
-def swarm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[SwarmProcesses]:
+def swarm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RobotProcesses]:
     with shared_swarm(tmp_path_factory.mktemp('swarm'), YAML) as robots:
         # Transactions are refused until then.
-        robots.consensus('robot_1').wait_for_output('all robots support format')
+        robots['robot_1'].wait_for_output('all robots support format')
         yield robots
 
 

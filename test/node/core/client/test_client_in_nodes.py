@@ -14,7 +14,8 @@ from rclpy.node import Node
 from swarm_testing.client_paths import CHANNEL
 from swarm_testing.executors import shut_down
 from swarm_testing.patience import WAIT_S
-from swarm_testing.swarm_processes import SwarmProcesses, shared_swarm
+from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.swarm_processes import shared_swarm
 
 from swarm_consensus.client import (
     ClientClosedError,
@@ -38,7 +39,7 @@ subjects:
 
 
 @pytest.fixture(scope='module')
-def swarm(tmp_path_factory: pytest.TempPathFactory, client_path: str) -> Iterator[SwarmProcesses]:
+def swarm(tmp_path_factory: pytest.TempPathFactory, client_path: str) -> Iterator[RobotProcesses]:
     """Three robots shared by the tests of this module that do not kill them."""
     with shared_swarm(tmp_path_factory.mktemp('swarm'), YAML) as robots:
         yield robots
@@ -75,7 +76,7 @@ class Home:
 
 
 @pytest.fixture(params=['events', 'single', 'multi'])
-def home(request: pytest.FixtureRequest, swarm: SwarmProcesses) -> Iterator[Home]:
+def home(request: pytest.FixtureRequest, swarm: RobotProcesses) -> Iterator[Home]:
     home = Home(request.param)
     yield home
     home.end()

@@ -14,11 +14,11 @@ import pytest
 from std_msgs.msg import String
 from swarm_testing.bare_channel import BareChannel
 from swarm_testing.client_paths import CHANNEL, SERVICES, only_path
-from swarm_testing.mission_robots import PARAMETERS, MissionRobots, ended
+from swarm_testing.mission_robots import PARAMETERS, ended
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
-from swarm_testing.robot_processes import SWARM
+from swarm_testing.robot_processes import SWARM, RobotProcesses
 from swarm_testing.seeds import BASE, TIMES
 
 from fuzz.examples import examples
@@ -62,7 +62,7 @@ def start_robot(processes: ProcessGroup, directory) -> Any:
         'keys_folder': str(keys),
         'storage_folder': str(directory),
     }
-    robot = MissionRobots(processes, 1, parameters).start('robot_1')
+    robot = RobotProcesses(processes, 1, parameters).start('robot_1')
     # Transactions and tasks with data are refused until then.
     robot.wait_for_output('all robots support format')
     return robot

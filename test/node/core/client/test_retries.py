@@ -10,11 +10,10 @@ import multiprocessing
 import numpy as np
 import pytest
 from swarm_testing.client_paths import SERVICES, only_path
-from swarm_testing.mission_robots import PARAMETERS, MissionRobots, begun, ended
+from swarm_testing.mission_robots import PARAMETERS, begun, ended
 from swarm_testing.onnx_models import linear_model
 from swarm_testing.patience import WAIT_S
-from swarm_testing.robot_processes import RobotProcesses
-from swarm_testing.swarm_processes import IN_CONTACT
+from swarm_testing.robot_processes import IN_CONTACT, RobotProcesses
 
 from swarm_consensus.client import ClientClosedError, Status, SwarmClient
 from swarm_consensus.client.reference import GROUPS
@@ -173,7 +172,7 @@ def test_retried_writes_are_applied_once_by_a_paused_robot(processes, tmp_path, 
         'models': ['trained', 'merged'],
         'model_files': [model, model],
     }
-    robot = MissionRobots(processes, 1, parameters).start('robot_1')
+    robot = RobotProcesses(processes, 1, parameters).start('robot_1')
     robot.wait_for_output('all robots support format')
     # The robot answers a stop only at its timeout, so the client must allow for busy cores.
     monkeypatch.setattr(client_calls, 'GRACE_S', WAIT_S)

@@ -11,7 +11,7 @@ import pytest
 import rclpy
 from swarm_testing import fusion_checks
 from swarm_testing.environment import network_variables
-from swarm_testing.fleet import on_hosts, start_each
+from swarm_testing.fleet import on_hosts
 from swarm_testing.namespaces import Namespaces
 from swarm_testing.new_address import SWARM, check_new_address
 from swarm_testing.onnx_models import mean_colour_model
@@ -61,7 +61,7 @@ def hosts(processes) -> Iterator[Namespaces]:
 def started(hosts: Namespaces, processes) -> RobotProcesses:
     """Start a robot on each host."""
     robots = RobotProcesses(processes, hosts.count, steady=False)
-    start_each(hosts, robots)
+    robots.start_all(hosts=hosts)
     return robots
 
 

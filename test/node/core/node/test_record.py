@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 from swarm_testing.commands import swarm as run_swarm
-from swarm_testing.mission_robots import CODE, SUPPORT, MissionRobots, begun, ended
+from swarm_testing.mission_robots import CODE, begun, ended
 from swarm_testing.patience import WAIT_S
-from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.robot_processes import SUPPORT, RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.client import SwarmClient
@@ -97,7 +97,7 @@ def test_replay_of_a_mission_with_a_worker_kill_does_not_rerun_activities(
         'mission_lease': 1.5,
         'peer_timeout': 1.0,
     }
-    swarm = MissionRobots(processes, 3, {**code, 'record': str(folder), 'voters_max': 3})
+    swarm = RobotProcesses(processes, 3, {**code, 'record': str(folder), 'voters_max': 3})
     swarm.start_all()
 
     def allow_steps(count: int) -> None:

@@ -9,7 +9,8 @@ import pytest
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, write_keys_section
 from swarm_testing.patience import WAIT_S
 from swarm_testing.patient import PATIENT_SWARM, with_support
-from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
+from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.swarm_processes import shared_processes
 
 ROBOTS = ['robot_1', 'robot_2']
 SWARM = """
@@ -45,8 +46,8 @@ def test_keys_are_admitted_and_revoked_without_a_restart(link, tmp_path):
 
         network = f'network: {{link: {link}, domain_id: {os.environ["ROS_DOMAIN_ID"]}}}\n'
         content = SWARM + network + write_keys_section(tmp_path, 'access', ROBOTS)
-        robots = SwarmProcesses(processes, tmp_path, content, guests=['scout'])
-        robots.start()
+        robots = RobotProcesses.from_text(processes, tmp_path, content, guests=['scout'])
+        robots.start_all()
         key = re.search('public key: (.*)', keys('--own', 'scout', '--role', 'robot')[1])[1]
         robots.wait_for_quorum()
 
@@ -55,8 +56,8 @@ def test_keys_are_admitted_and_revoked_without_a_restart(link, tmp_path):
         assert code == 1 and 'lacks the right `manage_keys`' in text, text
         code, text = as_operator(*admit)
         assert code == 0 and 'change 1 holds on: robot_1, robot_2\n' in text, text
-        robots.start(['scout'])
-        robots.consensus('scout').wait_for_output('key change 1: olga admitted scout as robot')
+        robots.start('scout')
+        robots['scout'].wait_for_output('key change 1: olga admitted scout as robot')
 
         code, text = as_operator('--list', '--robot', 'scout')
         assert code == 0 and 'as scout knows them' in text and key in text, text
@@ -65,7 +66,7 @@ def test_keys_are_admitted_and_revoked_without_a_restart(link, tmp_path):
         # If robot_2 leads, the response comes only at the timeout.
         code, text = keys('--revoke', 'robot_2', '--force', '--as', OPERATOR, '--timeout', '60')
         assert code == 0 and 'change 2 holds on: robot_1, scout\n' in text, text
-        robots.consensus('robot_2').wait_for_output('the key of this robot was revoked')
+        robots['robot_2'].wait_for_output('the key of this robot was revoked')
 
 
 @pytest.mark.parametrize('link', ['shared', 'private'])
@@ -81,22 +82,22 @@ def test_an_operator_replaces_and_then_revokes_her_own_key(link, tmp_path):
         stations = {OPERATOR: 'operator', 'bob': 'operator'}
         content = SWARM.replace('robots: 2', 'robots: 3') + network
         content += write_keys_section(tmp_path, 'access', [*ROBOTS, 'robot_3'], stations)
-        robots = SwarmProcesses(processes, tmp_path, content)
-        robots.start(ROBOTS)
+        robots = RobotProcesses.from_text(processes, tmp_path, content)
+        robots.start_all(ROBOTS)
         new = re.search('public key: (.*)', keys('--own', OPERATOR, '--out', 'new')[1])[1]
         robots.wait_for_quorum()
         succeeds('--replace', OPERATOR, new, expected='change 1 holds on: robot_1, robot_2\n')
 
         (tmp_path / 'new' / f'{OPERATOR}.key').replace(tmp_path / 'keys' / f'{OPERATOR}.key')
-        robots.kill('robot_2')
+        robots.kill(['robot_2'])
         content = content.replace(holder(OPERATOR).key.hex(), new)
-        updated = SwarmProcesses(processes, tmp_path, content)
-        updated.start(['robot_2', 'robot_3'])
+        updated = RobotProcesses.from_text(processes, tmp_path, content)
+        updated.start_all(['robot_2', 'robot_3'])
         updated.wait_for_quorum()
-        updated.consensus('robot_3').wait_for_output('key change 1 does not hold here')
+        updated['robot_3'].wait_for_output('key change 1 does not hold here')
         # A change is confirmed only by the robots in reach.
         for robot in ROBOTS:
-            updated.consensus('robot_3').wait_for_output(f'{robot} is reachable')
+            updated['robot_3'].wait_for_output(f'{robot} is reachable')
         everywhere = 'holds on: robot_1, robot_2, robot_3\n'
         succeeds('--replace', OPERATOR, new, '--robot', 'robot_3', expected=f'2 {everywhere}')
         succeeds('--revoke', OPERATOR, expected=f'3 {everywhere}')

@@ -22,7 +22,7 @@ from sensor_msgs.msg import Image
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
-from swarm_testing.swarm_processes import SwarmProcesses
+from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.client import Status, SwarmClient
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION
@@ -124,11 +124,11 @@ judges:
     asks: 2
     period: 0.5 s
 """
-    swarm = SwarmProcesses(processes, tmp_path / 'swarm', content)
-    swarm.start()
+    swarm = RobotProcesses.from_text(processes, tmp_path / 'swarm', content)
+    swarm.start_all()
     swarm.wait_for_quorum()
     # There are no memories yet, so the agent has nothing to judge.
-    swarm.running['a/agent_node'].wait_for_output('there is nothing to judge')
+    swarm['a/agent_node'].wait_for_output('there is nothing to judge')
     assert not endpoint.requests
 
     async def decide() -> None:
@@ -143,8 +143,8 @@ judges:
 
     asyncio.run(decide())
     assert endpoint.keys == {f'Bearer {KEY}'}
-    assert all(KEY not in process.output for process in swarm.running.values())
-    swarm.running['a/agent_node'].wait_for_output('gives evidence again')
+    assert all(KEY not in process.output for process in swarm.nodes.values())
+    swarm['a/agent_node'].wait_for_output('gives evidence again')
 
 
 def start(processes: ProcessGroup, **parameters: object) -> Process:

@@ -21,7 +21,8 @@ from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, secret_of, write_keys_
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import linear_model
 from swarm_testing.patience import WAIT_S
-from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
+from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.swarm_processes import shared_processes
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithPose
 
@@ -190,17 +191,17 @@ def test_a_backup_under_load_has_every_acknowledged_write(tmp_path):
     model = linear_model(tmp_path / 'net.onnx', [1, 6], np.ones((6, 2), np.float32))
     content, archive = EVERYTHING.format(model=model), tmp_path / 'backup.tar'
     with shared_processes(tmp_path) as group:
-        old = SwarmProcesses(group, tmp_path / 'old', content)
-        old.start()
+        old = RobotProcesses.from_text(group, tmp_path / 'old', content)
+        old.start_all()
         old.wait_for_quorum()
         object_ids('cup')
         jug = object_ids('cup', 'jug')['jug']
         acknowledged, parameters = asyncio.run(back_up_under_load(group, tmp_path))
         assert archive.stat().st_mode & 0o777 == 0o600
         for robot in ROBOTS:
-            old.kill(robot)
+            old.kill([robot])
 
-        new = SwarmProcesses(group, tmp_path / 'new', content)
+        new = RobotProcesses.from_text(group, tmp_path / 'new', content)
         file = ('--swarm-file', str(tmp_path / 'new/swarm.yaml'))
         data = bytearray(archive.read_bytes())
         data[len(data) // 2] ^= 1
@@ -211,12 +212,12 @@ def test_a_backup_under_load_has_every_acknowledged_write(tmp_path):
             assert (
                 swarm('restore', str(archive), *file, '--robots', robot, '--label', 'may')[0] == 0
             )
-        new.start()
+        new.start_all()
         new.wait_for_quorum()
         asyncio.run(check_restored(acknowledged, parameters))
         assert object_ids('jug') == {'jug': jug} and jug != 'object_1'
         assert len((tmp_path / 'runs').read_text().splitlines()) == 1, 'the step ran only once'
-        assert not any('[ERROR]' in new.consensus(robot).output for robot in ROBOTS)
+        assert not any('[ERROR]' in new[robot].output for robot in ROBOTS)
 
 
 def test_offline_robot_makes_the_backup_fail_or_incomplete(tmp_path):
@@ -224,8 +225,8 @@ def test_offline_robot_makes_the_backup_fail_or_incomplete(tmp_path):
     archive = tmp_path / 'archives/backup.tar'
     archive.parent.mkdir()
     with shared_processes(tmp_path) as group:
-        robots = SwarmProcesses(group, tmp_path, content)
-        robots.start(['r2', 'r3'])
+        robots = RobotProcesses.from_text(group, tmp_path, content)
+        robots.start_all(['r2', 'r3'])
         robots.wait_for_quorum()
         words = ('backup', str(archive), '--swarm-file', str(tmp_path / 'swarm.yaml'))
         waiting = group.start([*SWARM, *words, *PATIENT])
@@ -240,7 +241,7 @@ def test_offline_robot_makes_the_backup_fail_or_incomplete(tmp_path):
         assert swarm(*words)[0] == 2, 'an archive is not replaced without --force'
         wait_until(lambda: not list(tmp_path.glob(CAPTURES)))
 
-        assert robots.consensus('r3').interrupt() == 0
+        assert robots['r3'].interrupt() == 0
         kept = archive.read_bytes()
         code, _, errors = swarm(*words, '--allow-missing', '--force', '--timeout', '3')
         assert code == 1 and re.search('r2: .*quorum', errors) and archive.read_bytes() == kept
@@ -255,20 +256,20 @@ def test_robots_of_the_old_swarm_do_not_mix_with_the_restored_ones(tmp_path):
         return swarm(*words, '--robot', robot, '--timeout', str(WAIT_S))
 
     with shared_processes(tmp_path) as group:
-        old = SwarmProcesses(group, tmp_path / 'old', content)
-        old.start()
+        old = RobotProcesses.from_text(group, tmp_path / 'old', content)
+        old.start_all()
         old.wait_for_quorum()
         assert ask('r1', 'kv', 'put', 'goal', 'before')[0] == 0
         assert ask('r1', 'backup', archive)[0] == 0
         assert ask('r1', 'kv', 'put', 'goal', 'after')[0] == 0
         assert ask('r1', 'state', 'put', 'note', 'after')[0] == 0
-        old.kill('r2')
-        old.kill('r3')
-        new = SwarmProcesses(group, tmp_path / 'new', content)
+        old.kill(['r2'])
+        old.kill(['r3'])
+        new = RobotProcesses.from_text(group, tmp_path / 'new', content)
         assert swarm('restore', archive, '--swarm-file', str(tmp_path / 'new/swarm.yaml'))[0] == 0
-        new.start(['r2', 'r3'])
+        new.start_all(['r2', 'r3'])
         new.wait_for_quorum()
-        new.consensus('r2').wait_for_output('generation')
+        new['r2'].wait_for_output('generation')
         assert 'before' in ask('r2', 'kv', 'list')[1]
         assert 'after' not in ask('r2', 'state', 'list')[1]
         assert swarm('kv', 'put', 'goal', 'old', '--robot', 'r1', '--timeout', '2')[0] == 1
@@ -297,8 +298,8 @@ def test_backup_through_a_station_needs_permission_and_contains_no_keys(tmp_path
             async with SwarmClient.connect('r3') as client:
                 return [each.data for each in (await client.log.read('scans')).records]
 
-        old = SwarmProcesses(group, tmp_path / 'old', content)
-        old.start()
+        old = RobotProcesses.from_text(group, tmp_path / 'old', content)
+        old.start_all()
         old.wait_for_quorum()
         asyncio.run(append())
         assert run(OPERATOR, 'old', 'kv', 'put', 'goal', 'dock', '--robot', 'r1')[0] == 0
@@ -311,12 +312,12 @@ def test_backup_through_a_station_needs_permission_and_contains_no_keys(tmp_path
                 re.escape(secret) + b'|' + secret.hex().encode(), archive.read_bytes()
             )
         for robot in ROBOTS:
-            assert old.consensus(robot).interrupt() == 0
+            assert old[robot].interrupt() == 0
 
-        new = SwarmProcesses(group, tmp_path / 'new', content)
+        new = RobotProcesses.from_text(group, tmp_path / 'new', content)
         file = str(tmp_path / 'new/swarm.yaml')
         assert swarm('restore', str(archive), '--swarm-file', file)[0] == 0
-        new.start()
+        new.start_all()
         new.wait_for_quorum()
         assert asyncio.run(read()) == [payload]
         code, output = run(OPERATOR, 'new', 'kv', 'get', 'goal', '--robot', 'r2')

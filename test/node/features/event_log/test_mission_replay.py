@@ -6,9 +6,9 @@ import asyncio
 import re
 import shutil
 
-from swarm_testing.mission_robots import CODE, PARAMETERS, MissionRobots, begun, ended
+from swarm_testing.mission_robots import CODE, PARAMETERS, begun, ended
 from swarm_testing.patience import WAIT_S
-from swarm_testing.robot_processes import LABELS
+from swarm_testing.robot_processes import LABELS, RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.cli.main import main
@@ -32,7 +32,7 @@ def test_mission_replay_shows_decisions_and_evidence_from_the_streams(processes,
     }
     for subject, level in LEVELS.items():
         parameters |= {f'subject.{subject}.{k}': v for k, v in {**POLICY, 'level': level}.items()}
-    swarm = MissionRobots(processes, 2, parameters)
+    swarm = RobotProcesses(processes, 2, parameters)
     swarm.start_all()
     with SwarmProbe(swarm.names) as probe:
         probe.wait_until_ready()

@@ -18,9 +18,8 @@ from swarm_testing.monitoring import (
     promtool,
     samples,
 )
-from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.robot_processes import IN_CONTACT, RobotProcesses
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
-from swarm_testing.swarm_processes import IN_CONTACT, SwarmProcesses
 
 NODE = '/robot_1/consensus_node'
 
@@ -97,8 +96,8 @@ robots: [{{name: robot_1, consensus: {{priority: 5}}}}, robot_2, robot_3]
 consensus: {{election_ticks: 100}}
 metrics: {{first_port: {web + 1}}}
 """
-    robots = SwarmProcesses(processes, tmp_path, content)
-    robots.start()
+    robots = RobotProcesses.from_text(processes, tmp_path, content)
+    robots.start_all()
     robots.wait_for_quorum()
     assert swarm('monitoring', str(tmp_path / 'swarm.yaml'), '-o', str(tmp_path))[0] == 0
     processes.start(
@@ -125,7 +124,7 @@ metrics: {{first_port: {web + 1}}}
 
     eventually(lambda: query('sum(swarm_consensus_healthy) == 3') and leads('robot_1'))
     queries = dashboard_queries('zoo')
-    with SwarmProbe(robots.robots) as probe:
+    with SwarmProbe(robots.names) as probe:
         probe.wait_until_ready()
         assert probe.proposed(probe.propose('robot_1', 'map', 'm1')).status == DECIDED
     promtool('check', 'metrics', text=get(web + 1, '/metrics')[1])
@@ -134,22 +133,22 @@ metrics: {{first_port: {web + 1}}}
     # This swarm has no routes.
     del queries['Waiting for right of way']
     eventually(lambda: all(map(query, queries.values())))
-    logged = {robot: len(robots.consensus(robot).output) for robot in robots.robots}
+    logged = {robot: len(robots[robot].output) for robot in robots.names}
 
     # A transfer on request, the handover back by priority, and a clean shutdown of the leader.
     assert swarm('transfer', 'robot_2', '--robot', 'robot_3', '--timeout', '60')[0] == 0
     eventually(lambda: scrape(web + 1)['is_leader'])
-    assert robots.consensus('robot_1').interrupt() == 0
+    assert robots['robot_1'].interrupt() == 0
     eventually(lambda: query('swarm_consensus_peer_left{peer="robot_1"}'))
     eventually(lambda: leads('robot_2') or leads('robot_3'))
     eventually(lambda: query(findings) and not query('ALERTS{alertname!="SwarmWarning"}'))
     assert not firing('1h')
-    for number, robot in enumerate(robots.robots, 1):
-        assert '[WARN]' not in robots.consensus(robot).output[logged[robot] :]
+    for number, robot in enumerate(robots.names, 1):
+        assert '[WARN]' not in robots[robot].output[logged[robot] :]
         assert number == 1 or scrape(web + number)['quorum_losses_total'] == 0
 
-    robots.kill('robot_2')
-    robots.consensus('robot_3').wait_for_output('no quorum: 2 of 3 voters')
+    robots.kill(['robot_2'])
+    robots['robot_3'].wait_for_output('no quorum: 2 of 3 voters')
     eventually(lambda: 'SwarmNoQuorum' in firing('1m'))
     status, reason = get(web + 3, '/healthz')
     assert status == 503

@@ -9,8 +9,9 @@ import time
 
 import pytest
 from swarm_testing.action_server import BRAKE_S
-from swarm_testing.mission_robots import PARAMETERS, SUPPORT, MissionRobots, begun, ended
+from swarm_testing.mission_robots import PARAMETERS, begun, ended
 from swarm_testing.patience import WAIT_S
+from swarm_testing.robot_processes import SUPPORT, RobotProcesses
 
 from swarm_consensus.client import MissionStatus, SwarmClient
 
@@ -23,7 +24,7 @@ class Works:
     def __init__(self, processes, folder):
         self.processes, self.folder = processes, folder
         # A lease that expires during a stall would restart the activities.
-        self.robots = MissionRobots(processes, 1, {**PARAMETERS, 'mission_lease': 60.0})
+        self.robots = RobotProcesses(processes, 1, {**PARAMETERS, 'mission_lease': 60.0})
         self.robots.start_all()
         self.serve()
 

@@ -12,8 +12,9 @@ from action_msgs.msg import GoalStatus
 import pytest
 from rclpy.action import ActionClient
 from swarm_testing.mission_code import STEPS, mark_seen
-from swarm_testing.mission_robots import PARAMETERS, MissionRobots, begun, ended
+from swarm_testing.mission_robots import PARAMETERS, begun, ended
 from swarm_testing.patience import WAIT_S
+from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.action import RunMission
@@ -23,7 +24,7 @@ from swarm_consensus.client import MissionStatus, Status, SwarmClient
 
 @pytest.fixture
 def swarm(processes):
-    robots = MissionRobots(processes, 3, PARAMETERS)
+    robots = RobotProcesses(processes, 3, PARAMETERS)
     robots.start_all()
     return robots
 

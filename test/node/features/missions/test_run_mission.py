@@ -7,8 +7,9 @@ from itertools import pairwise
 
 import pytest
 from swarm_testing.mission_code import STEPS, mark_seen
-from swarm_testing.mission_robots import PARAMETERS, MissionRobots, ended
+from swarm_testing.mission_robots import PARAMETERS, ended
 from swarm_testing.patience import WAIT_S
+from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.client import (
     MissionResultStatus,
@@ -24,7 +25,7 @@ pytestmark = pytest.mark.usefixtures('each_path')
 
 @pytest.fixture
 def swarm(processes):
-    robots = MissionRobots(processes, 3, PARAMETERS)
+    robots = RobotProcesses(processes, 3, PARAMETERS)
     robots.start_all()
     return robots
 
@@ -168,7 +169,7 @@ def test_run_mission_survives_a_restart_of_the_connected_robot(swarm, tmp_path):
 
 def test_guest_robot_refuses_mission_requests(processes, tmp_path):
     """A guest has the same mission code as the other robots, but refuses requests immediately."""
-    robots = MissionRobots(processes, 1, {**PARAMETERS, 'membership': 'open'})
+    robots = RobotProcesses(processes, 1, {**PARAMETERS, 'membership': 'open'})
     robots.start_all()
     robots.start('scout')
 

@@ -21,7 +21,7 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import linear_model
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
-from swarm_testing.swarm_processes import SwarmProcesses
+from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.client import Merged, Status, SwarmClient
 from swarm_consensus.msg import Belief, ModelTrial, ModelVersion
@@ -61,7 +61,7 @@ class Fleet:
         self.probe = probe
         linear_model(folder / 'model.onnx', [1, INPUTS_COUNT], BEGUN)
         np.savez(folder / 'held_out.npz', inputs=INPUTS, labels=(INPUTS @ TRUTH).argmax(axis=1))
-        self.robots = SwarmProcesses(processes, folder, YAML)
+        self.robots = RobotProcesses.from_text(processes, folder, YAML)
         self.clients = {name: SwarmClient(probe.node, robot=name) for name in ROBOTS}
         self.beliefs: dict[str, list[Belief]] = {}
         self.versions: dict[str, list[ModelVersion]] = {}
@@ -149,7 +149,7 @@ def fleet(
 
 def test_all_robots_adopt_the_decided_model_without_dropping_frames(fleet: Fleet):
     probe = fleet.probe
-    fleet.robots.start()
+    fleet.robots.start_all()
     for robot in ROBOTS:
         fleet.ready(robot)
     # -- each robot contributes an update to the parameters from the file --------------------------
@@ -230,11 +230,11 @@ def test_all_robots_adopt_the_decided_model_without_dropping_frames(fleet: Fleet
 
 def test_restarted_robot_fetches_the_current_model_version(fleet: Fleet):
     probe = fleet.probe
-    fleet.robots.start()
+    fleet.robots.start_all()
     for robot in ROBOTS:
         fleet.ready(robot)
     original = fleet.in_use('robot_3')
-    fleet.robots.kill('robot_3')
+    fleet.robots.kill(['robot_3'])
     # -- two versions are decided without robot_3 --------------------------------------------------
     for revision in (1, 2):
         begun = fleet.ask(fleet.clients['robot_1'].read_model('signs')).arrays['weights']
@@ -262,16 +262,16 @@ def test_restarted_robot_fetches_the_current_model_version(fleet: Fleet):
     wanted = fleet.in_use('robot_1')
     assert wanted == fleet.in_use('robot_2') != original
     # -- after a restart, robot_3 lacks both the versions and their contributions ------------------
-    fleet.robots.start(['robot_3'])
+    fleet.robots.start('robot_3')
     probe.wait_for(lambda: (it := fleet.version('robot_3')) is not None and it.revision == 2)
     probe.wait_for(
         lambda: (fleet.send('robot_3'), probe.turn(0.1), fleet.in_use('robot_3') == wanted)[-1]
     )
     # -- after a second restart, robot_3 has everything on its disk --------------------------------
-    fleet.robots.kill('robot_3')
+    fleet.robots.kill(['robot_3'])
     fleet.versions['robot_3'].clear()
     fleet.beliefs['robot_3'].clear()
-    fleet.robots.start(['robot_3'])
+    fleet.robots.start('robot_3')
     probe.wait_for(lambda: (it := fleet.version('robot_3')) is not None and it.revision == 2)
     probe.wait_for(
         lambda: (fleet.send('robot_3'), probe.turn(0.1), fleet.in_use('robot_3') == wanted)[-1]
@@ -279,7 +279,7 @@ def test_restarted_robot_fetches_the_current_model_version(fleet: Fleet):
 
 
 def test_less_accurate_model_version_is_not_proposed(fleet: Fleet):
-    fleet.robots.start()
+    fleet.robots.start_all()
     for robot in ROBOTS:
         fleet.ready(robot)
     good = fleet.contribute('robot_1', TRUTH)
@@ -297,4 +297,4 @@ def test_less_accurate_model_version_is_not_proposed(fleet: Fleet):
     assert reading.decision is not None and reading.decision.revision == 1
     nothing = fleet.ask(fleet.clients['robot_2'].merge('stones'))
     assert "no model 'stones'" in nothing.decision.reason
-    assert [process.interrupt() for process in fleet.robots.running.values()] == [0] * 6
+    assert [process.interrupt() for process in fleet.robots.nodes.values()] == [0] * 6

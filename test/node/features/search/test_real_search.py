@@ -20,7 +20,6 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.released import THIRD_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
-from swarm_testing.swarm_processes import SwarmProcesses
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithPose
 
@@ -112,8 +111,8 @@ async def scanned_search(calls):
 
 
 def test_robot_reports_seen_floor_and_asks_a_person_about_a_weak_detection(processes, tmp_path):
-    robots = SwarmProcesses(processes, tmp_path, SWARM)
-    robots.start()
+    robots = RobotProcesses.from_text(processes, tmp_path, SWARM)
+    robots.start_all()
 
     async def use():
         async with SwarmClient.connect('robot_1', timeout=WAIT_S) as client:
@@ -126,7 +125,7 @@ def test_robot_reports_seen_floor_and_asks_a_person_about_a_weak_detection(proce
 
             listed = await until(calls.list, lambda x: any(y.pictured for y in x.questions))
             name = next(each.name for each in listed.questions if each.pictured)
-            robots.running['robot_1/consensus_node'].wait_for_output('is there a cup at 2.0, -0.6?')
+            robots['robot_1'].wait_for_output('is there a cup at 2.0, -0.6?')
             row, file = (await verb(f'questions {name} --save {tmp_path}/images')).splitlines()
             assert 'ASKING' in row and 'images from robot_1' in row
             with Pillow.open(file, formats=['JPEG']) as image:
@@ -139,8 +138,8 @@ def test_robot_reports_seen_floor_and_asks_a_person_about_a_weak_detection(proce
 
 
 def test_verbs_tools_and_retries_on_a_robot_without_a_scan(processes, tmp_path):
-    robots = SwarmProcesses(processes, tmp_path, SWARM)
-    robots.start()
+    robots = RobotProcesses.from_text(processes, tmp_path, SWARM)
+    robots.start_all()
 
     async def use():
         async with SwarmClient.connect('robot_1', timeout=WAIT_S) as client:
@@ -172,7 +171,7 @@ def test_verbs_tools_and_retries_on_a_robot_without_a_scan(processes, tmp_path):
             await until(client.objects, lambda x: x.status.answered and not x.objects)
 
     with_sensors(use(), scan=False)
-    assert '/scan' not in robots.running['robot_1/consensus_node'].output
+    assert '/scan' not in robots['robot_1'].output
 
 
 def test_station_needs_rights_and_answers_under_the_name_of_its_key(processes, tmp_path):
@@ -180,7 +179,7 @@ def test_station_needs_rights_and_answers_under_the_name_of_its_key(processes, t
     domain = os.environ['ROS_DOMAIN_ID']
     network = f'network: {{link: private, discovery: localhost, domain_id: {domain}}}\n'
     keys = write_keys_section(tmp_path, 'lookout', *members)
-    SwarmProcesses(processes, tmp_path, SWARM + network + keys).start()
+    RobotProcesses.from_text(processes, tmp_path, SWARM + network + keys).start_all()
     described = load_swarm(tmp_path / 'swarm.yaml')
 
     async def use(olga, otto):

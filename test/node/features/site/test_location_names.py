@@ -13,9 +13,9 @@ import pytest
 from swarm_testing.browser import console_page, keep_screenshot
 from swarm_testing.client_paths import SERVICES, only_path
 from swarm_testing.dashboard import Served
-from swarm_testing.mission_robots import MissionRobots, begun, ended
+from swarm_testing.mission_robots import begun, ended
 from swarm_testing.patience import WAIT_S
-from swarm_testing.robot_processes import LONG_DUTY
+from swarm_testing.robot_processes import LONG_DUTY, RobotProcesses
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.client import LoadResolution, Status, SwarmClient, TaskPlace
@@ -75,7 +75,7 @@ def test_names_work_wherever_coordinates_do(processes, tmp_path, capsys):
         'memory': True,
         'missions': ['swarm_testing.mission_code:locate'],
     }
-    MissionRobots(processes, 1, parameters).start_all()
+    RobotProcesses(processes, 1, parameters).start_all()
     served = Served(processes, tmp_path / 'token')
 
     async def verb(line, code=0):

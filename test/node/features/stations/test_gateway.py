@@ -20,7 +20,8 @@ from swarm_testing.bare_station import BareStation, CallFailedError
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.keyed_swarm import holder, swarm_keys, write_keys_section
 from swarm_testing.patience import WAIT_S
-from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
+from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.action import Decide, RunMission
 from swarm_consensus.core.decisions.types import Status
@@ -61,8 +62,8 @@ def fleet(tmp_path_factory):
         domain = os.environ['ROS_DOMAIN_ID']
         network = f'network: {{link: private, discovery: localhost, domain_id: {domain}}}\n'
         members = write_keys_section(folder, 'gateway', ROBOTS, STATIONS, ROLES)
-        robots = SwarmProcesses(processes, folder, SWARM + network + members)
-        robots.start()
+        robots = RobotProcesses.from_text(processes, folder, SWARM + network + members)
+        robots.start_all()
         swarm, keys = load_swarm(folder / 'swarm.yaml'), swarm_keys(ROBOTS, STATIONS, ROLES)
         stations = {
             name: stack.enter_context(closing(BareStation(swarm, name, keys[name])))

@@ -18,7 +18,8 @@ from swarm_testing.dashboard import Served
 from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
-from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
+from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.client import AsyncioSwarmClient
 from swarm_consensus.core.processes.domains import reserve_domain_id
@@ -87,8 +88,8 @@ def test_camera_stop_and_release_of_one_robot_work_and_are_audited(tmp_path):
     with shared_processes(tmp_path) as group, camera(), ExitStack() as stack:
         text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=tmp_path)
         keys = write_keys_section(tmp_path, 'pair', ['r1', 'r2'])
-        robots = SwarmProcesses(group, tmp_path, text + keys)
-        robots.start()
+        robots = RobotProcesses.from_text(group, tmp_path, text + keys)
+        robots.start_all()
         robots.wait_for_quorum()
         stack.enter_context(station_of(OPERATOR, group, tmp_path))
 
@@ -96,7 +97,7 @@ def test_camera_stop_and_release_of_one_robot_work_and_are_audited(tmp_path):
         assert shot.camera == 'front/image' and IMAGE.data.tobytes() in shot.data
         asyncio.run(put_without_a_channel())
 
-        robots.kill('r2')
+        robots.kill(['r2'])
         code, out, _ = swarm('stop', '--robot', 'r1', '--timeout', '3')
         assert code == 1 and 'no velocity_gate' in out and 'NOT HEARD' in out
         code, _, errors = swarm('stop', '--release', '--robot', 'r1', '--timeout', '3')
@@ -115,7 +116,7 @@ def test_camera_stop_and_release_of_one_robot_work_and_are_audited(tmp_path):
             'release_alone',
         ]
 
-        assert robots.consensus('r1').interrupt() == 0
+        assert robots['r1'].interrupt() == 0
         (recording,) = (tmp_path / 'recordings').glob('r1-*')
         assert 'the replay is identical' in swarm('replay', str(recording))[1]
 
@@ -126,8 +127,8 @@ def test_role_without_permissions_can_stop_even_if_the_audit_write_fails(tmp_pat
         keys = write_keys_section(
             tmp_path, 'pair', ['r1', 'r2'], {'vic': 'visitor'}, {'visitor': ()}
         )
-        robots = SwarmProcesses(group, tmp_path, text + keys)
-        robots.start()
+        robots = RobotProcesses.from_text(group, tmp_path, text + keys)
+        robots.start_all()
         robots.wait_for_quorum()
         # A file where the stream needs its directory. A robot may not have written any stream yet.
         for log in (tmp_path / 'storage').rglob('log.sqlite'):
@@ -140,9 +141,7 @@ def test_role_without_permissions_can_stop_even_if_the_audit_write_fails(tmp_pat
             assert 'stops in force: r' in out
             code, out, errors = swarm('stop', '--release', '--robot', 'r1')
             assert code != 0 and 'lacks the right' in errors
-        assert '"station":"vic"' in robots.consensus('r1').wait_for_output(
-            'audit record may be lost'
-        )
+        assert '"station":"vic"' in robots['r1'].wait_for_output('audit record may be lost')
 
 
 def test_history_shows_permitted_streams_and_names_missing_permissions(tmp_path):
@@ -150,8 +149,8 @@ def test_history_shows_permitted_streams_and_names_missing_permissions(tmp_path)
         text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=tmp_path)
         roles = {'visitor': ('read_status', 'read_events:members')}
         keys = write_keys_section(tmp_path, 'pair', ['r1', 'r2'], {'vic': 'visitor'}, roles)
-        robots = SwarmProcesses(group, tmp_path, text + keys)
-        robots.start()
+        robots = RobotProcesses.from_text(group, tmp_path, text + keys)
+        robots.start_all()
         robots.wait_for_quorum()
         with station_of('vic', group, tmp_path), ProcessGroup(dict(os.environ)) as laptop:
             url = f'{Served(laptop, None).url}/api/history/events?streams=members,tasks&robot=r2'

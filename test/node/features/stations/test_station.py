@@ -21,7 +21,8 @@ from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, secret_of, write_keys_section
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
-from swarm_testing.swarm_processes import SwarmProcesses, shared_processes
+from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.client import Status, SwarmClient, TopicRefusedError
 from swarm_consensus.core.processes.domains import reserve_domain_id
@@ -45,7 +46,7 @@ subjects: {mode: {labels: [a, b]}, sign: {labels: [a, b]}}
 @dataclass
 class Yard:
     group: ProcessGroup
-    robots: SwarmProcesses
+    robots: RobotProcesses
     file: str
 
     def start(self, *words: str) -> Process:
@@ -70,8 +71,10 @@ def yard(tmp_path_factory) -> Iterator[Yard]:
     with shared_processes(folder) as group:
         network = f'link: private, domain_id: {os.environ["ROS_DOMAIN_ID"]}'
         content = FILE.replace('link: private', network)
-        robots = SwarmProcesses(group, folder, content + write_keys_section(folder, 'yard', ROBOTS))
-        robots.start()
+        robots = RobotProcesses.from_text(
+            group, folder, content + write_keys_section(folder, 'yard', ROBOTS)
+        )
+        robots.start_all()
         robots.wait_for_quorum()
         yield Yard(group, robots, str(folder / 'swarm.yaml'))
 
@@ -298,7 +301,7 @@ def test_observer_can_press_the_stop_button_but_not_release_it(yard):
 def test_station_reports_a_killed_robot_as_unreachable_until_it_restarts(yard):
     async def fail_over() -> None:
         async with SwarmClient.connect(['r1', 'r2']) as client:
-            yard.robots.kill('r1')
+            yard.robots.kill(['r1'])
             while (await client.put('after', 'kill')).status is not Status.DECIDED:
                 pass
 
@@ -307,7 +310,7 @@ def test_station_reports_a_killed_robot_as_unreachable_until_it_restarts(yard):
         station.wait_for_output('not heard: r1')
         code, out, _ = run_swarm('stop', '--timeout', '2')
         assert code == 1 and 'r1               NOT HEARD' in out
-        yard.robots.start(['r1'])
+        yard.robots.start('r1')
         assert 'after' in run_swarm('kv', 'list', '--robot', 'r1', '--timeout', str(WAIT_S))[1]
 
 

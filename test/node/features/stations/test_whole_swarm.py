@@ -22,6 +22,7 @@ from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
 from swarm_testing.namespaces import Hosts, Namespaces
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
+from swarm_testing.robot_processes import RobotProcesses
 import yaml
 
 from swarm_consensus.core.processes.node_commands import node_commands
@@ -76,23 +77,22 @@ class Site:
         self.robots = [f'robot_{number}' for number in range(1, hosts.count)]
         self.hosts, self.laptop = hosts, hosts.count - 1
         self._processes, self._folder = processes, folder
-        self._running: dict[str, Process] = {}
         folder.mkdir(exist_ok=True)
         self.file = folder / 'swarm.yaml'
         keys = write_keys_section(folder, content['swarm'], self.robots, {OPERATOR: 'operator'})
         self.file.write_text(yaml.safe_dump(content, sort_keys=False) + keys)
+        options = ('--ready-timeout', '0', '--no-respawn')
+        self._up = RobotProcesses.from_swarm_up(processes, self.robots, self.file, *options)
 
     def start(self, host: int, *words: str) -> Process:
         with self.hosts.entered(host):
             return self._processes.start([*SWARM, *words], f'{words[0]} on host {host}')
 
     def start_robot(self, robot: str) -> Process:
-        words = ('up', str(self.file), '--robots', robot, '--ready-timeout', '0', '--no-respawn')
-        self._running[robot] = self.start(self.robots.index(robot), *words)
-        return self._running[robot]
+        return self._up.start(robot, hosts=self.hosts)
 
     def end_robot(self, robot: str) -> None:
-        assert self._running.pop(robot).interrupt() == 0
+        assert self._up[robot].interrupt() == 0
 
     def start_bodies(self) -> None:
         """Start each robot's own nodes, in the environment of its graph."""
