@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+from importlib.util import find_spec
 from pathlib import Path
 import signal
 import sys
@@ -44,13 +45,12 @@ def run(arguments: argparse.Namespace) -> int:
         print('the demo takes 3 to 20 robots, 8 or more signs, and no negative pace',
               file=sys.stderr)  # fmt: skip
         return 2
-    try:
-        import matplotlib  # noqa: F401
-        import sklearn  # noqa: F401
-    except ImportError as error:
-        print(f'{error.name} is missing: pip install matplotlib scikit-learn threadpoolctl',
-              file=sys.stderr)  # fmt: skip
-        return 2
+    # Importing these packages would delay the first decision by seconds.
+    for package in ('matplotlib', 'sklearn', 'threadpoolctl'):
+        if find_spec(package) is None:
+            print(f'{package} is missing: pip install matplotlib scikit-learn threadpoolctl',
+                  file=sys.stderr)  # fmt: skip
+            return 2
 
     from swarm_consensus.examples.demo.display import Display
     from swarm_consensus.examples.demo.report import plot, table

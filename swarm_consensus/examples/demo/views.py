@@ -58,20 +58,21 @@ def scene_of(sign: NDArray[np.float64]) -> NDArray[np.float64]:
 
 def look(scene: NDArray[np.float64], view: CameraDefects, random: np.random.Generator) -> Image:
     """
-    Return a camera image of a sign.
+    Return a camera image of a sign, or of each sign in a stack.
 
-    :param scene: result of `scene_of`.
-    :returns: shape (SIDE, SIDE), 0..255.
+    :param scene: result of `scene_of`, or a stack of n results. The images of a stack have the same
+        shift and occlusion, and independent noise.
+    :returns: shape (SIDE, SIDE) or (n, SIDE, SIDE), 0..255.
     """
     down, right = random.integers(-view.shift, view.shift, 2, endpoint=True)
     top, left = SIDE - down, SIDE - right
-    picture = scene[top : top + SIDE, left : left + SIDE].copy()
+    picture = scene[..., top : top + SIDE, left : left + SIDE].copy()
     if view.blur > 0:
-        picture = ndimage.gaussian_filter(picture, view.blur)
+        picture = ndimage.gaussian_filter(picture, view.blur, axes=(-2, -1))
     side = round(view.occlusion * SIDE)
     if side:
         row, column = random.integers(0, SIDE - side, 2, endpoint=True)
-        picture[row : row + side, column : column + side] = random.uniform(0.2, 0.8)
+        picture[..., row : row + side, column : column + side] = random.uniform(0.2, 0.8)
     picture = picture + random.normal(0.0, view.noise, picture.shape)
     return np.asarray(np.clip(picture * 255.0, 0.0, 255.0), dtype=np.uint8)
 
