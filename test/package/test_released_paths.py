@@ -21,6 +21,15 @@ PATHS = """
     runtime.shared_events:SharedRequest runtime.shared_events:SharedEvent
     runtime.subject_events:ProposeRequest runtime.task_events:TaskRequest
 """.split()
+# Added by 0.4.0. Its installed scripts import the entry points from these modules.
+PATHS += """
+    client:HeldPath client:RobotNotFoundError client:RoutePhase examples.path_follower:main
+    cli.main:main core.node.consensus_node:main inference.node.inference_node:main
+    features.agents.node:main features.routes.driver_node.node:main
+    features.stations.node.station_node:main features.stop.node.velocity_gate:main
+    features.tasks.worker.nav_worker:main simulation.gazebo.gazebo_node:main
+    simulation.node.sim_node:main views.live.view_node:main
+""".split()
 
 
 @pytest.mark.parametrize('path', PATHS)

@@ -15,6 +15,8 @@ FIRST_RELEASE = '6c2e354'
 SECOND_RELEASE = '84d5733'
 # The third release, which uses format 17. It brought the local channel, stations and journals.
 THIRD_RELEASE = 'fb9f45a'
+# The fourth release, which uses format 24. It brought loss repair, routes, schedules and searches.
+FOURTH_RELEASE = 'e225d49'
 
 
 def sources_of(release: str, repository: Path, folder: Path) -> dict[str, str]:
