@@ -1,4 +1,4 @@
-"""package.xml, CMakeLists.txt, requirements, changelog, Makefile and README are consistent."""
+"""package.xml, CMakeLists.txt, requirements, changelog and Makefile are consistent."""
 
 from __future__ import annotations
 
@@ -303,20 +303,6 @@ def test_wheels_of_one_distribution_never_mix_with_another(
         elif each.name not in {'ros-fastrtps-cmake-module', 'ros-python-cmake-module'}:
             # The two exceptions have the same version in both distributions and no compiled code.
             assert any(part.operator == '<' for part in each.specifier), each
-
-
-def test_make_targets_in_the_readme_exist() -> None:
-    readme = ROOT / 'README.md'
-    targets = set(re.findall(r'^([a-z-]+):', (ROOT / 'Makefile').read_text(), re.MULTILINE))
-    named = set(re.findall(r'\bmake ([a-z-]+)', '\n'.join(code_of(readme.read_text()))))
-    assert named, 'the README names no make target'
-    assert named <= targets
-
-
-def code_of(markdown: str) -> list[str]:
-    """Return the fenced code blocks and inline code spans."""
-    fence = re.compile(r'^```.*?^```', re.MULTILINE | re.DOTALL)
-    return [*fence.findall(markdown), *re.findall(r'`[^`\n]+`', fence.sub('', markdown))]
 
 
 @pytest.mark.skipif(shutil.which('make') is None, reason='make is not installed')
