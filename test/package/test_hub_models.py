@@ -21,7 +21,7 @@ from swarm_testing.scratch_environment import run, scratch_python
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.settings.swarm_file import load_swarm
 
-pytestmark = [pytest.mark.network, pytest.mark.timeout(3600)]
+pytestmark = [pytest.mark.download, pytest.mark.network, pytest.mark.timeout(3600)]
 
 # torchvision can be imported only with the torch version that it was built for.
 TOOLS = ('torch==2.14.1', 'torchvision==0.29.1', 'transformers', 'timm', 'onnx', 'scikit-image')

@@ -27,7 +27,7 @@ from swarm_consensus.features.agents.judge.judge import EndpointError, Judge
 from swarm_consensus.features.agents.judge.question import Case, LabelQuestion
 from swarm_consensus.features.agents.judge.replies import AnswerError
 
-pytestmark = [pytest.mark.network, pytest.mark.timeout(3600)]
+pytestmark = [pytest.mark.download, pytest.mark.network, pytest.mark.timeout(3600)]
 
 MODEL = 'HuggingFaceTB/SmolLM2-135M-Instruct'
 TOOLS = ('gguf', 'huggingface_hub', 'ml_dtypes', 'safetensors')

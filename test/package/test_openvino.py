@@ -12,6 +12,7 @@ from swarm_testing.onnx_models import linear_model
 from swarm_testing.scratch_environment import run, scratch_python
 
 pytestmark = [
+    pytest.mark.slow,
     pytest.mark.network,
     pytest.mark.skipif(platform.machine() != 'x86_64', reason='OpenVINO has wheels for x86 only'),
 ]

@@ -12,7 +12,7 @@ import sys
 import pytest
 from swarm_testing.scratch_environment import run, scratch_python
 
-pytestmark = pytest.mark.network
+pytestmark = [pytest.mark.slow, pytest.mark.network]
 
 ROOT = Path(__file__).resolve().parents[2]
 PYTHONS = ('3.11', '3.12', '3.13', '3.14')
