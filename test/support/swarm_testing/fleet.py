@@ -58,7 +58,7 @@ def on_hosts(processes: ProcessGroup, hosts: HostsT) -> Iterator[HostsT]:
         except NamespacesUnavailable as error:
             pytest.skip(f'no network namespaces here: {error}')
         # A namespace is removed only after its last process exits.
-        stack.callback(processes.end)
+        stack.callback(processes.close)
         yield hosts
 
 
@@ -82,7 +82,7 @@ class Fleet:
     def __enter__(self) -> Self:
         with ExitStack() as undo:
             # A namespace is removed only after its last process exits.
-            undo.callback(self._processes.end)
+            undo.callback(self._processes.close)
             for host, name in enumerate(self.names):
                 self._robots.start(name, hosts=self.hosts)
                 with self.hosts.entered(host):

@@ -1,7 +1,8 @@
 """
 Forks the Python programs of tests from a process that has preloaded the node imports.
 
-Tests run robots only briefly, so imports would otherwise take most of their time.
+Tests run robots only briefly, so imports would otherwise take most of their time. Only
+`python -m MODULE` is forked; use `-c` or a file for a program that needs a new interpreter.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ import sys
 import threading
 
 from swarm_consensus.core.processes.fork_server import ForkedProcess, ForkServer, can_be_forked
+from swarm_testing.namespaces import current_namespace
 
 # Prefixes of variables that Python or the dynamic loader reads at startup.
 _EARLY = ('LD_', 'PYTHON')
@@ -75,8 +77,8 @@ class ForkedChild:
         return bool(waiting.poll(timeout * 1000.0))
 
 
-class _Servers:
-    """The fork server of this process, created on first use."""
+class _LazyServer:
+    """A fork server, created on first use."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -96,7 +98,9 @@ class _Servers:
                 return None
 
 
-_servers = _Servers()
+_home_server = _LazyServer()
+# This one runs in the namespace of its first user, so each of its forks must enter a namespace.
+_hosts_server = _LazyServer()
 
 
 def start(
@@ -105,10 +109,8 @@ def start(
     """Start a program in its own session, with stderr merged into stdout."""
     ours = _early(os.environ) | _USUAL
     usual = _early(environment) in (ours, ours | _SUPPORT)
-    if usual and _network() == _HOME and can_be_forked(command):
-        forked = _servers.start(command, environment)
-        if forked is not None:
-            return forked
+    if usual and can_be_forked(command) and (forked := _fork(command, environment)):
+        return forked
     return subprocess.Popen(
         list(command),
         env=dict(environment),
@@ -119,6 +121,17 @@ def start(
         errors='replace',
         start_new_session=True,
     )
+
+
+def _fork(command: Sequence[str], environment: Mapping[str, str]) -> ForkedChild | None:
+    """Fork a program into the network namespace of this thread; return None if that fails."""
+    if _network() == _HOME:
+        return _home_server.start(command, environment)
+    namespace = current_namespace()
+    if namespace is None:
+        return None
+    entering = [sys.executable, '-m', 'swarm_testing.in_namespace', str(namespace), *command[2:]]
+    return _hosts_server.start(entering, environment)
 
 
 def _early(environment: Mapping[str, str]) -> dict[str, str]:

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping
-from concurrent.futures import Future, ProcessPoolExecutor
+from concurrent.futures import Future
 from contextlib import ExitStack, closing, contextmanager
-import multiprocessing
 import os
 from pathlib import Path
 import time
@@ -21,6 +20,7 @@ from swarm_consensus.features.access.history.messages import KeyringChange
 from swarm_consensus.msg import Decision
 from swarm_consensus.srv import KeyValue, Propose, Read, Remember, Stop
 from swarm_testing.environment import UNWANTED
+from swarm_testing.host_worker import host_worker
 from swarm_testing.intruder import Disguise, Intruder, Requests
 from swarm_testing.keyed_swarm import (
     OBSERVER,
@@ -162,10 +162,8 @@ class Inspector:
 _object: Any = None
 
 
-def _create(environment: Mapping[str, str], kind: type, arguments: tuple[Any, ...]) -> None:
+def _create(kind: type, arguments: tuple[Any, ...]) -> None:
     global _object
-    os.environ.clear()
-    os.environ.update(environment)
     _object = kind(*arguments)
 
 
@@ -177,8 +175,8 @@ class Remote:
     """An object in a process of its own, in the network namespace of the creating thread."""
 
     def __init__(self, environment: Mapping[str, str], kind: type, *arguments: Any) -> None:
-        self._pool = ProcessPoolExecutor(1, multiprocessing.get_context('spawn'))
-        self._created = self._pool.submit(_create, environment, kind, arguments)
+        self._pool = host_worker(environment)
+        self._created = self._pool.submit(_create, kind, arguments)
 
     def begin(self, method: str, *arguments: Any) -> Future[Any]:
         """Start a method of the object."""
@@ -210,7 +208,7 @@ class GuardedSwarm:
         inherited = processes.environment or os.environ
         plain = {key: each for key, each in inherited.items() if key not in _TEST_NETWORK}
         # A namespace is removed only after its last process exits.
-        stack.callback(processes.end)
+        stack.callback(processes.close)
         for robot in ROBOTS:
             self._start(robot)
         with hosts.entered(0):

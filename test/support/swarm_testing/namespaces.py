@@ -58,6 +58,24 @@ def _enter(descriptor: int) -> None:
         raise NamespacesUnavailable(f'setns: {os.strerror(number)}')
 
 
+def enter(namespace: Path) -> None:
+    """Move this thread into the network namespace that a file in `FOLDER` names."""
+    with namespace.open('rb') as file:
+        _enter(file.fileno())
+
+
+def current_namespace() -> Path | None:
+    """Return the file that names this thread's namespace; None outside this process's hosts."""
+    for file in FOLDER.glob(f'{_tag()}n*'):
+        if file.samefile('/proc/thread-self/ns/net'):
+            return file
+    return None
+
+
+def _tag() -> str:
+    return f'sc{os.getpid()}'
+
+
 class Hosts:
     """
     Hosts 0..count-1 with one network interface each; subclasses connect them.
@@ -71,7 +89,7 @@ class Hosts:
 
     def __init__(self, count: int) -> None:
         self.count = count
-        self.tag = f'sc{os.getpid()}'
+        self.tag = _tag()
         self.names = [f'{self.tag}n{host}' for host in range(count)]
         # Hosts further apart than this may be unable to reach each other.
         self.reach = count
@@ -142,11 +160,7 @@ class Hosts:
         """Run this thread, and any processes and threads it starts, in a host's namespace."""
         home = os.open('/proc/thread-self/ns/net', os.O_RDONLY)
         try:
-            there = os.open(FOLDER / self.names[host], os.O_RDONLY)
-            try:
-                _enter(there)
-            finally:
-                os.close(there)
+            enter(FOLDER / self.names[host])
             try:
                 yield
             finally:

@@ -7,10 +7,11 @@ Fast DDS looks up its host's addresses once per process, so a process cannot be 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from concurrent.futures import Future, ProcessPoolExecutor
-import multiprocessing
+from concurrent.futures import Future
+import os
 from typing import Any
 
+from swarm_testing.host_worker import host_worker
 from swarm_testing.patience import WAIT_S
 from swarm_testing.swarm_probe import SwarmProbe
 
@@ -47,9 +48,7 @@ class ProbeProcess:
     """
 
     def __init__(self, robots: Sequence[str], name: str) -> None:
-        # Spawn rather than fork, because a forked child would lack this process's DDS threads.
-        context = multiprocessing.get_context('spawn')
-        self._pool = ProcessPoolExecutor(1, context)
+        self._pool = host_worker(os.environ)
         self._opened = self._pool.submit(_open, list(robots), name)
 
     def run(self, function: Callable[..., Any], *arguments: Any) -> Any:

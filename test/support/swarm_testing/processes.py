@@ -67,6 +67,7 @@ class Process:
         self, name: str, command: Sequence[str], environment: Mapping[str, str] | None = None
     ) -> None:
         self.name = name
+        self._is_node = list(command[1:2]) == ['-m'] and command[2].endswith('_node')
         self._lines: list[str] = []
         self._changed = threading.Condition()
         self._ended = False
@@ -150,13 +151,19 @@ class Process:
     def strike(self) -> None:
         """Send SIGKILL without waiting for the process to exit."""
         # Each kill would otherwise leak half a megabyte of shared memory.
-        self._orphans = _segments(self.pid)
-        self._child.kill()
+        if self.alive:
+            self._orphans = _segments(self.pid)
+            self._child.kill()
 
     def kill(self) -> None:
         """Kill the process with -9 and wait for it to exit."""
         self.strike()
         self.wait()
+
+    def discard(self) -> None:
+        """Kill a node whose kill leaves nothing behind; do nothing to any other process."""
+        if self._is_node and self.alive and not _segments(self.pid):
+            self.kill()
 
     def interrupt(self, timeout: float = WAIT_S) -> int:
         """
@@ -239,6 +246,12 @@ class ProcessGroup:
         for process in reversed(self.processes):
             process.end()
 
+    def close(self) -> None:
+        """Like `end`, but kill the nodes: a clean exit takes a fifth of a short test's CPU time."""
+        for process in reversed(self.processes):
+            process.discard()
+        self.end()
+
     def __enter__(self) -> ProcessGroup:
         return self
 
@@ -248,4 +261,4 @@ class ProcessGroup:
         error: BaseException | None,
         trace: TracebackType | None,
     ) -> None:
-        self.end()
+        self.close()

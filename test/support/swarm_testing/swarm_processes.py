@@ -11,7 +11,6 @@ import pytest
 from swarm_consensus.core.processes.domains import reserve_domain_id
 from swarm_testing.environment import UNWANTED, loopback_variables, process_environment
 from swarm_testing.processes import ProcessGroup
-from swarm_testing.robot_processes import IN_CONTACT as IN_CONTACT
 from swarm_testing.robot_processes import RobotProcesses
 
 # Process groups of the current module; a failing test prints their output (test/node/conftest.py).
