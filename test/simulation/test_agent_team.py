@@ -6,9 +6,9 @@ import asyncio
 from typing import Any
 
 from swarm_testing import agent_script
-from swarm_testing.mission_swarm import MissionSwarm
+from swarm_testing.mission_driver import MissionDriver
+from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.examples.agent_team import team
 from swarm_consensus.features.missions.engine.payload import unpack
 from swarm_consensus.features.missions.protocol.events import MissionCompleted, MissionStatus
@@ -24,7 +24,7 @@ def code(robot: str) -> Registry:
     return Registry({'team': team}, {name: lambda context, given: None for name in STEPS})
 
 
-class Hall(MissionSwarm):
+class Hall:
     """
     Four robots that all have the `visit` capability.
 
@@ -33,16 +33,16 @@ class Hall(MissionSwarm):
 
     def __init__(self) -> None:
         self.heard: dict[str, list[dict[str, Any]]] = {}
-        super().__init__(code, 4, act=self._act, takes_ms=500, mission_activities_max=8)
-        self._tell()
-        self.elect()
+        self.swarm = VirtualSwarm(4, missions=code, mission_activities_max=8)
+        self.missions = MissionDriver(self.swarm, act=self._act, takes_ms=500)
+        self.swarm.every(1, self._tell)
+        self.swarm.elect()
 
     def _tell(self) -> None:
-        for number, robot in enumerate(self.robots):
-            if self.world.up(robot):
+        for number, robot in enumerate(self.swarm.robots):
+            if self.swarm.world.up(robot):
                 worker = Worker(robot, 2.0 * number, 0.0, capabilities=('visit',))
-                self.world.put(robot, WorkerUpdate(worker))
-        self.world.at(self.world.now_ns + SECOND, self._tell)
+                self.swarm.world.put(robot, WorkerUpdate(worker))
 
     def _act(self, name: str, given: Any) -> object:
         if name == 'read_map':
@@ -57,24 +57,24 @@ class Hall(MissionSwarm):
 
 def test_replacement_agent_receives_the_task_history_of_a_lost_robot() -> None:
     hall = Hall()
-    hall.begin('r1', 'boxes', 'team', {'goal': 'Bring a robot to each red box.'})
+    hall.missions.begin('r1', 'boxes', 'team', {'goal': 'Bring a robot to each red box.'})
 
     def arrived() -> list[str]:
         """Return the robots that reached their box and lead neither swarm nor team."""
-        row = hall.row('boxes')
-        leading = {hall.leader, '' if row is None else row.worker}
+        row = hall.missions.row('boxes')
+        leading = {hall.swarm.leader, '' if row is None else row.worker}
         return [
             agent
             for agent, turns in hall.heard.items()
-            if agent in set(hall.robots) - leading and agent_script.results(turns, 'go_to')
+            if agent in set(hall.swarm.robots) - leading and agent_script.results(turns, 'go_to')
         ]
 
-    hall.run_until(lambda: bool(arrived()))
+    hall.swarm.run_until(lambda: bool(arrived()))
     [victim, *_] = arrived()
     task = hall.heard[victim][1]['text']
-    hall.world.crash(victim)
-    assert hall.finish('boxes', 300) is MissionStatus.COMPLETED
-    end = hall.events('boxes')[-1]
+    hall.swarm.world.crash(victim)
+    assert hall.missions.finish('boxes', 300) is MissionStatus.COMPLETED
+    end = hall.missions.events('boxes')[-1]
     assert isinstance(end, MissionCompleted)
     result: Any = unpack(end.result, 'the result')
     assert result['report'] == 'red: object_1, object_2, object_3'
@@ -82,7 +82,7 @@ def test_replacement_agent_receives_the_task_history_of_a_lost_robot() -> None:
     [told] = [
         turns
         for agent, turns in hall.heard.items()
-        if agent in hall.robots and agent != victim and turns[1]['text'] == task
+        if agent in hall.swarm.robots and agent != victim and turns[1]['text'] == task
     ]
     assert agent_script.results(told, 'go_to') == ['you are there']
     assert f"robot '{victim}' was lost" in ' '.join(turn['text'] for turn in told)

@@ -7,14 +7,13 @@ import math
 from typing import Any
 
 import pytest
-from swarm_testing.mission_swarm import MissionSwarm
+from swarm_testing.mission_driver import MissionDriver
+from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.examples.patterns.gather import gather
 from swarm_consensus.examples.patterns.patrol import LOW, patrol
 from swarm_consensus.examples.patterns.search_area import lanes, search
 from swarm_consensus.features.missions.engine.payload import unpack
-from swarm_consensus.features.missions.messages import ActivityKey
 from swarm_consensus.features.missions.protocol.events import MissionCompleted, MissionStatus
 from swarm_consensus.features.tasks.messages import WorkerUpdate
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
@@ -29,7 +28,7 @@ def code(robot: str) -> Registry:
     return Registry(MISSIONS, {name: lambda context, given: None for name in STEPS})
 
 
-class Team(MissionSwarm):
+class Team:
     """
     Robots that drive, look and run out of battery.
 
@@ -43,24 +42,19 @@ class Team(MissionSwarm):
         self.seen: Counter[tuple[float, float]] = Counter()
         self.charge: dict[str, float] = {}
         self.recharged: list[str] = []
-        self._robot = ''
-        super().__init__(code, 4, act=self._act, takes_ms=500, mission_activities_max=8)
-        self._tell()
-        self.elect()
+        self.swarm = VirtualSwarm(4, missions=code, mission_activities_max=8)
+        self.missions = MissionDriver(self.swarm, act=self._act, takes_ms=500)
+        self.swarm.every(1, self._tell)
+        self.swarm.elect()
 
     def _tell(self) -> None:
-        for robot in self.robots:
-            if self.world.up(robot):
+        for robot in self.swarm.robots:
+            if self.swarm.world.up(robot):
                 worker = Worker(robot, *self.places.get(robot, (0.0, 0.0)))
-                self.world.put(robot, WorkerUpdate(worker))
-        self.world.at(self.world.now_ns + SECOND, self._tell)
-
-    def _end(self, robot: str, boot: int, key: ActivityKey, cancelled: bool = False) -> None:
-        self._robot = robot
-        super()._end(robot, boot, key, cancelled)
+                self.swarm.world.put(robot, WorkerUpdate(worker))
 
     def _act(self, name: str, given: Any) -> object:
-        robot = self._robot
+        robot = self.missions.acting
         left = self.charge.setdefault(robot, 1.0)
         if name == 'drive':
             assert given['pose']['header']['frame_id'] == 'map'
@@ -78,13 +72,17 @@ class Team(MissionSwarm):
 
     def at_work(self) -> str:
         """Return a robot that drives for the mission but is not its worker or the leader."""
-        free = [r for r in self.robots if r in self.places and r not in (self.leader, 'r1')]
+        free = [
+            r for r in self.swarm.robots if r in self.places and r not in (self.swarm.leader, 'r1')
+        ]
         return free[0]
 
     def result(self, mission: str) -> Any:
         """Wait for a mission to complete and return its result."""
-        assert self.finish(mission, 300) is MissionStatus.COMPLETED, self.row(mission)
-        last = self.events(mission)[-1]
+        assert self.missions.finish(mission, 300) is MissionStatus.COMPLETED, self.missions.row(
+            mission
+        )
+        last = self.missions.events(mission)[-1]
         assert isinstance(last, MissionCompleted)
         return unpack(last.result, 'the result')
 
@@ -92,10 +90,10 @@ class Team(MissionSwarm):
 def test_area_search_completes_despite_a_lost_robot() -> None:
     team = Team()
     area = {'x': [0, 10], 'y': [0, 6], 'width': 2}
-    team.begin('r1', 'hall', 'search', area)
-    team.run_until(lambda: len(team.seen) > 3)
+    team.missions.begin('r1', 'hall', 'search', area)
+    team.swarm.run_until(lambda: len(team.seen) > 3)
     victim = team.at_work()
-    team.world.crash(victim)
+    team.swarm.world.crash(victim)
     assert team.result('hall') == ['cat']
     assert set(team.seen) == {place for lane in lanes(area) for place in lane}
     assert len(team.seen) == 15
@@ -109,7 +107,7 @@ def test_area_search_rejects_a_nonpositive_lane_width() -> None:
 def test_patrol_continues_while_robots_charge() -> None:
     team = Team()
     route = [[0, 0], [8, 0], [8, 8]]
-    team.begin('r1', 'night', 'patrol', {'route': route, 'legs': 30})
+    team.missions.begin('r1', 'night', 'patrol', {'route': route, 'legs': 30})
     assert team.result('night') >= 4
     assert len(set(team.recharged)) >= 2
     assert min(team.charge.values()) > 0.0 and LOW > 2 * LEG_COSTS
@@ -117,25 +115,25 @@ def test_patrol_continues_while_robots_charge() -> None:
 
 def test_patrol_continues_after_a_robot_is_lost() -> None:
     team = Team()
-    team.begin('r1', 'night', 'patrol', {'route': [[0, 0], [8, 0]], 'legs': 12})
-    team.run_until(lambda: len(team.places) == 1)
-    team.world.crash(next(iter(team.places)))
+    team.missions.begin('r1', 'night', 'patrol', {'route': [[0, 0], [8, 0]], 'legs': 12})
+    team.swarm.run_until(lambda: len(team.places) == 1)
+    team.swarm.world.crash(next(iter(team.places)))
     assert team.result('night') >= 2
 
 
 def test_rendezvous_replaces_a_lost_robot() -> None:
     team = Team()
-    team.begin('r1', 'meeting', 'gather', {'at': [5, 5], 'robots': 3, 'radius': 1})
+    team.missions.begin('r1', 'meeting', 'gather', {'at': [5, 5], 'robots': 3, 'radius': 1})
 
     def there() -> list[str]:
-        found = team.query(team.leader, 'meeting', 'there')
+        found = team.missions.query(team.swarm.leader, 'meeting', 'there')
         return found if isinstance(found, list) else []
 
-    team.run_until(lambda: len(there()) == 3)
+    team.swarm.run_until(lambda: len(there()) == 3)
     before = there()
     assert all(math.isclose(math.dist(team.places[r], (5, 5)), 1.0) for r in before)
-    victim = next(robot for robot in before if robot not in (team.leader, 'r1'))
-    team.world.crash(victim)
-    team.run_until(lambda: len(there()) == 3 and victim not in there(), 120)
-    team.signal(team.leader, 'meeting', 'dismiss')
-    assert team.result('meeting') == sorted(set(team.robots) - {victim})
+    victim = next(robot for robot in before if robot not in (team.swarm.leader, 'r1'))
+    team.swarm.world.crash(victim)
+    team.swarm.run_until(lambda: len(there()) == 3 and victim not in there(), 120)
+    team.missions.signal(team.swarm.leader, 'meeting', 'dismiss')
+    assert team.result('meeting') == sorted(set(team.swarm.robots) - {victim})

@@ -8,13 +8,13 @@ from random import Random
 from typing import Any
 
 import pytest
-from swarm_testing.mission_swarm import MissionSwarm
+from swarm_testing.mission_driver import MissionDriver
 from swarm_testing.seeds import seeds
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.examples import warehouse
 from swarm_consensus.examples.warehouse import SHELVES, deliver
-from swarm_consensus.features.missions.messages import ActivityKey
 from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.features.tasks.messages import WorkerUpdate
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
@@ -30,7 +30,7 @@ def code(robot: str) -> Registry:
     return Registry({'deliver': deliver}, {name: lambda context, given: None for name in STEPS})
 
 
-class Warehouse(MissionSwarm):
+class Warehouse:
     """
     Simulated robots that have positions and carry items.
 
@@ -43,58 +43,49 @@ class Warehouse(MissionSwarm):
         self.delivered: Counter[str] = Counter()
         self.picked: Counter[str] = Counter()
         self.places: dict[str, Any] = {}
-        self._robot = ''
-        super().__init__(
-            code,
-            5,
-            seed,
-            act=self._act,
-            takes_ms=200,
-            mission_activities_max=4,
-            open_membership=True,
+        self.swarm = VirtualSwarm(
+            5, seed, missions=code, mission_activities_max=4, open_membership=True
         )
-        self._tell()
-        self.elect()
-
-    @property
-    def up(self) -> list[str]:
-        return [robot for robot in self.robots if self.world.up(robot)]
+        self.missions = MissionDriver(self.swarm, act=self._act, takes_ms=200)
+        self.swarm.every(1, self._tell)
+        self.swarm.elect()
 
     def join(self, robot: str) -> None:
         """Add a robot that is not listed in the swarm file."""
-        self.world.add(replace(self.world.config('r1'), robot=robot))
-        self.robots = (*self.robots, robot)
+        self.swarm.world.add(replace(self.swarm.world.config('r1'), robot=robot))
+        self.swarm.robots = (*self.swarm.robots, robot)
         self._let_in(robot)
 
     def _let_in(self, robot: str) -> None:
         """Retry the membership change until the robot has joined, despite crashes."""
-        for asked in self.robots[:5]:
-            runtime = self.world.runtime(asked)
+        for asked in self.swarm.robots[:5]:
+            runtime = self.swarm.world.runtime(asked)
             membership = None if runtime is None else runtime._raft.membership
             if membership is not None and robot in membership.robots:
                 return
             if membership is not None and not membership.joint:
-                self.change_members(asked, membership.voters, (*membership.learners, robot), 2.0)
-        self.world.at(self.world.now_ns + 3 * SECOND, lambda: self._let_in(robot))
+                self.swarm.change_members(
+                    asked, membership.voters, (*membership.learners, robot), 2.0
+                )
+        self.swarm.world.at(self.swarm.world.now_ns + 3 * SECOND, lambda: self._let_in(robot))
 
     def order(self, order: dict[str, Any], random: Random, asked: int = 0) -> None:
         """Retry the order until it is accepted, like the example: a crash may lose a request."""
-        if not self.taken(asked):
-            key = self.begin(random.choice(self.up), order['id'], 'deliver', order)
-            self.world.at(self.world.now_ns + 3 * SECOND, lambda: self.order(order, random, key))
+        if not self.missions.taken(asked):
+            key = self.missions.begin(
+                random.choice(self.swarm.running), order['id'], 'deliver', order
+            )
+            self.swarm.world.at(
+                self.swarm.world.now_ns + 3 * SECOND, lambda: self.order(order, random, key)
+            )
 
     def _tell(self) -> None:
-        for robot in self.up:
+        for robot in self.swarm.running:
             x, y = self.places.get(robot, (0.0, 0.0))
-            self.world.put(robot, WorkerUpdate(Worker(robot, x, y)))
-        self.world.at(self.world.now_ns + SECOND, self._tell)
-
-    def _end(self, robot: str, boot: int, key: ActivityKey, cancelled: bool = False) -> None:
-        self._robot = robot
-        super()._end(robot, boot, key, cancelled)
+            self.swarm.world.put(robot, WorkerUpdate(Worker(robot, x, y)))
 
     def _act(self, name: str, given: Any) -> object:
-        robot = self._robot
+        robot = self.missions.acting
         if name == 'drive':
             self.places[robot] = given
             return None
@@ -119,19 +110,21 @@ def test_every_order_is_delivered_once_or_put_back(
     seed: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(warehouse, 'PATIENCE_S', PATIENCE_S)
-    swarm, random = Warehouse(seed), Random(seed)
+    site = Warehouse(seed)
+    swarm = site.swarm
+    random = Random(seed)
     items: dict[str, str] = {}
     for number in range(ORDERS):
         name = f'order_{number:03}'
         items[name] = list(SHELVES)[number % 3]
         shelf, place = SHELVES[items[name]]
         order = {'id': name, 'item': items[name], 'shelf_at': place, 'dock_at': (9.0, number % 7)}
-        swarm.order(order, random)
+        site.order(order, random)
         swarm.run(random.uniform(0.0, 0.5))
         if number % 10 == 3:
-            swarm.cancel(random.choice(swarm.up), name)
+            site.missions.cancel(random.choice(swarm.running), name)
         if number == 20:
-            swarm.join('r6')
+            site.join('r6')
         if number % 5 == 4:
             victim = swarm.leader if number % 2 else random.choice(swarm.robots)
             swarm.world.crash(victim)
@@ -142,12 +135,12 @@ def test_every_order_is_delivered_once_or_put_back(
         swarm.world.crash(robot)
     for robot in swarm.robots:
         swarm.world.start(robot)
-    ends = {name: swarm.finish(name, 600) for name in items}
+    ends = {name: site.missions.finish(name, 600) for name in items}
     swarm.run(1)
     assert not swarm.status('r6').status.guest, f'seed {seed}'
     for name, status in ends.items():
         wanted = status is MissionStatus.COMPLETED
-        assert swarm.delivered[name] == wanted, f'seed {seed}: {name} {status.name}'
-    assert not swarm.on_board, f'seed {seed}: {swarm.on_board}'
-    sold = Counter(items[name] for name, count in swarm.delivered.items() if count)
-    assert swarm.picked == sold, f'seed {seed}: {swarm.picked} taken, {sold} sold'
+        assert site.delivered[name] == wanted, f'seed {seed}: {name} {status.name}'
+    assert not site.on_board, f'seed {seed}: {site.on_board}'
+    sold = Counter(items[name] for name, count in site.delivered.items() if count)
+    assert site.picked == sold, f'seed {seed}: {site.picked} taken, {sold} sold'

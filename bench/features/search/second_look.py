@@ -19,14 +19,14 @@ from tempfile import TemporaryDirectory
 from typing import Any
 
 import numpy as np
-from swarm_testing.simulations.search import Pillar, SearchWorld, four_rooms, inside
+from swarm_testing.simulations.search import Pillar, Searchers, four_rooms, inside
 
 from bench.features.objects import calibration_world as detectors
 from bench.features.objects.calibration import SURE, Sample
 from bench.rows import row
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.search.protocol.rows import QuestionPhase
-from swarm_consensus.features.tasks.messages import TaskRequest
+from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces, TaskPlace
 from swarm_consensus.features.tasks.protocol.operations import AddTask
@@ -45,18 +45,18 @@ class Trial:
         in_wall = inside(four_rooms(detectors.SIDE_M), room.places[:, :2], 0.2)
         room.places[in_wall], room.classes[in_wall] = 1e3, len(detectors.LABELS)
         more = f'tracks_detected: {DETECTED[quality]}, second_look: {second_look}'
-        self.world = SearchWorld(folder, room.look, 3, f'{more}, second_look_budget: 600', seed)
-        self.world.wait(self.world.start(), 3600.0)
+        self.searchers = Searchers(folder, room.look, 3, f'{more}, second_look_budget: 600', seed)
+        self.searchers.wait(self.searchers.start(), 3600.0)
 
     def score(self) -> tuple[list[tuple[float, bool]], int]:
         """Return the judged objects of a robot's map, and the number of real ones."""
-        objects = self.world.scouts['robot_1'].sharing.map.objects()
+        objects = self.searchers.scouts['robot_1'].sharing.map.objects()
         return self.room.judge(objects), int((self.room.classes < len(detectors.LABELS)).sum())
 
     def ends(self) -> Counter[str]:
         """Count how the questions ended, and the real objects that were called absent."""
         real, found = self.room.places[self.room.classes < len(detectors.LABELS)], Counter[str]()
-        for each in self.world.table().questions.values():
+        for each in self.searchers.table().questions.values():
             found[each.phase.name] += 1
             near = np.hypot(*(real[:, :2] - (each.about.x, each.about.y)).T) < detectors.FOUND_M
             found['wrong'] += bool(each.phase is QuestionPhase.NOT_THERE and near.any())
@@ -64,14 +64,16 @@ class Trial:
 
     def wander(self, total_m: float, random: Random) -> None:
         """Keep one task for each robot at a random viewpoint, until they have driven this far."""
-        world, numbers = self.world, count()
-        while world.driven_m < total_m:
-            if len(world.state().tasks.live) < len(world.robots):
-                x, y = random.choice(world.site.graph.points.tolist())
+        searchers, numbers = self.searchers, count()
+        while searchers.driven_m < total_m:
+            if len(searchers.state().tasks.live) < len(searchers.swarm.robots):
+                x, y = random.choice(searchers.site.graph.points.tolist())
                 place = TaskPlace(x, y, has_heading=True, heading=random.uniform(-math.pi, math.pi))
                 add = AddTask(Task(f'random_{next(numbers)}', x, y, work=2.0), attempts_max=1)
-                world.ask(TaskRequest, AddTaskWithPlaces(add, (place,)), '', 5 * SECOND)
-            world.run(0.5)
+                searchers.ask(
+                    TaskRequest, TaskResponse, AddTaskWithPlaces(add, (place,)), '', 5 * SECOND
+                )
+            searchers.swarm.run(0.5)
 
 
 def _sample(scores: list[tuple[list[tuple[float, bool]], int]]) -> Sample:
@@ -101,9 +103,9 @@ def look_rows(folder: Path, quality: str, seeds: range) -> list[dict[str, Any]]:
         looked.append(ours.score())
         searched.append(plain.score())
         ends += ours.ends()
-        metres += ours.world.driven_m, plain.world.driven_m
+        metres += ours.searchers.driven_m, plain.searchers.driven_m
         if quality == 'poor':
-            plain.wander(ours.world.driven_m, Random(seed))
+            plain.wander(ours.searchers.driven_m, Random(seed))
             wandered.append(plain.score())
     sample, before = _sample(looked), _sample(searched)
     (right, error, mapped), sure = sample.figures(), _sure(sample)
@@ -138,17 +140,17 @@ def search_rows(folder: Path, seeds: range) -> list[dict[str, Any]]:
     for seed in seeds:
         for robots in (1, 5):
             print(f'second_look: search of {robots}, seed {seed} ...', file=sys.stderr)
-            world = SearchWorld(folder, None, robots, seed=seed, side=LARGE_M)
+            searchers = Searchers(folder, None, robots, seed=seed, side=LARGE_M)
             places = np.random.default_rng(seed).uniform(1.5, LARGE_M - 1.5, (99, 2))
-            places = places[~inside(world.walls, places, 1.5)][:PILLARS]
-            world.fleet.floor.bodies += [Pillar(*each) for each in places.tolist()]
-            name = world.start()
+            places = places[~inside(searchers.walls, places, 1.5)][:PILLARS]
+            searchers.fleet.floor.bodies += [Pillar(*each) for each in places.tolist()]
+            name = searchers.start()
             while True:
-                (found,) = world.listing(name).searches
-                excess = max(excess, 100.0 * (found.share - world.true_share))
+                (found,) = searchers.listing(name).searches
+                excess = max(excess, 100.0 * (found.share - searchers.true_share))
                 if found.phase:
                     break
-                world.run(5.0)
+                searchers.swarm.run(5.0)
             seconds[robots] += found.seconds
             shares.append(100.0 * found.share)
     return [

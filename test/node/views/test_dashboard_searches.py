@@ -4,7 +4,7 @@ from swarm_testing.browser import PHONE, assert_accessible, console_page, keep_s
 from swarm_testing.dashboard import EVIL, Served
 from swarm_testing.doctor_fleet import Fleet
 from swarm_testing.released import THIRD_RELEASE, sources_of
-from swarm_testing.simulations.search import SearchWorld, scripted
+from swarm_testing.simulations.search import Searchers, scripted
 
 from swarm_consensus.cli._support.simulation_dashboard import fleet_survey, watched_simulation
 
@@ -90,13 +90,13 @@ def test_page_explains_a_robot_without_the_service(processes, tmp_path, reposito
 
 
 def test_map_draws_the_search_of_an_in_process_swarm(tmp_path):
-    world = SearchWorld(tmp_path, scripted((3.0, 9.0, lambda _: {'crate': 0.95})))
-    with watched_simulation(world, 0, 1e6, fleet_survey(world.fleet)) as address:
-        world.start(label='crate', area=(0.0, 6.5, 5.5, 12.0))
-        world.until(lambda: world.listing().searches[0].share > 0.4)
+    searchers = Searchers(tmp_path, scripted((3.0, 9.0, lambda _: {'crate': 0.95})))
+    with watched_simulation(searchers.simulation, 0, 1e6, fleet_survey(searchers.fleet)) as address:
+        searchers.start(label='crate', area=(0.0, 6.5, 5.5, 12.0))
+        searchers.until(lambda: searchers.listing().searches[0].share > 0.4)
         # The page is grey without a recent status.
-        status = world.status('robot_1')
-        world.until(lambda: world.status('robot_1') is not status)
+        status = searchers.simulation.status('robot_1')
+        searchers.until(lambda: searchers.simulation.status('robot_1') is not status)
         with console_page(address.rstrip('/')) as page:
             page.wait_for_selector('.map-legend:has-text("Searched floor"):has-text("not seen")')
             page.wait_for_selector('.map-notes:has-text("search_1 for crate")')

@@ -21,7 +21,7 @@ from rclpy.qos import DurabilityPolicy, QoSProfile
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.client import SwarmClient
 from swarm_consensus.core.ros.convert import status_to_message
@@ -97,7 +97,7 @@ def test_top_snapshot_tracks_the_swarm_through_a_leader_kill(swarm, probe):
 def test_listener_switches_from_a_stopped_swarm_to_a_running_one(ros_environment, monkeypatch):
     """A listener not bound to a swarm switches to a running one and shows its decisions."""
     monkeypatch.setattr(swarm_observer, 'ENDED_S', 2.0)
-    robot = Swarm(1)
+    robot = VirtualSwarm(1)
     robot.elect()
     with ExitStack() as stack:
         speakers = {}
@@ -130,7 +130,7 @@ def top(*words: str) -> tuple[int, str, str]:
     return run_swarm('top', *words)
 
 
-def test_top_prints_the_status_of_a_running_swarm(swarm, probe):
+def test_top_shows_a_running_swarm_as_text_as_json_and_in_a_terminal(swarm, probe):
     leader = probe.leader()
     probe.proposed(probe.propose('robot_2', 'goal', 'dock'))
     out = ''
@@ -154,18 +154,15 @@ def test_top_prints_the_status_of_a_running_swarm(swarm, probe):
         assert time.monotonic() < deadline
     assert found == (1, '', f'{nobody}; there are: test_swarm\n')
 
+    for ending, code in ((b'q', 0), (signal.SIGINT, 130), (signal.SIGTERM, 143)):
+        run_in_terminal(probe.leader(), ending, code)
+
 
 def test_top_reports_no_robots_and_rejects_an_invalid_period(ros_environment):
     code, out, error = top()
     assert (code, out) == (1, '') and error.startswith('no robot is heard on a swarm_status topic')
     assert 'ROS_AUTOMATIC_DISCOVERY_RANGE is' in error and '`swarm doctor`' in error
     assert top('--period', '0') == (2, '', '--period is 0 s, give 0.05 to 60\n')
-
-
-def test_interactive_top_handles_keys_and_restores_the_terminal(swarm, probe):
-    leader = probe.leader()
-    for ending, code in ((b'q', 0), (signal.SIGINT, 130), (signal.SIGTERM, 143)):
-        run_in_terminal(leader, ending, code)
 
 
 def run_in_terminal(leader: str, ending: bytes | signal.Signals, code: int) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.proposals import NOT_ALL_KNOW
@@ -12,7 +12,7 @@ from swarm_consensus.features.tally.protocol import TallyState
 
 
 def test_additions_are_replicated_once_and_survive_a_restart() -> None:
-    swarm = Swarm(3, snapshot_entries=4, trailing_entries=0)
+    swarm = VirtualSwarm(3, snapshot_entries=4, trailing_entries=0)
     swarm.elect()
     # The command is refused until all robots have announced its format.
     swarm.world.put('r1', TallyRequest(0, 1, 'early#1', SECOND))

@@ -18,12 +18,12 @@ from swarm_consensus.features.backup.capture import PartCapture
 from swarm_consensus.features.backup.messages import BackupRequest, BackupResponse
 from swarm_consensus.features.backup.part import PartSummary
 from swarm_consensus.operations.backup.archive import ArchiveIndex, finish_archive, new_archive
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 _KEYS = itertools.count(1 << 40)
 
 
-def asked(swarm: Swarm, robot: str, request: Callable[[int], Any]) -> Any:
+def asked(swarm: VirtualSwarm, robot: str, request: Callable[[int], Any]) -> Any:
     """Send a request to a robot, and advance time until it responds."""
     key, start = next(_KEYS), len(swarm.told)
     swarm.world.put(robot, request(key))
@@ -35,7 +35,7 @@ def asked(swarm: Swarm, robot: str, request: Callable[[int], Any]) -> Any:
     raise AssertionError(f'{robot} did not respond')
 
 
-def backup_response(swarm: Swarm, robot: str, *, with_state: bool) -> BackupResponse:
+def backup_response(swarm: VirtualSwarm, robot: str, *, with_state: bool) -> BackupResponse:
     """Return a robot's response to a `BackupRequest`."""
     return asked(swarm, robot, lambda key: BackupRequest(key, with_state, 2 * SECOND))
 
@@ -69,7 +69,7 @@ def write_archive(
     return path
 
 
-def backed_up(swarm: Swarm, directory: Path) -> Path:
+def backed_up(swarm: VirtualSwarm, directory: Path) -> Path:
     """Return an archive of all robots, with the replicated state of the first."""
     first = swarm.robots[0]
     return write_archive(
@@ -86,7 +86,7 @@ def write_swarm_file(directory: Path, robots: Sequence[str], **sections: object)
     return path
 
 
-def boot_from(swarm: Swarm, directory: Path) -> None:
+def boot_from(swarm: VirtualSwarm, directory: Path) -> None:
     """Restart the robots of a swarm with the logs that were restored in `directory`/new."""
     for robot in swarm.robots:
         swarm.world.crash(robot)

@@ -44,7 +44,7 @@ def _tasks(seed: int, trace: Trace) -> None:
 
 
 def _missions(seed: int, trace: Trace) -> None:
-    mission_storm.storm(seed, 3, trace).run(5)
+    mission_storm.storm(seed, 3, trace).swarm.run(5)
 
 
 KINDS: dict[str, Callable[[int, Trace], None]] = {

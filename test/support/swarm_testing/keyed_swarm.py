@@ -38,7 +38,7 @@ def swarm_keys(
     dealt_for: str = '',
 ) -> dict[str, Keys]:
     """
-    Return the keys of each robot and station, as `virtual_swarm.Swarm(keys=...)` takes them.
+    Return the keys of each robot and station, as `VirtualSwarm(keys=...)` takes them.
 
     :param stations: the role of each station.
     :param dealt_for: name of the swarm, if a dealer makes the robots' keys.

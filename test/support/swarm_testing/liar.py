@@ -13,7 +13,7 @@ from swarm_consensus.features.agreed.protocol.ballots import Ballot
 from swarm_consensus.features.agreed.protocol.messages import Piece
 from swarm_consensus.features.agreed.runtime.accusations import Accusation
 from swarm_consensus.features.agreed.runtime.outcomes import BALLOTS
-from swarm_testing.agreed_swarm import AgreedSwarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 
 class Liar:
@@ -23,8 +23,7 @@ class Liar:
     :param key_of: robot whose key signs the frames; '' uses its own key.
     """
 
-    def __init__(self, swarm: AgreedSwarm, robot: str, key_of: str = '') -> None:
-        assert swarm.keys is not None
+    def __init__(self, swarm: VirtualSwarm, robot: str, key_of: str = '') -> None:
         if swarm.world.up(robot):
             swarm.world.crash(robot)
         self.robot = robot

@@ -8,7 +8,8 @@ from typing import Any
 from swarm_consensus.missions import ANY_ROBOT, ActivityError, Delivery, Mission, Registry, Retry
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.observer import Observer
-from swarm_testing.mission_swarm import MissionSwarm
+from swarm_testing.mission_driver import MissionDriver
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 RETRY = Retry(attempts_max=50, first_ms=200, longest_ms=1000)
 
@@ -58,16 +59,16 @@ def code(robot: str) -> Registry:
     return Registry({'errands': errands, 'leaf': leaf}, {'work': act, 'once': act})
 
 
-def storm(seed: int, missions: int, observer: Observer | None = None) -> MissionSwarm:
-    """Run one seed until all missions have started, and return the healed swarm."""
+def storm(seed: int, missions: int, observer: Observer | None = None) -> MissionDriver:
+    """Run one seed until all missions have started, and heal the swarm."""
     chance = Random(f'storm {seed}')
-    swarm = MissionSwarm(
-        code,
+    swarm = VirtualSwarm(
+        missions=code,
         seed=seed,
         faults=Faults(loss=0.2, duplication=0.05),
-        takes_ms=250,
         mission_lease_ns=2_000_000_000,
     )
+    driver = MissionDriver(swarm, takes_ms=250)
     if observer is not None:
         swarm.world.observer = observer
     swarm.elect()
@@ -75,8 +76,8 @@ def storm(seed: int, missions: int, observer: Observer | None = None) -> Mission
 
     def ask() -> None:
         for number, (mission, robot) in enumerate(wanted.items()):
-            if swarm.row(mission) is None and swarm.world.up(robot):
-                swarm.begin(robot, mission, 'errands', number)
+            if driver.row(mission) is None and swarm.world.up(robot):
+                driver.begin(robot, mission, 'errands', number)
 
     for _ in range(40):
         ask()
@@ -99,5 +100,5 @@ def storm(seed: int, missions: int, observer: Observer | None = None) -> Mission
     for robot in swarm.robots:
         if not swarm.world.up(robot):
             swarm.world.start(robot)
-    swarm.run_until(lambda: not (ask() or any(swarm.row(m) is None for m in wanted)), 30)
-    return swarm
+    swarm.run_until(lambda: not (ask() or any(driver.row(m) is None for m in wanted)), 30)
+    return driver

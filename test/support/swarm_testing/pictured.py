@@ -6,10 +6,10 @@ from swarm_consensus.core.runtime_types.events import StatusReport
 from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.values import SwarmView
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 
-def look(swarm: Swarm, picture: Picture | None = None) -> SwarmView:
+def look(swarm: VirtualSwarm, picture: Picture | None = None) -> SwarmView:
     """Feed all published statuses and decisions to a `Picture` and return its view."""
     picture = picture or Picture()
     for time_ns, robot, output in swarm.told:

@@ -61,7 +61,7 @@ def planner_of(site):
 
 
 class ModelledRouteWorld(RouteWorld):
-    """Adds to the modelled log what `RuntimeRouteWorld` offers besides."""
+    """Adds to the modelled log what `RuntimeRouteRobots` offers besides."""
 
     def __init__(self, site, starts, **settings):
         super().__init__(site.roadmap, starts, **settings)

@@ -12,8 +12,8 @@ from swarm_consensus.features.routes.protocol.agent import RoutePhase
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.simulation.network import Faults
-from swarm_testing.transport_world import COARSE, TICK_S
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.carriers import COARSE, TICK_S
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 
 class _Body:
@@ -40,13 +40,16 @@ class _Body:
                 )
 
 
-class RuntimeRouteWorld:
+class RuntimeRouteRobots:
     """All robots are voters. They take a snapshot every few entries and keep no older log."""
 
     def __init__(self, site, starts, *, planner, seed, speeds, next_task):
         settings = SiteSettings(map='generated', right_of_way=True, built=site)
         log = {'snapshot_entries': 20, 'trailing_entries': 2}
-        self._swarm = Swarm(len(starts), seed, crowd=True, site=settings, **log, **COARSE)
+        self._swarm = VirtualSwarm(
+            len(starts), seed, crowd=True, record=False, site=settings, **log, **COARSE
+        )
+        self._inbox = self._swarm.inbox(messages.HeldPath, messages.RouteSearch, StatusReport)
         self._planner, self._world, self._numbers = planner, self._swarm.world, count(1)
         bodies = zip(self._swarm.robots, starts, speeds, strict=True)
         self.robots = [_Body(index, *each) for index, each in enumerate(bodies)]
@@ -57,7 +60,7 @@ class RuntimeRouteWorld:
 
     @property
     def now(self):
-        return self._world.now_ns / SECOND
+        return self._swarm.now_s
 
     def at(self, time, callback, *arguments):
         self._world.at(round(time * SECOND), lambda: callback(*arguments))
@@ -133,16 +136,14 @@ class RuntimeRouteWorld:
         self._world.network.split([apart, [name for name in self._named if name not in apart]])
 
     def _read(self):
-        while self._swarm.told:
-            told, self._swarm.told = self._swarm.told, []
-            for _, name, output in told:
-                if isinstance(output, messages.HeldPath):
-                    self._named[name].held = output
-                elif isinstance(output, StatusReport) and output.status.leader == name:
-                    self._leader = name
-                elif isinstance(output, messages.RouteSearch):
-                    plan = self._planner.plan(output.view, output.query)
-                    self._world.put(name, messages.RouteSearched(output.ticket, plan))
+        for _, name, output in self._inbox.drain():
+            if isinstance(output, messages.HeldPath):
+                self._named[name].held = output
+            elif isinstance(output, messages.RouteSearch):
+                plan = self._planner.plan(output.view, output.query)
+                self._world.put(name, messages.RouteSearched(output.ticket, plan))
+            elif output.status.leader == name:
+                self._leader = name
 
     def _tick(self, robot):
         if self.now >= robot.stalled:

@@ -1,5 +1,6 @@
 """
-Seeds for randomized tests: a few in every run, and more and different ones in `make soak`.
+Seeds for randomized tests: the first in `make test`, the others in `make test-all`, and more and
+different ones in `make soak`.
 
 `SEED_BASE=n` starts at seed n, and `SEED_TIMES=n` runs n times as many seeds.
 """
@@ -8,12 +9,15 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import wraps
+from itertools import pairwise
 import os
 
 import pytest
 
 BASE = int(os.environ.get('SEED_BASE', '0'))
 TIMES = int(os.environ.get('SEED_TIMES', '1'))
+# One in this many seeds runs in `make test`.
+QUICK_DIVISOR = 10
 
 
 def seeds(
@@ -22,7 +26,10 @@ def seeds(
     """
     Run a test with each of `count` seeds, or half as many in a regular test run.
 
-    :param groups: number of test cases, each named after its first seed; they can run in parallel.
+    The first case has a tenth of the seeds, and at least one. The other cases are marked `slow`.
+    Each case is named after its first seed.
+
+    :param groups: number of parts into which the seeds are cut; they can run in parallel.
     :param soak: extra factor for this test's seed count in a soak run.
     """
     if TIMES > 1:
@@ -30,13 +37,20 @@ def seeds(
     else:
         count = max(min(count, groups), count // 2)
     size = -(-count // groups)
+    quick = max(1, min(size, count // QUICK_DIVISOR))
+    end = BASE + count * TIMES
+    end_of_case = dict(pairwise(sorted({BASE + quick, *range(BASE, end, size), end})))
+    cases = [
+        pytest.param(first, marks=() if first == BASE else pytest.mark.slow)
+        for first in end_of_case
+    ]
 
     def decorate(test: Callable[..., None]) -> Callable[..., None]:
         @pytest.mark.seeds
-        @pytest.mark.parametrize('seed', range(BASE, BASE + count * TIMES, size))
+        @pytest.mark.parametrize('seed', cases)
         @wraps(test)
         def each(seed: int, **fixtures: object) -> None:
-            for one in range(seed, min(seed + size, BASE + count * TIMES)):
+            for one in range(seed, end_of_case[seed]):
                 try:
                     test(seed=one, **fixtures)
                 except Exception as error:

@@ -8,7 +8,7 @@ import pwd
 import pytest
 from swarm_testing.archives import backed_up
 from swarm_testing.commands import swarm
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.cli import up
 from swarm_consensus.core.storage.errors import StorageError
@@ -35,7 +35,7 @@ def machine(tmp_path, monkeypatch):
 
 @pytest.fixture(scope='module')
 def restore(tmp_path_factory):
-    old = Swarm(1)
+    old = VirtualSwarm(1)
     old.elect()
     old.run(1.0)
     archive = backed_up(old, tmp_path_factory.mktemp('archive'))

@@ -4,21 +4,21 @@ from __future__ import annotations
 
 from pathlib import Path
 
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.cli.members import describe
 from swarm_consensus.core.transport.key_files import load_keys
 
 
-def lines_of(swarm: Swarm, robot: str) -> dict[str, str]:
+def lines_of(swarm: VirtualSwarm, robot: str) -> dict[str, str]:
     """Return the line that `swarm members` prints for each robot."""
     lines = describe(swarm.status(robot).status)[1:]
     return {line.split()[0]: line.split(maxsplit=1)[1] for line in lines}
 
 
 def test_members_shows_role_and_state_of_every_robot() -> None:
-    swarm = Swarm(3, open_membership=True)
+    swarm = VirtualSwarm(3, open_membership=True)
     swarm.elect()
     swarm.run(1.0)
     swarm.world.leave('r3')
@@ -36,7 +36,7 @@ def test_members_shows_role_and_state_of_every_robot() -> None:
 
 
 def test_members_shows_the_perception_status_that_robots_report() -> None:
-    swarm = Swarm(2)
+    swarm = VirtualSwarm(2)
     swarm.elect()
     lines = describe(swarm.status('r1').status, sees={'r1': 'yes', 'r2': 'no frame on /r2/image'})
     assert [line.partition('sees: ')[2] for line in lines[1:]] == ['yes', 'no frame on /r2/image']

@@ -3,7 +3,7 @@
 from random import Random
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm, names
+from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.raft.messages import AppendEntries
 from swarm_consensus.core.transport.dealing import deal
@@ -23,7 +23,7 @@ def test_frame_reader_reassembles_a_large_append_with_its_receivers(signed):
                         if any(value in entry.data for entry in message.entries):
                             receivers.update(to.split(','))
 
-    swarm = Swarm(observer=Appends(), keys=deal('zoo', names(3), 1) if signed else None)
+    swarm = VirtualSwarm(observer=Appends(), keys=deal('zoo', names(3), 1) if signed else None)
     leader = swarm.elect()
     swarm.propose(leader, 'large', value=value)
     swarm.run(1.0)

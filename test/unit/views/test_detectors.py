@@ -8,7 +8,7 @@ import io
 import pytest
 from rich.console import Console
 from swarm_testing.pictured import look
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.inference.node import detector_status
 from swarm_consensus.views.detectors import Detectors, StageStatus
@@ -78,7 +78,7 @@ def test_a_robot_of_the_same_name_in_another_namespace_is_left_out():
 
 
 def test_a_failed_detector_raises_an_alarm_and_is_shown_first_among_many():
-    swarm, picture = Swarm(1), Picture()
+    swarm, picture = VirtualSwarm(1), Picture()
     swarm.elect()
     swarm.run(2.0)
     look(swarm, picture)

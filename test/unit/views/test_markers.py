@@ -7,7 +7,7 @@ import math
 
 import pytest
 from swarm_testing.pictured import look
-from swarm_testing.virtual_swarm import LABELS, Swarm
+from swarm_testing.virtual_swarm import LABELS, VirtualSwarm
 
 from swarm_consensus.views.markers import (
     AMBER,
@@ -55,8 +55,8 @@ def of(found: tuple[Marker, ...], name: str, *key: str) -> Marker:
 
 
 @pytest.fixture
-def swarm() -> Swarm:
-    swarm = Swarm(5)
+def swarm() -> VirtualSwarm:
+    swarm = VirtualSwarm(5)
     swarm.elect()
     swarm.run(3.0)
     return swarm
@@ -78,7 +78,7 @@ def check(found: tuple[Marker, ...]) -> None:
         assert all(0.0 <= x <= 1.0 for x in (color.red, color.green, color.blue, color.alpha))
 
 
-def test_healthy_swarm_shows_robots_links_and_leader(swarm: Swarm) -> None:
+def test_healthy_swarm_shows_robots_links_and_leader(swarm: VirtualSwarm) -> None:
     snapshot = look(swarm)
     found = markers(snapshot, {}, SIZE)
     check(found)
@@ -98,7 +98,7 @@ def test_healthy_swarm_shows_robots_links_and_leader(swarm: Swarm) -> None:
     assert f'{swarm.leader} leads' in headline
 
 
-def test_robots_are_drawn_at_their_positions(swarm: Swarm) -> None:
+def test_robots_are_drawn_at_their_positions(swarm: VirtualSwarm) -> None:
     known: dict[str, Place] = {
         robot: (10.0 * number, 1.0, 2.0) for number, robot in enumerate(swarm.robots)
     }
@@ -108,7 +108,7 @@ def test_robots_are_drawn_at_their_positions(swarm: Swarm) -> None:
     assert of(found, 'leader', 'leader').at == known[swarm.leader]
 
 
-def test_partitions_are_drawn_as_unlinked_rings_with_quorum_labels(swarm: Swarm) -> None:
+def test_partitions_are_drawn_as_unlinked_rings_with_quorum_labels(swarm: VirtualSwarm) -> None:
     minority, majority = ('r1', 'r2'), ('r3', 'r4', 'r5')
     swarm.world.network.split([minority, majority])
     swarm.run(8.0)
@@ -131,7 +131,7 @@ def test_partitions_are_drawn_as_unlinked_rings_with_quorum_labels(swarm: Swarm)
     assert of(found, 'names', 'r1').text.splitlines()[-1] == 'suspect, no quorum'
 
 
-def test_unreachable_robot_is_faded_and_labelled(swarm: Swarm) -> None:
+def test_unreachable_robot_is_faded_and_labelled(swarm: VirtualSwarm) -> None:
     swarm.world.crash('r1')
     swarm.run(30.0)
     found = markers(look(swarm), {}, SIZE)
@@ -141,7 +141,7 @@ def test_unreachable_robot_is_faded_and_labelled(swarm: Swarm) -> None:
     assert '1 out of reach' in texts(found, 'parts')
 
 
-def test_one_way_link_is_dashed(swarm: Swarm) -> None:
+def test_one_way_link_is_dashed(swarm: VirtualSwarm) -> None:
     swarm.world.network.cut_one_way('r1', 'r2')
     swarm.run(5.0)
     found = markers(look(swarm), {}, SIZE)
@@ -154,7 +154,7 @@ def test_one_way_link_is_dashed(swarm: Swarm) -> None:
     assert len(of(found, 'links', 'both').points) == 2 * 9
 
 
-def test_large_swarm_shows_only_faulty_links(swarm: Swarm) -> None:
+def test_large_swarm_shows_only_faulty_links(swarm: VirtualSwarm) -> None:
     row = look(swarm).robots[0]
     names = [f'r{number:03}' for number in range(LINKS_DRAWN_ROBOTS_MAX + 1)]
     links = (
@@ -176,7 +176,7 @@ def test_large_swarm_shows_only_faulty_links(swarm: Swarm) -> None:
     ]
 
 
-def believing(swarm: Swarm, **probabilities: tuple[float, ...]) -> SwarmView:
+def believing(swarm: VirtualSwarm, **probabilities: tuple[float, ...]) -> SwarmView:
     picture = Picture()
     for robot, each in probabilities.items():
         logs = [math.log(p) for p in each]
@@ -184,7 +184,7 @@ def believing(swarm: Swarm, **probabilities: tuple[float, ...]) -> SwarmView:
     return look(swarm, picture=picture)
 
 
-def test_belief_bar_height_shows_confidence_and_colour_shows_label(swarm: Swarm) -> None:
+def test_belief_bar_height_shows_confidence_and_colour_shows_label(swarm: VirtualSwarm) -> None:
     snapshot = believing(swarm, r1=(0.8, 0.1, 0.1), r2=(0.6, 0.3, 0.1), r3=(0.1, 0.8, 0.1))
     found = markers(snapshot, {}, SIZE)
     check(found)
@@ -200,7 +200,7 @@ def test_belief_bar_height_shows_confidence_and_colour_shows_label(swarm: Swarm)
     assert texts(found, 'beliefs') == ['animal: cat 80 %', 'animal: cat 60 %', 'animal: dog 80 %']
 
 
-def test_stale_belief_is_faded(swarm: Swarm) -> None:
+def test_stale_belief_is_faded(swarm: VirtualSwarm) -> None:
     picture = Picture(belief_age_max_ns=0)
     logs = [math.log(p) for p in (0.8, 0.1, 0.1)]
     picture.tell_belief('r1', 'animal', LABELS, 0, logs, swarm.world.now_ns - 7_000_000_000)
@@ -217,7 +217,7 @@ def subject(number: int, **changes: object) -> SubjectView:
     return replace(base, **changes)  # type: ignore[arg-type]
 
 
-def test_decisions_are_drawn_as_text_lines_with_problems_highlighted(swarm: Swarm) -> None:
+def test_decisions_are_drawn_as_text_lines_with_problems_highlighted(swarm: VirtualSwarm) -> None:
     answer = subject(0).answer
     assert answer is not None
     snapshot = replace(
@@ -242,7 +242,7 @@ def test_decisions_are_drawn_as_text_lines_with_problems_highlighted(swarm: Swar
     assert first.at[1] > second.at[1] > third.at[1]
 
 
-def test_excess_markers_are_omitted_with_a_note(swarm: Swarm) -> None:
+def test_excess_markers_are_omitted_with_a_note(swarm: VirtualSwarm) -> None:
     tasks = tuple(TaskLine(f't{number}', 'OPEN', (), '') for number in range(TASKS_SHOWN + 5))
     snapshot = replace(
         look(swarm),
@@ -260,7 +260,7 @@ def test_excess_markers_are_omitted_with_a_note(swarm: Swarm) -> None:
     assert len(layer(found, 'tasks', Shape.CUBE)) == TASKS_SHOWN
 
 
-def test_tasks_are_drawn_at_their_positions_and_linked_to_their_robot(swarm: Swarm) -> None:
+def test_tasks_are_drawn_at_their_positions_and_linked_to_their_robot(swarm: VirtualSwarm) -> None:
     tasks = (
         TaskLine('paint', 'STARTED', ('r2', 'unknown'), '', (1.0, 2.0, 3.0)),
         TaskLine('sweep', 'OPEN', ('r1',), 'r1 has failed', (4.0, 5.0, 0.0)),
@@ -278,7 +278,7 @@ def test_tasks_are_drawn_at_their_positions_and_linked_to_their_robot(swarm: Swa
     assert held.points[1:] == (cubes['paint'].at,)
 
 
-def test_untrusted_names_are_sanitized_and_truncated(swarm: Swarm) -> None:
+def test_untrusted_names_are_sanitized_and_truncated(swarm: VirtualSwarm) -> None:
     evil = '\x1b[2J\n' + 'x' * 1000
     found = markers(
         replace(
@@ -302,7 +302,7 @@ def test_empty_snapshot_shows_a_no_robots_headline() -> None:
 
 
 @pytest.mark.parametrize('size', [0.05, 20.0])
-def test_markers_scale_with_robot_size(swarm: Swarm, size: float) -> None:
+def test_markers_scale_with_robot_size(swarm: VirtualSwarm, size: float) -> None:
     """Changing the robot size scales all markers proportionally."""
     snapshot = believing(swarm, r1=(0.8, 0.1, 0.1))
     for one, other in zip(markers(snapshot, {}, 1.0), markers(snapshot, {}, size), strict=True):
@@ -311,7 +311,7 @@ def test_markers_scale_with_robot_size(swarm: Swarm, size: float) -> None:
         assert other.size_m == pytest.approx([size * x for x in one.size_m])
 
 
-def test_objects_are_drawn_with_position_label_and_velocity(swarm: Swarm) -> None:
+def test_objects_are_drawn_with_position_label_and_velocity(swarm: VirtualSwarm) -> None:
     still, nothing = (0.0, 0.0, 0.0), (0.0, 0.0, 0.0)
     cup = ObjectLine('object_3', 'cup', 0.9, (1.0, 2.0, 0.5), (0.1, 0.2, 0.4), still, ('r1',))
     cart = ObjectLine('object_4', 'cart', 0.8, (5.0, 0.0, 0.0), nothing, (0.5, 0.0, 0.0), ('r2',))

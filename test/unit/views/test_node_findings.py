@@ -6,7 +6,7 @@ from dataclasses import replace
 import io
 
 from rich.console import Console
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.health.finding import Finding, findings_to_text
 from swarm_consensus.views.detectors import ERROR, OK, WARN
@@ -52,7 +52,7 @@ def test_a_node_is_silent_only_while_other_diagnostics_arrive() -> None:
 
 
 def test_the_cause_replaces_its_symptom_and_missing_diagnostics_are_named() -> None:
-    swarm, picture = Swarm(1), Picture()
+    swarm, picture = VirtualSwarm(1), Picture()
     status = swarm.status(swarm.elect()).status
     picture.tell_status(replace(status, sight_problems=('no frame on /r1/image for 9 s',)), 0)
     assert 'beliefs-unused' in [each.code for each in picture.look(0).findings]

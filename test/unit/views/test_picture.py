@@ -6,7 +6,7 @@ from dataclasses import replace
 import math
 
 import pytest
-from swarm_testing.virtual_swarm import LABELS, Swarm, policy
+from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.runtime_types.config import SECOND
@@ -23,7 +23,7 @@ from swarm_consensus.views.values import LinkDirection, SwarmView, TaskLine, Wor
 class Onlooker:
     """Observer that feeds the outputs of a virtual swarm into a `Picture`."""
 
-    def __init__(self, swarm: Swarm) -> None:
+    def __init__(self, swarm: VirtualSwarm) -> None:
         self.swarm = swarm
         self.picture = Picture()
         self.deaf_to: set[str] = set()
@@ -42,14 +42,14 @@ class Onlooker:
 
 
 @pytest.fixture
-def swarm() -> Swarm:
-    swarm = Swarm(5)
+def swarm() -> VirtualSwarm:
+    swarm = VirtualSwarm(5)
     swarm.elect()
     swarm.run(3.0)
     return swarm
 
 
-def status_of(swarm: Swarm, robot: str = 'r1') -> RobotStatus:
+def status_of(swarm: VirtualSwarm, robot: str = 'r1') -> RobotStatus:
     return swarm.status(robot).status
 
 
@@ -59,7 +59,7 @@ def test_snapshot_is_empty_before_any_status() -> None:
     assert not empty.has_quorum
 
 
-def test_healthy_swarm_is_one_partition_with_a_leader(swarm: Swarm) -> None:
+def test_healthy_swarm_is_one_partition_with_a_leader(swarm: VirtualSwarm) -> None:
     seen = Onlooker(swarm).look()
     assert (seen.swarm, seen.leader) == ('zoo', swarm.leader)
     assert seen.term == status_of(swarm).term
@@ -73,7 +73,7 @@ def test_healthy_swarm_is_one_partition_with_a_leader(swarm: Swarm) -> None:
     assert seen.alarms == ()
 
 
-def test_partition_appears_in_the_snapshot_and_heals(swarm: Swarm) -> None:
+def test_partition_appears_in_the_snapshot_and_heals(swarm: VirtualSwarm) -> None:
     onlooker = Onlooker(swarm)
     minority, majority = ('r1', 'r2'), ('r3', 'r4', 'r5')
     swarm.world.network.split([minority, majority])
@@ -90,7 +90,7 @@ def test_partition_appears_in_the_snapshot_and_heals(swarm: Swarm) -> None:
     assert onlooker.look().parts == (swarm.robots,)
 
 
-def test_observer_in_one_partition_sees_the_others_as_unreachable(swarm: Swarm) -> None:
+def test_observer_in_one_partition_sees_the_others_as_unreachable(swarm: VirtualSwarm) -> None:
     onlooker = Onlooker(swarm)
     onlooker.look()
     swarm.world.network.split([('r1', 'r2'), ('r3', 'r4', 'r5')])
@@ -106,7 +106,7 @@ def test_observer_in_one_partition_sees_the_others_as_unreachable(swarm: Swarm) 
     assert not [link for link in seen.links if {link.first, link.second} <= {'r3', 'r4', 'r5'}]
 
 
-def test_one_way_link_failure_is_shown(swarm: Swarm) -> None:
+def test_one_way_link_failure_is_shown(swarm: VirtualSwarm) -> None:
     swarm.world.network.cut_one_way('r1', 'r2')
     swarm.run(5.0)
     seen = Onlooker(swarm).look()
@@ -115,7 +115,7 @@ def test_one_way_link_failure_is_shown(swarm: Swarm) -> None:
     assert seen.parts == (swarm.robots,)
 
 
-def test_crashed_robot_is_dead_and_departed_robot_is_not_unreachable(swarm: Swarm) -> None:
+def test_crashed_robot_is_dead_and_departed_robot_is_not_unreachable(swarm: VirtualSwarm) -> None:
     onlooker = Onlooker(swarm)
     swarm.world.crash('r1')
     swarm.world.leave('r2')
@@ -129,7 +129,7 @@ def test_crashed_robot_is_dead_and_departed_robot_is_not_unreachable(swarm: Swar
     assert (seen.robots[0].state, seen.out_of_reach) == ('alive', ())
 
 
-def test_status_from_an_earlier_incarnation_is_ignored(swarm: Swarm) -> None:
+def test_status_from_an_earlier_incarnation_is_ignored(swarm: VirtualSwarm) -> None:
     picture = Picture()
     status = status_of(swarm)
     picture.tell_status(status, 0)
@@ -137,13 +137,15 @@ def test_status_from_an_earlier_incarnation_is_ignored(swarm: Swarm) -> None:
     assert picture.look(0).term == status.term
 
 
-def test_decisions_from_several_robots_merge_into_one_line_and_newest_wins(swarm: Swarm) -> None:
+def test_decisions_from_several_robots_merge_into_one_line_and_newest_wins(
+    swarm: VirtualSwarm,
+) -> None:
     onlooker = Onlooker(swarm)
     key = swarm.propose('r2', 'dock')
     swarm.run(1.0)
     swarm.propose('r3', 'home')
     swarm.run(1.0)
-    first = swarm.proposed(key)
+    first = swarm.decision_for(key)
     assert first is not None
     seen = onlooker.look()
     lines = [line for line in seen.decisions if line.subject == 'target']
@@ -186,7 +188,9 @@ def test_decision_from_a_snapshot_sets_the_answer_but_adds_no_log_line() -> None
 
 
 @pytest.mark.parametrize('status_first', [True, False])
-def test_the_answers_of_an_earlier_boot_are_dropped(swarm: Swarm, status_first: bool) -> None:
+def test_the_answers_of_an_earlier_boot_are_dropped(
+    swarm: VirtualSwarm, status_first: bool
+) -> None:
     """A restore may go back to an older decision, or to none."""
     picture, status = Picture(), status_of(swarm)
     picture.tell_decision('r1', decision('mode', choice='day', index=9, revision=2), 1)
@@ -214,7 +218,7 @@ def test_undecided_results_with_one_reason_share_one_updated_line() -> None:
     assert picture.look(0).subjects == ()
 
 
-def test_differing_answers_are_shown_as_disagreement(swarm: Swarm) -> None:
+def test_differing_answers_are_shown_as_disagreement(swarm: VirtualSwarm) -> None:
     picture = Picture()
     for robot in swarm.robots:
         picture.tell_status(status_of(swarm, robot), 0)
@@ -278,7 +282,7 @@ def test_beliefs_over_other_labels_do_not_mix() -> None:
     assert (subject.labels, [row.robot for row in subject.beliefs]) == (LABELS, ['a', 'c'])
 
 
-def test_rates_are_derived_from_counters_and_reset_on_reboot(swarm: Swarm) -> None:
+def test_rates_are_derived_from_counters_and_reset_on_reboot(swarm: VirtualSwarm) -> None:
     picture = Picture()
     status = status_of(swarm)
 
@@ -296,7 +300,7 @@ def test_rates_are_derived_from_counters_and_reset_on_reboot(swarm: Swarm) -> No
     assert sent(100, boot + 1, 5 * SECOND) == [-1.0] * len(TrafficClass)
 
 
-def test_safety_violations_raise_alarms(swarm: Swarm) -> None:
+def test_safety_violations_raise_alarms(swarm: VirtualSwarm) -> None:
     picture = Picture()
     first, second = status_of(swarm, 'r1'), status_of(swarm, 'r2')
     picture.tell_status(replace(first, leader='r1', accused=('r5',)), 0)
@@ -321,7 +325,7 @@ def test_snapshot_shows_the_latest_reported_tasks() -> None:
 
 def test_displayed_fused_belief_matches_the_decision_confidence() -> None:
     """The confidence of a fused decision equals the one that the snapshot computes."""
-    swarm = Swarm(3, policies=[policy(3, confidence=0.5)])
+    swarm = VirtualSwarm(3, policies=[policy(3, confidence=0.5)])
     swarm.elect()
     picture = Picture()
     for robot, probabilities in zip(
@@ -336,7 +340,7 @@ def test_displayed_fused_belief_matches_the_decision_confidence() -> None:
     assert max(subject.together) == pytest.approx(made.confidence, abs=1e-6)
 
 
-def test_request_target_is_the_leader_or_else_a_robot_with_quorum(swarm: Swarm) -> None:
+def test_request_target_is_the_leader_or_else_a_robot_with_quorum(swarm: VirtualSwarm) -> None:
     def asked(*statuses: RobotStatus) -> str:
         picture = Picture()
         for status in statuses:

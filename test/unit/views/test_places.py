@@ -6,7 +6,7 @@ import itertools
 import math
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.places import circles, places
@@ -37,7 +37,7 @@ def test_each_group_forms_a_separate_circle() -> None:
 
 @pytest.fixture
 def snapshot() -> SwarmView:
-    swarm = Swarm(5)
+    swarm = VirtualSwarm(5)
     swarm.elect()
     swarm.run(2.0)
     picture = Picture()

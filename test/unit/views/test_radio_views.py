@@ -8,7 +8,7 @@ import io
 import pytest
 from rich.console import Console
 from swarm_testing.pictured import look
-from swarm_testing.virtual_swarm import Swarm, names
+from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.cli.members import describe
 from swarm_consensus.core.runtime_types.events import Peer, PeerLink, RadioStatus
@@ -22,7 +22,7 @@ RING = 'abcdef'
 
 @pytest.fixture(scope='module')
 def status():
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     swarm.run(2.0)
     return swarm.status('r1').status
@@ -139,7 +139,7 @@ def test_large_swarm_view_shows_the_worst_links_and_the_stuck_robot(status):
 
 
 def test_a_running_swarm_with_direct_frames_looks_healthy_until_it_is_split():
-    swarm = Swarm(12)
+    swarm = VirtualSwarm(12)
     swarm.elect()
     swarm.run(8.0)
     robots = sorted(names(12))

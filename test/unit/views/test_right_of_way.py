@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 from aiohttp.test_utils import TestClient, TestServer
 import pytest
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.client import RobotNotFoundError, Status
 from swarm_consensus.features.routes.client import FloorOutcome, RouteList
@@ -33,7 +33,7 @@ TOKEN = 'correct horse battery'
 
 @pytest.fixture(scope='module')
 def view():
-    swarm, picture = Swarm(3), Picture()
+    swarm, picture = VirtualSwarm(3), Picture()
     swarm.elect()
     swarm.run(2.0)
     for robot in swarm.robots:

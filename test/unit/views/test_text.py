@@ -8,7 +8,7 @@ import math
 import pytest
 from rich.console import Console
 from swarm_testing.pictured import look
-from swarm_testing.virtual_swarm import LABELS, Swarm, policy
+from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.text import budget, headline, network
@@ -28,8 +28,8 @@ def row_of(text: str, robot: str) -> str:
 
 
 @pytest.fixture
-def swarm() -> Swarm:
-    swarm = Swarm(3, bytes_per_second=20_000)
+def swarm() -> VirtualSwarm:
+    swarm = VirtualSwarm(3, bytes_per_second=20_000)
     swarm.elect()
     swarm.propose('r1', 'dock')
     swarm.run(3.0)
@@ -40,7 +40,7 @@ def test_empty_snapshot_shows_a_no_robots_message() -> None:
     assert shown(Picture().look(0)).strip() == 'no robot is heard on a swarm_status topic yet'
 
 
-def test_text_view_shows_leader_decisions_and_work(swarm: Swarm) -> None:
+def test_text_view_shows_leader_decisions_and_work(swarm: VirtualSwarm) -> None:
     picture = Picture()
     picture.tell_belief(
         'r2', 'animal', LABELS, 0, [math.log(p) for p in (0.1, 0.8, 0.1)], swarm.world.now_ns
@@ -68,7 +68,7 @@ def test_text_view_shows_leader_decisions_and_work(swarm: Swarm) -> None:
 
 def test_perception_problems_appear_first_and_in_the_robot_row() -> None:
     """A problem shared by two robots takes one line, and a dissenting robot is marked."""
-    swarm = Swarm(5, policies=[policy(5, revise=True)])
+    swarm = VirtualSwarm(5, policies=[policy(5, revise=True)])
     swarm.elect()
     picture = Picture()
     for _ in range(20):
@@ -86,7 +86,7 @@ def test_perception_problems_appear_first_and_in_the_robot_row() -> None:
     assert text.count('DISAGREES') == 1
 
 
-def test_partition_is_summarized_in_one_line(swarm: Swarm) -> None:
+def test_partition_is_summarized_in_one_line(swarm: VirtualSwarm) -> None:
     swarm.world.network.split([('r1',), ('r2', 'r3')])
     swarm.run(8.0)
     snapshot = look(swarm, Picture())
@@ -95,13 +95,13 @@ def test_partition_is_summarized_in_one_line(swarm: Swarm) -> None:
     assert 'yes' in row_of(shown(snapshot), 'r2').split()
 
 
-def test_one_way_link_within_a_partition_is_reported(swarm: Swarm) -> None:
+def test_one_way_link_within_a_partition_is_reported(swarm: VirtualSwarm) -> None:
     swarm.world.network.cut_one_way('r1', 'r3')
     swarm.run(5.0)
     assert network(look(swarm, Picture())) == ['hear each other one way: r1 r3']
 
 
-def test_headline_shows_loss_of_quorum(swarm: Swarm) -> None:
+def test_headline_shows_loss_of_quorum(swarm: VirtualSwarm) -> None:
     swarm.world.crash('r1')
     swarm.world.crash('r2')
     swarm.run(20.0)
@@ -111,7 +111,7 @@ def test_headline_shows_loss_of_quorum(swarm: Swarm) -> None:
     assert 's ago' in row_of(shown(snapshot), 'r1')
 
 
-def test_untrusted_names_cannot_inject_terminal_escapes(swarm: Swarm) -> None:
+def test_untrusted_names_cannot_inject_terminal_escapes(swarm: VirtualSwarm) -> None:
     evil = 'x\x1b]0;owned\x07\x1b[2J\u202e[bold]'
     picture = Picture()
     picture.tell_belief('r1', evil, LABELS, 0, [0.0, 0.0, 0.0], swarm.world.now_ns)
@@ -125,12 +125,12 @@ def test_untrusted_names_cannot_inject_terminal_escapes(swarm: Swarm) -> None:
 
 
 @pytest.mark.parametrize('width', [20, 60, 200])
-def test_text_view_fits_any_terminal_width(swarm: Swarm, width: int) -> None:
+def test_text_view_fits_any_terminal_width(swarm: VirtualSwarm, width: int) -> None:
     text = shown(look(swarm, Picture()), width)
     assert max(len(line) for line in text.splitlines()) <= width
 
 
-def test_no_rate_is_shown_before_one_is_measured(swarm: Swarm) -> None:
+def test_no_rate_is_shown_before_one_is_measured(swarm: VirtualSwarm) -> None:
     picture = Picture()
     status = swarm.status('r1').status
     picture.tell_status(status, 0)

@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 import pytest
 from rich.console import Console
 from swarm_testing.pictured import look
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.cli._support.keyboard import parse_keys
 from swarm_consensus.core.health.finding import Finding, Severity
@@ -44,7 +44,7 @@ class Terminal:
 
 @pytest.fixture(scope='module')
 def small() -> SwarmView:
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     swarm.propose('r1', 'dock')
     swarm.run(3.0)

@@ -5,7 +5,7 @@ import math
 from pathlib import Path
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.config import SECOND
@@ -24,36 +24,40 @@ MAP = Path(__file__).parents[4] / 'worlds/two_rooms/map.yaml'
 WEST, DOOR, EAST = (3.0, 4.0), (7.0, 4.0), (11.0, 4.0)
 
 
-class Floor(Swarm):
+class Floor:
     """Robots in `blind` send no pose, and those in `stuck` do not move. r3 has no body."""
 
     def __init__(self, **at):
         site = {'robot_radius': 0.2, 'margin': 0.3, 'locations': ('door_1 7 4',)}
         settings = SiteSettings(map=str(MAP), right_of_way=True, **site).loaded()
-        super().__init__(3, site=settings, snapshot_entries=10, trailing_entries=2)
-        self.site, self.at, self.blind, self.stuck = settings.site, at, set(), set()
-        self.held, self.goals, self._read = dict.fromkeys(self.robots, messages.HeldPath()), {}, 0
-        self.run(7)
+        self.swarm = VirtualSwarm(3, site=settings, snapshot_entries=10, trailing_entries=2)
+        self.site = settings.site
+        self.at = at
+        self.blind = set()
+        self.stuck = set()
+        self.held = dict.fromkeys(self.swarm.robots, messages.HeldPath())
+        self.goals = {}
+        self._inbox = self.swarm.inbox(messages.RouteSearch, messages.HeldPath)
+        self.swarm.run(7)
         self.work(30, lambda: all(self.held[each].phase is Phase.PARKED for each in at))
 
     @property
     def view(self):
-        return self.world.runtime('r3').state.of(RouteTable).view
+        return self.swarm.world.runtime('r3').state.of(RouteTable).view
 
     def work(self, seconds, until=None):
         for _ in range(round(seconds * 10)):
-            for robot in filter(self.world.up, self.at.keys() - self.blind):
+            for robot in filter(self.swarm.world.up, self.at.keys() - self.blind):
                 if robot not in self.stuck:
                     self.at[robot] = step(self.at[robot], self.held[robot].points)
-                self.world.put(robot, messages.RoutePose(self.at[robot]))
+                self.swarm.world.put(robot, messages.RoutePose(self.at[robot]))
                 if (goal := self.goals.get(robot)) and goal.number != self.held[robot].goal:
-                    self.world.put(robot, goal)
-            self.run(0.1)
-            told, self._read = self.told[self._read :], len(self.told)
-            for _, robot, output in told:
+                    self.swarm.world.put(robot, goal)
+            self.swarm.run(0.1)
+            for _, robot, output in self._inbox.take():
                 if isinstance(output, messages.RouteSearch):
-                    self.world.put(robot, search(self.site, output))
-                elif isinstance(output, messages.HeldPath):
+                    self.swarm.world.put(robot, search(self.site, output))
+                else:
                     self.held[robot] = output
             if until and until():
                 return
@@ -75,20 +79,20 @@ class Floor(Swarm):
             yield
 
     def operate(self, operation):
-        self.world.put('r3', messages.RouteRequest(1, operation, '', SECOND))
+        key = self.swarm.request('r3', messages.RouteRequest, operation, '', SECOND)
         self.work(1.2)
-        return self.outputs('r3', messages.RouteResponse)[-1]
+        return self.swarm.response(key, messages.RouteResponse)
 
     def listing(self):
-        self.world.put('r3', RouteListRequest(1))
-        self.run(0.01)
-        return self.outputs('r3', RouteListResponse)[-1]
+        key = self.swarm.request('r3', RouteListRequest)
+        self.swarm.run(0.01)
+        return self.swarm.response(key, RouteListResponse)
 
     def restart(self, *robots):
         for robot in robots:
-            self.world.crash(robot)
+            self.swarm.world.crash(robot)
             self.held[robot] = messages.HeldPath()
-            self.world.start(robot)
+            self.swarm.world.start(robot)
 
 
 def test_the_path_is_repeated_without_poses_and_names_the_floor_at_rest():
@@ -97,10 +101,12 @@ def test_the_path_is_repeated_without_poses_and_names_the_floor_at_rest():
     assert held.floor and not held.points and held.leeway == 0.15
     assert math.dist(held.floor[0], floor.at['r1']) < held.leeway
     floor.blind.add('r1')
-    start = floor.world.now_ns
+    start = floor.swarm.world.now_ns
     floor.work(10)
     for robot in ('r1', 'r3'):
-        times = [t for t, r, x in floor.told if r == robot and isinstance(x, messages.HeldPath)]
+        times = [
+            t for t, r, x in floor.swarm.told if r == robot and isinstance(x, messages.HeldPath)
+        ]
         assert len([each for each in times if each > start]) >= 17
         assert (floor.held[robot].phase, floor.held[robot].floor) == (Phase.NO_POSE, ())
 
@@ -109,7 +115,7 @@ def test_the_path_is_repeated_without_poses_and_names_the_floor_at_rest():
 def test_an_uncertain_or_old_pose_is_no_pose(fault):
     floor = Floor(r1=WEST)
     floor.blind.add('r1')
-    floor.world.put('r1', replace(messages.RoutePose(floor.at['r1']), **fault))
+    floor.swarm.world.put('r1', replace(messages.RoutePose(floor.at['r1']), **fault))
     floor.reach('r1', Phase.NO_POSE, 0.2)
 
 
@@ -133,7 +139,7 @@ def test_a_blocked_edge_reopens_by_itself_each_time():
     for goal in (EAST, WEST):
         floor.go('r1', goal)
         floor.work(30, lambda: abs(floor.at['r1'][0] - 7) < 0.1)
-        floor.world.put('r1', messages.RoutePose(floor.at['r1'], blocked=True))
+        floor.swarm.world.put('r1', messages.RoutePose(floor.at['r1'], blocked=True))
         floor.work(2, lambda: floor.view.closures)
         floor.work(27)
         assert floor.view.closures
@@ -146,17 +152,17 @@ def test_a_fleet_stop_keeps_all_routes():
     floor.go('r1', (11.0, 2.0))
     floor.go('r2', (3.0, 2.0))
     floor.work(2)
-    floor.world.put('r3', StopRequest(1, True, 0))
+    floor.swarm.world.put('r3', StopRequest(1, True, 0))
     floor.work(1)
     at, goals = dict(floor.at), {x.robot: x.points[x.goal] for x in floor.view.routes.values()}
     for _ in range(20):
-        floor.world.put('r1', messages.RoutePose(at['r1'], blocked=True))
+        floor.swarm.world.put('r1', messages.RoutePose(at['r1'], blocked=True))
         floor.work(1)
     assert floor.at == at and floor.held['r1'].stopped and len(floor.held['r1'].floor) > 1
     assert goals == {x.robot: x.points[x.goal] for x in floor.view.routes.values() if not x.lost}
-    floor.world.put('r3', ReleaseRequest(2, (), '', SECOND))
+    floor.swarm.world.put('r3', ReleaseRequest(2, (), '', SECOND))
     floor.work(5, lambda: not floor.held['r1'].stopped)
-    floor.world.put('r1', messages.RoutePose(at['r1'], blocked=True))
+    floor.swarm.world.put('r1', messages.RoutePose(at['r1'], blocked=True))
     floor.work(1)
     assert not floor.view.closures
     floor.reach('r1', Phase.ARRIVED)
@@ -166,30 +172,32 @@ def test_a_fleet_stop_keeps_all_routes():
 @pytest.mark.parametrize('fault', ['partition', 'stall', 'unheard'])
 def test_a_robot_that_was_cleared_meanwhile_never_gets_its_old_path(fault):
     floor = Floor(r1=WEST, r2=EAST)
-    robot = next(each for each in floor.at if each != floor.status('r3').status.leader)
-    others = [each for each in floor.robots if each != robot]
+    robot = next(each for each in floor.at if each != floor.swarm.status('r3').status.leader)
+    others = [each for each in floor.swarm.robots if each != robot]
     floor.stuck.add(robot)
     floor.go(robot, DOOR)
     floor.reach(robot, Phase.DRIVING)
     if fault == 'stall':
-        floor.world.stall(robot)
+        floor.swarm.world.stall(robot)
     else:
-        floor.world.network.split([[robot], others])
+        floor.swarm.world.network.split([[robot], others])
     if fault == 'unheard':
         # It hears the leader again, but cannot ask for the entries that it has missed.
         floor.work(7)
-        floor.world.network.heal()
+        floor.swarm.world.network.heal()
         for other in others:
-            floor.world.network.cut_one_way(robot, other)
+            floor.swarm.world.network.cut_one_way(robot, other)
     floor.work(12)
     if fault != 'stall':
         held = floor.held[robot]
         assert (held.phase, held.floor, held.points) == (Phase.CUT_OFF, (), ()) and held.age >= 5
     assert floor.operate(ClearRobot(robot)).status is Status.DECIDED
-    first = len(floor.told)
-    floor.world.resume(robot) if fault == 'stall' else floor.world.network.heal()
+    first = len(floor.swarm.told)
+    floor.swarm.world.resume(robot) if fault == 'stall' else floor.swarm.world.network.heal()
     floor.work(10, lambda: robot in floor.view.routes)
-    paths = [x for _, r, x in floor.told[first:] if r == robot and isinstance(x, messages.HeldPath)]
+    paths = [
+        x for _, r, x in floor.swarm.told[first:] if r == robot and isinstance(x, messages.HeldPath)
+    ]
     assert paths and not paths[0].floor and not any(each.points for each in paths)
     floor.stuck.clear()
     floor.reach(robot, Phase.ARRIVED)
@@ -215,7 +223,7 @@ def test_others_keep_clear_of_a_robot_that_is_driven_by_hand():
         row = floor.view.routes['r2']
         assert not row.lost and math.dist([mm / 1000 for mm in row.points[0]], floor.at['r2']) < 0.4
         assert not floor.held['r1'].points or math.dist(*floor.at.values()) > 1.2
-    floor.restart(*floor.robots)
+    floor.restart(*floor.swarm.robots)
     floor.work(20)
     assert (floor.held['r2'].phase, floor.held['r2'].floor) == (Phase.MANUAL, ())
     assert floor.held['r1'].waiting == 'waits for r2 at door_1'
@@ -240,7 +248,7 @@ def test_all_wait_while_the_position_of_a_manual_robot_is_unknown(robot, cleared
     floor.work(10)
     assert floor.at['r1'] == at and floor.held[robot].phase is Phase.MANUAL
     assert floor.listing().manual == floor.listing().routes[0].waits_for == (robot,)
-    assert any('driven by hand' in str(each) for each in floor.status('r1').status.findings)
+    assert any('driven by hand' in str(each) for each in floor.swarm.status('r1').status.findings)
     if cleared:
         assert floor.operate(ClearRobot(robot)).status is Status.DECIDED and not floor.view.manual
     else:
@@ -253,25 +261,25 @@ def test_a_restarted_robot_does_not_trust_a_stored_manual_mode():
     floor.operate(SetManual('r2', True))
     # The claims fill the log, so the mode gets into a snapshot.
     list(floor.push('r2', (8.0, 4.0)))
-    floor.world.network.split([['r2'], ['r1', 'r3']])
+    floor.swarm.world.network.split([['r2'], ['r1', 'r3']])
     floor.work(12)
     assert floor.operate(ClearRobot('r2')).status is Status.DECIDED and not floor.view.manual
     floor.restart('r2')
     for _ in range(60):
         floor.work(0.1)
         assert floor.held['r2'].phase is not Phase.MANUAL
-    floor.world.network.heal()
+    floor.swarm.world.network.heal()
     floor.reach('r2', Phase.PARKED)
 
 
 def test_a_robot_that_is_cut_off_can_be_pushed_back_while_all_wait():
     floor = Floor(r1=WEST, r2=EAST)
-    floor.world.network.split([['r2'], ['r1', 'r3']])
+    floor.swarm.world.network.split([['r2'], ['r1', 'r3']])
     floor.work(12)
     assert floor.operate(SetManual('r2', True)).status is Status.DECIDED
     floor.go('r1', (3.0, 2.0))
     for _ in floor.push('r2', (11.0, 6.0)):
         assert floor.held['r1'].waits_for == ('r2',) and floor.held['r2'].phase is Phase.CUT_OFF
-    floor.world.network.heal()
+    floor.swarm.world.network.heal()
     floor.reach('r2', Phase.MANUAL)
     floor.reach('r1', Phase.ARRIVED)

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 from swarm_testing.route_checker import RouteChecker
 from swarm_testing.route_faults import FAULTS, run_seeds
-from swarm_testing.route_runtimes import RuntimeRouteWorld
+from swarm_testing.route_runtimes import RuntimeRouteRobots
 
 from swarm_consensus.features.routes.protocol import holding
 from swarm_consensus.features.routes.protocol import operations as ops
@@ -22,7 +22,7 @@ def test_promise_holds_with_a_modelled_log():
 
 
 def test_promise_holds_on_real_runtimes():
-    assert run_seeds(range(1), RuntimeRouteWorld)['arrival']
+    assert run_seeds(range(1), RuntimeRouteRobots)['arrival']
 
 
 @pytest.mark.parametrize('first', range(0, 500, 125))
@@ -32,7 +32,7 @@ def test_five_hundred_seeds(first):
 
 @pytest.mark.parametrize('first', (0, 25))
 def test_fifty_seeds_on_real_runtimes(first):
-    assert run_seeds(range(first, first + 25), RuntimeRouteWorld).keys() >= {'lost', 'cleared'}
+    assert run_seeds(range(first, first + 25), RuntimeRouteRobots).keys() >= {'lost', 'cleared'}
 
 
 def is_found(monkeypatch, pattern):

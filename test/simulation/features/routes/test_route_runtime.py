@@ -11,6 +11,7 @@ from queue import SimpleQueue
 import threading
 
 import pytest
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.composition.swarm_file import parse_swarm
 from swarm_consensus.core.decisions.types import Status
@@ -36,7 +37,6 @@ from swarm_consensus.operations.recovery.plan import plan_recovery
 from swarm_consensus.operations.recovery.rewriting import recover
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
 from swarm_consensus.simulation.fleet.shift import TransportShift
-from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.robot_settings import settings_of
 
 MAP = Path(__file__).parents[4] / 'worlds/two_rooms/map.yaml'
@@ -52,12 +52,11 @@ class Floor:
 
     def __init__(self, change=lambda config: config, site=SITE):
         robots = settings_of(parse_swarm(f'{{swarm: a, robots: 3, site: {site}}}', 'a'))
-        self.swarm = InProcessSwarm([replace(x, config=change(x.config)) for x in robots])
+        self.swarm = VirtualSwarm.of_settings([replace(x, config=change(x.config)) for x in robots])
         self.world, self.site = self.swarm.world, robots[0].config.of(SiteSettings).site
-        self.fleet = KinematicFleet(self.swarm, self.site.roadmap, STARTS, noise_m=0.03)
-        self.outputs, self.ended = [], {}
-        self.swarm.listen(lambda now_ns, robot, output: self.outputs.append(output))
-        self.swarm.run_until_led()
+        self.fleet = KinematicFleet(self.swarm.simulation, self.site.roadmap, STARTS, noise_m=0.03)
+        self.ended = {}
+        self.swarm.simulation.run_until_led()
 
     def state(self):
         states = [self.world.runtime(x).state for x in ROBOTS if self.world.up(x)]
@@ -103,13 +102,13 @@ class Floor:
         assert {self.ended[name] for name in robots} == {CallEnd.SUCCEEDED}
 
     def request(self, robot, operation):
-        self.outputs.clear()
-        self.swarm.put(robot, messages.RouteRequest(1, operation, '', 5 * SECOND))
-        self.run(6, lambda: self.of(messages.RouteResponse))
-        return self.of(messages.RouteResponse)[0]
+        self.swarm.told.clear()
+        key = self.swarm.request(robot, messages.RouteRequest, operation, '', 5 * SECOND)
+        self.run(6, lambda: self.swarm.response(key, messages.RouteResponse))
+        return self.swarm.response(key, messages.RouteResponse)
 
     def of(self, kind):
-        return [each for each in self.outputs if isinstance(each, kind)]
+        return [each for _, _, each in self.swarm.told if isinstance(each, kind)]
 
     def settle(self):
         self.run(60, lambda: all(self.held(x).phase is RoutePhase.PARKED for x in ROBOTS))
@@ -130,9 +129,9 @@ def test_robots_cross_during_a_leader_change_and_an_idle_fleet_writes_nothing():
     floor = Floor()
     floor.send(*ROBOTS)
     floor.run(20, lambda: floor.driven() > 2)
-    leader = floor.swarm.leader
+    leader = floor.swarm.simulation.leader
     floor.world.stall(leader)
-    floor.run(20, lambda: floor.swarm.leader != leader and floor.rows()[leader].lost)
+    floor.run(20, lambda: floor.swarm.simulation.leader != leader and floor.rows()[leader].lost)
     floor.world.resume(leader)
     floor.arrive(*ROBOTS)
     floor.settle()
@@ -142,7 +141,7 @@ def test_robots_cross_during_a_leader_change_and_an_idle_fleet_writes_nothing():
         robot.body.battery.level = 0.1
     floor.run(15)
     index = floor.state().index
-    floor.outputs.clear()
+    floor.swarm.told.clear()
     floor.run(20)
     assert floor.state().index == index
     assert {each.phase for each in floor.of(messages.HeldPath)} == {RoutePhase.PARKED}
@@ -151,13 +150,13 @@ def test_robots_cross_during_a_leader_change_and_an_idle_fleet_writes_nothing():
 
 def test_a_robot_that_installs_a_snapshot_goes_on():
     floor = Floor(lambda config: replace(config, snapshot_entries=10, trailing_entries=0))
-    behind, *others = sorted(ROBOTS, key=lambda name: name == floor.swarm.leader)
+    behind, *others = sorted(ROBOTS, key=lambda name: name == floor.swarm.simulation.leader)
     floor.settle()
     table = floor.world.runtime(behind).state.of(RouteTable)
-    floor.swarm.radio.split([[behind], others])
+    floor.swarm.simulation.radio.split([[behind], others])
     floor.send(*ROBOTS)
     floor.run(25)
-    floor.swarm.radio.heal()
+    floor.swarm.simulation.radio.heal()
     floor.arrive(*ROBOTS)
     assert floor.world.runtime(behind).state.of(RouteTable) is not table
 
@@ -167,7 +166,7 @@ def test_a_restarted_runtime_claims_anew_and_gets_its_goal_again():
     floor.send(*ROBOTS)
     for _ in range(2):
         floor.run(60, lambda: floor.fleet.robots[A].body.velocity[0] > 0.3)
-        floor.swarm.crash(A)
+        floor.swarm.simulation.crash(A)
         floor.world.start(A)
         floor.run(10, lambda: floor.held(A).phase is RoutePhase.CLAIMING)
         assert not floor.held(A).points
@@ -186,7 +185,7 @@ def test_a_dead_robot_keeps_the_door_and_waiting_for_it_fails_no_task():
     floor.fleet.power_off(B)
     floor.world.start(B)
     floor.run(15)
-    floor.swarm.put(C, TaskRequest(0, AddTask(Task('far', *ACROSS[C])), '', 5 * SECOND))
+    floor.swarm.world.put(C, TaskRequest(0, AddTask(Task('far', *ACROSS[C])), '', 5 * SECOND))
     floor.run(60)
     (task,) = floor.state().tasks.records()
     assert floor.rows()[A].lost and floor.held(C).waits_for == (A,)
@@ -268,7 +267,7 @@ def test_after_a_restore_or_recovery_no_robot_moves_until_all_are_accounted_for(
     driven, absent = floor.driven(), tuple(x for x in ROBOTS if x not in back)
     for _ in range(2):
         for name in back:
-            floor.swarm.crash(name)
+            floor.swarm.simulation.crash(name)
             floor.fleet.power_off(name)
             floor.fleet.power_on(name)
         floor.send(B, goals={B: (12.0, 6.0)})
@@ -292,7 +291,7 @@ def test_routes_are_refused_until_all_robots_have_their_format():
         return replace(off, format_max=20) if config.robot == C else config
 
     floor = Floor(old)
-    floor.swarm.put(A, TaskRequest(0, AddTask(Task('near', 4.0, 4.8)), '', 5 * SECOND))
+    floor.swarm.world.put(A, TaskRequest(0, AddTask(Task('near', 4.0, 4.8)), '', 5 * SECOND))
     floor.swarm.run(30)
     assert 'format 21' in floor.fleet.robots[A].worker.refusal(floor.world.now_ns).text
     assert 'format 21' in floor.request(A, AREA).reason and not floor.rows()
@@ -304,7 +303,7 @@ def test_routes_are_refused_until_all_robots_have_their_format():
     floor.fleet.power_off(C)
     floor.fleet.power_on(C)
     floor.fleet.floor.bodies.remove(floor.fleet.robots[C].body)
-    while (leader := floor.swarm.run_until_led()) != C:
+    while (leader := floor.swarm.simulation.run_until_led()) != C:
         floor.world.stall(leader)
         floor.swarm.run(4)
         floor.world.resume(leader)
@@ -345,7 +344,7 @@ def test_robot_with_an_urgent_task_plans_ahead_of_the_others():
     floor.settle()
     for name, priority in ((A, 0), (B, 5)):
         add = AddTaskWithPlaces(AddTask(Task(name, 0, 0)), (TaskPlace(*ACROSS[name]),) * 2)
-        floor.swarm.put(A, TaskRequest(0, replace(add, priority=priority), '', 5 * SECOND))
+        floor.swarm.world.put(A, TaskRequest(0, replace(add, priority=priority), '', 5 * SECOND))
         floor.run(20, lambda name=name: (x := floor.state().tasks.record(name)) and x.holders)
     floor.run(120, lambda: not floor.state().tasks.live)
     low, high = (floor.state().tasks.record(name).robots[0][0] for name in (A, B))

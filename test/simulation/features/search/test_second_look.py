@@ -5,36 +5,36 @@ import math
 from random import Random
 
 import pytest
-from swarm_testing.simulations.search import SearchWorld, scripted
+from swarm_testing.simulations.search import Searchers, scripted
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.search.protocol.operations import GiveAnswer
 from swarm_consensus.features.search.protocol.rows import QuestionPhase
-from swarm_consensus.features.tasks.messages import TaskRequest
+from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.operations import AddTask
 
 
 def watching(folder, scores, robots=1, more='', seed=1, places=((4, 4),)):
     """Return a room in which only robot_1 faces an object, once that has a question."""
-    world = SearchWorld(folder, None, robots, f'second_look: true, {more}', seed, 8.0, ())
-    for robot, pose in zip(world.robots, ((2, 4, 0), (7, 7, 0), (7, 1, 0)), strict=False):
-        world.place(robot, *pose)
-    world.detector = scripted(*((*each, scores) for each in places))
-    world.until(lambda: world.table().questions, 15)
-    return world
+    searchers = Searchers(folder, None, robots, f'second_look: true, {more}', seed, 8.0, ())
+    for robot, pose in zip(searchers.swarm.robots, ((2, 4, 0), (7, 7, 0), (7, 1, 0)), strict=False):
+        searchers.place(robot, *pose)
+    searchers.detector = scripted(*((*each, scores) for each in places))
+    searchers.until(lambda: searchers.table().questions, 15)
+    return searchers
 
 
-def settled(world):
-    world.until(lambda: all(each.phase for each in world.table().questions.values()))
-    (question,) = world.listing().questions
+def settled(searchers):
+    searchers.until(lambda: all(each.phase for each in searchers.table().questions.values()))
+    (question,) = searchers.listing().questions
     return question
 
 
-def mapped(world, robot='robot_1'):
-    world.run(8)
-    return [(x.label, x.confidence > 0.9) for x in world.scouts[robot].sharing.sightings()]
+def mapped(searchers, robot='robot_1'):
+    searchers.swarm.run(8)
+    return [(x.label, x.confidence > 0.9) for x in searchers.scouts[robot].sharing.sightings()]
 
 
 def from_the_start(score, elsewhere):
@@ -42,103 +42,107 @@ def from_the_start(score, elsewhere):
 
 
 def test_another_robot_decides_a_weak_track_from_a_new_angle(tmp_path):
-    world = watching(tmp_path, from_the_start(0.35, {'crate': 0.95}), 2)
-    world.until(lambda: world.table().looks)
-    (view,) = [each.viewpoint for each in world.table().looks.values()]
+    searchers = watching(tmp_path, from_the_start(0.35, {'crate': 0.95}), 2)
+    searchers.until(lambda: searchers.table().looks)
+    (view,) = [each.viewpoint for each in searchers.table().looks.values()]
     towards = math.atan2(4 - view.place.y, 4 - view.place.x)
     assert view.robot == 'robot_2' and abs(towards) > math.pi / 4
     assert abs(math.remainder(view.place.heading - towards, math.tau)) < 0.15
-    assert settled(world).phase is QuestionPhase.DECIDED
-    assert mapped(world) == [('crate', True)]
-    assert not world.state().tasks.live and not world.fleet.findings()
+    assert settled(searchers).phase is QuestionPhase.DECIDED
+    assert mapped(searchers) == [('crate', True)]
+    assert not searchers.state().tasks.live and not searchers.fleet.findings()
 
 
 def test_robot_with_another_model_looks_first(tmp_path):
     for other in ('robot_2', 'robot_3'):
-        world = watching(tmp_path, lambda _: {'crate': 0.6}, 3)
-        world.scouts[other]._model = 1
-        world.until(lambda world=world: world.table().looks)
-        assert [each.viewpoint.robot for each in world.table().looks.values()] == [other]
+        searchers = watching(tmp_path, lambda _: {'crate': 0.6}, 3)
+        searchers.scouts[other]._model = 1
+        searchers.until(lambda searchers=searchers: searchers.table().looks)
+        assert [each.viewpoint.robot for each in searchers.table().looks.values()] == [other]
 
 
 def test_subject_without_its_quorum_gets_a_second_robot(tmp_path):
-    world = watching(tmp_path, lambda _: {'crate': 0.95}, 2, 'objects_subject: thing')
-    assert settled(world).phase is QuestionPhase.DECIDED
-    assert len(world.trackers['robot_2']) == 1
+    searchers = watching(tmp_path, lambda _: {'crate': 0.95}, 2, 'objects_subject: thing')
+    assert settled(searchers).phase is QuestionPhase.DECIDED
+    assert len(searchers.trackers['robot_2']) == 1
 
 
 def test_reflection_is_not_there_and_does_not_hide_a_later_object(tmp_path):
-    world = watching(tmp_path, from_the_start(0.7, None), more='tracks_detected: 0.1')
-    question = settled(world)
+    searchers = watching(tmp_path, from_the_start(0.7, None), more='tracks_detected: 0.1')
+    question = settled(searchers)
     assert (question.phase, question.looks) == (QuestionPhase.NOT_THERE, 2)
-    assert not mapped(world)
-    world.detector = scripted((4, 4, lambda _: {'crate': 0.95}))
-    assert mapped(world) == [('crate', True)]
+    assert not mapped(searchers)
+    searchers.detector = scripted((4, 4, lambda _: {'crate': 0.95}))
+    assert mapped(searchers) == [('crate', True)]
 
 
 def test_person_gets_the_images_and_can_correct_the_answer(tmp_path):
-    world = watching(tmp_path, lambda _: {'crate': 0.4}, 2, 'second_look_views: 1')
-    question = settled(world)
+    searchers = watching(tmp_path, lambda _: {'crate': 0.4}, 2, 'second_look_views: 1')
+    question = settled(searchers)
     assert question.phase is QuestionPhase.ASKING
-    world.run(8)
-    assert [each.code for each in world.fleet.findings()] == ['question-waiting']
-    images = world.listing(question.name, images=True).images
+    searchers.swarm.run(8)
+    assert [each.code for each in searchers.fleet.findings()] == ['question-waiting']
+    images = searchers.listing(question.name, images=True).images
     assert sorted(each.jpeg for each in images) == [b'robot_1', b'robot_2']
-    assert not world.listing(question.name).images
-    assert world.change(GiveAnswer(question.name, 'pallet', ' ')).status is Status.REFUSED
+    assert not searchers.listing(question.name).images
+    assert searchers.change(GiveAnswer(question.name, 'pallet', ' ')).status is Status.REFUSED
     for label, shown in (('pallet', [('pallet', True)]), ('', []), ('ball', [('ball', True)])):
-        assert world.change(GiveAnswer(question.name, label, 'operator')).status is Status.DECIDED
-        assert mapped(world, 'robot_2') == shown
-        assert (settled(world).answer, settled(world).operator) == (label, 'operator')
-    assert not world.fleet.findings() and not world.table().images
+        assert (
+            searchers.change(GiveAnswer(question.name, label, 'operator')).status is Status.DECIDED
+        )
+        assert mapped(searchers, 'robot_2') == shown
+        assert (settled(searchers).answer, settled(searchers).operator) == (label, 'operator')
+    assert not searchers.fleet.findings() and not searchers.table().images
 
 
 def test_budget_bounds_the_looks_and_the_question_still_ends(tmp_path):
     more = 'second_look_budget: 1, second_look_timeout: 45'
-    world = watching(tmp_path, lambda _: {'crate': 0.4}, more=more)
-    assert settled(world).reason == 'second_look_budget is spent'
-    assert len(world.state().tasks.records()) == 1
+    searchers = watching(tmp_path, lambda _: {'crate': 0.4}, more=more)
+    assert settled(searchers).reason == 'second_look_budget is spent'
+    assert len(searchers.state().tasks.records()) == 1
 
 
 def test_tasks_of_users_go_before_further_looks(tmp_path):
-    world = watching(tmp_path, lambda _: {'crate': 0.4}, places=((4, 4), (5, 3)))
-    world.until(lambda: world.state().tasks.tasks_of('robot_1'))
+    searchers = watching(tmp_path, lambda _: {'crate': 0.4}, places=((4, 4), (5, 3)))
+    searchers.until(lambda: searchers.state().tasks.tasks_of('robot_1'))
     for name, x in (('a', 1.0), ('b', 7.0)):
-        world.ask(TaskRequest, AddTask(Task(name, x, 7.0, worth=0.01)), '', SECOND)
+        searchers.ask(
+            TaskRequest, TaskResponse, AddTask(Task(name, x, 7.0, worth=0.01)), '', SECOND
+        )
 
     def done():
-        return [each.name[0] for each in world.state().tasks.records() if each.done]
+        return [each.name[0] for each in searchers.state().tasks.records() if each.done]
 
-    world.until(lambda: len(done()) == 4)
+    searchers.until(lambda: len(done()) == 4)
     assert ''.join(done()) in ('labl', 'lbal')
 
 
 @pytest.mark.parametrize('seed', range(3))
 def test_each_question_has_one_task_through_failovers_and_splits(tmp_path, seed):
     more, places = 'snapshot_entries: 30, trailing_entries: 0', ((4, 4), (5, 3))
-    world, random = (
+    searchers, random = (
         watching(tmp_path, lambda _: {'crate': 0.3}, 3, more, seed, places),
         Random(seed),
     )
 
     def check(now_ns, robot, output):
-        if world.world.up(robot):
-            tasks = Counter(name.split('/')[1] for name in world.state(robot).tasks.live)
+        if searchers.swarm.world.up(robot):
+            tasks = Counter(name.split('/')[1] for name in searchers.state(robot).tasks.live)
             assert max(tasks.values(), default=0) <= 1
 
-    world.listen(check)
+    searchers.swarm.listen(check)
     for _ in range(4):
-        leader = world.run_until_led()
+        leader = searchers.simulation.run_until_led()
         if random.random() < 0.5:
-            world.fleet.power_off(leader)
-            world.run(random.uniform(1, 20))
-            world.fleet.power_on(leader)
+            searchers.fleet.power_off(leader)
+            searchers.swarm.run(random.uniform(1, 20))
+            searchers.fleet.power_on(leader)
         else:
-            world.radio.split([{leader}, set(world.robots) - {leader}])
-            world.run(random.uniform(1, 20))
-            world.radio.heal()
-        world.run(random.uniform(3, 8))
-    world.until(lambda: all(each.phase for each in world.table().questions.values()))
-    world.run(5)
-    assert [each.looks >= 2 for each in world.listing().questions] == [True, True]
-    assert len({world.table(each).to_image() for each in world.robots}) == 1
+            searchers.simulation.radio.split([{leader}, set(searchers.swarm.robots) - {leader}])
+            searchers.swarm.run(random.uniform(1, 20))
+            searchers.simulation.radio.heal()
+        searchers.swarm.run(random.uniform(3, 8))
+    searchers.until(lambda: all(each.phase for each in searchers.table().questions.values()))
+    searchers.swarm.run(5)
+    assert [each.looks >= 2 for each in searchers.listing().questions] == [True, True]
+    assert len({searchers.table(each).to_image() for each in searchers.swarm.robots}) == 1

@@ -3,7 +3,7 @@
 from contextlib import closing
 
 import pytest
-from swarm_testing.simulations.search import Pillar, SearchWorld, scripted
+from swarm_testing.simulations.search import Pillar, Searchers, scripted
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.entry import Membership
@@ -22,60 +22,62 @@ ROOM = {'side': 6.0, 'walls': ()}
 def test_search_finds_its_label_and_names_a_closed_room(tmp_path, right_of_way):
     detector = scripted((1, 5, lambda _: {'crate': 0.95}), (5, 1, lambda _: {'ball': 0.95}))
     closet = [(4, 4, 6, 4.2), (4, 4, 4.2, 6)]
-    world = SearchWorld(tmp_path, detector, 1, side=6.0, walls=closet, right_of_way=right_of_way)
-    result = world.wait(world.start(label='crate'))
+    searchers = Searchers(tmp_path, detector, 1, side=6.0, walls=closet, right_of_way=right_of_way)
+    result = searchers.wait(searchers.start(label='crate'))
     assert (result.phase, result.notes) == (SearchPhase.FINISHED, ())
-    assert 0.85 < result.share <= world.true_share + 0.01 < 0.93
+    assert 0.85 < result.share <= searchers.true_share + 0.01 < 0.93
     (crate,) = result.found
     assert (crate.label, round(crate.x), round(crate.y)) == ('crate', 1, 5)
     gap = result.gaps[0]
     assert (round(gap.x), round(gap.y), gap.area) == (5, 5, pytest.approx(1.8**2))
     # The next search starts from nothing.
-    assert world.listing(world.start()).searches[0].share < 0.5
+    assert searchers.listing(searchers.start()).searches[0].share < 0.5
 
 
 def test_one_robot_fills_the_gaps_of_a_dead_camera_and_a_lost_leader(tmp_path):
-    world = SearchWorld(tmp_path, side=7.0, walls=[(3.4, 0, 3.6, 4)])
-    name, leader = world.start(), world.leader
-    world.until(lambda: len(world.table().looks) == 3)
-    world.blind.add(next(each for each in world.robots if each != leader))
-    world.fleet.power_off(leader)
-    result = world.wait(name)
+    searchers = Searchers(tmp_path, side=7.0, walls=[(3.4, 0, 3.6, 4)])
+    name, leader = searchers.start(), searchers.simulation.leader
+    searchers.until(lambda: len(searchers.table().looks) == 3)
+    searchers.blind.add(next(each for each in searchers.swarm.robots if each != leader))
+    searchers.fleet.power_off(leader)
+    result = searchers.wait(name)
     assert result.phase is SearchPhase.FINISHED
-    assert 0.93 < result.share <= world.true_share + 0.01
+    assert 0.93 < result.share <= searchers.true_share + 0.01
 
 
 @pytest.mark.parametrize('scanning', [True, False])
 def test_floor_behind_an_unknown_obstacle_is_unseen_or_the_result_warns(tmp_path, scanning):
-    world = SearchWorld(tmp_path, robots=1, **ROOM)
-    world.place('robot_1', 0.5, 3.0)
-    world.fleet.robots['robot_1'].body.move = lambda *_: None
-    world.fleet.floor.bodies.append(Pillar(1.3, 3.0))
-    world.scanning = scanning
-    result = world.wait(world.start(limit_s=6.0))
+    searchers = Searchers(tmp_path, robots=1, **ROOM)
+    searchers.place('robot_1', 0.5, 3.0)
+    searchers.fleet.robots['robot_1'].body.move = lambda *_: None
+    searchers.fleet.floor.bodies.append(Pillar(1.3, 3.0))
+    searchers.scanning = scanning
+    result = searchers.wait(searchers.start(limit_s=6.0))
     assert result.phase is SearchPhase.TIMED_OUT
-    assert (0.1 < result.share <= world.true_share + 0.01) == scanning
+    assert (0.1 < result.share <= searchers.true_share + 0.01) == scanning
     assert any('robot_1 had no scan' in each for each in result.notes) != scanning
 
 
 def test_search_without_a_camera_is_reported_and_sees_nothing(tmp_path):
-    world = SearchWorld(tmp_path, robots=1, **ROOM)
-    world.blind.add('robot_1')
-    name = world.start(limit_s=100.0)
-    world.until(world.fleet.findings, 95)
-    assert [each.code for each in world.fleet.findings()] == ['search-stalled']
-    result = world.wait(name)
+    searchers = Searchers(tmp_path, robots=1, **ROOM)
+    searchers.blind.add('robot_1')
+    name = searchers.start(limit_s=100.0)
+    searchers.until(searchers.fleet.findings, 95)
+    assert [each.code for each in searchers.fleet.findings()] == ['search-stalled']
+    result = searchers.wait(name)
     assert (result.phase, result.share) == (SearchPhase.TIMED_OUT, 0.0)
 
 
 def test_retry_starts_one_search_and_cancel_ends_its_tasks(tmp_path):
-    world = SearchWorld(tmp_path, robots=1, **ROOM)
-    (name,) = {world.change(SearchOrder(area=(3, 6, -5, 0)), 'a:1').outcome.name for _ in range(2)}
-    assert [each.area for each in world.listing().searches] == [pytest.approx(18.0)]
-    world.until(lambda: world.state().tasks.live)
-    assert world.change(EndSearch(name)).status is Status.DECIDED
-    assert world.change(EndSearch(name)).reason == 'the search has ended'
-    world.until(lambda: not world.state().tasks.live, 5)
+    searchers = Searchers(tmp_path, robots=1, **ROOM)
+    (name,) = {
+        searchers.change(SearchOrder(area=(3, 6, -5, 0)), 'a:1').outcome.name for _ in range(2)
+    }
+    assert [each.area for each in searchers.listing().searches] == [pytest.approx(18.0)]
+    searchers.until(lambda: searchers.state().tasks.live)
+    assert searchers.change(EndSearch(name)).status is Status.DECIDED
+    assert searchers.change(EndSearch(name)).reason == 'the search has ended'
+    searchers.until(lambda: not searchers.state().tasks.live, 5)
     for order, reason in (
         (SearchOrder(name=name), 'exists'),
         (SearchOrder(name='question_1'), 'does not begin'),
@@ -84,37 +86,39 @@ def test_retry_starts_one_search_and_cancel_ends_its_tasks(tmp_path):
         (SearchOrder(limit_s=float('inf')), '24 h'),
         (SearchOrder(label='x' * 300), 'label'),
     ):
-        answer = world.change(order)
+        answer = searchers.change(order)
         assert answer.status is Status.REFUSED and reason in answer.reason
 
 
 def test_object_that_a_restart_has_lost_is_found_again(tmp_path):
-    world = SearchWorld(tmp_path, scripted((5.5, 3, lambda _: {'crate': 0.95})), 1, **ROOM)
-    world.place('robot_1', 3.0, 3.0)
-    name = world.start()
-    world.until(lambda: world.listing().searches[0].share > 0.98)
-    assert world.listing().searches[0].found
-    world.fleet.power_off('robot_1')
-    world.place('robot_1', 1.0, 3.0, 3.0)
-    world.fleet.power_on('robot_1')
-    assert [each.label for each in world.wait(name).found] == ['crate']
+    searchers = Searchers(tmp_path, scripted((5.5, 3, lambda _: {'crate': 0.95})), 1, **ROOM)
+    searchers.place('robot_1', 3.0, 3.0)
+    name = searchers.start()
+    searchers.until(lambda: searchers.listing().searches[0].share > 0.98)
+    assert searchers.listing().searches[0].found
+    searchers.fleet.power_off('robot_1')
+    searchers.place('robot_1', 1.0, 3.0, 3.0)
+    searchers.fleet.power_on('robot_1')
+    assert [each.label for each in searchers.wait(name).found] == ['crate']
 
 
 def test_search_continues_from_a_backup(tmp_path):
-    world = SearchWorld(tmp_path, robots=1, **ROOM)
-    name = world.start()
-    world.until(lambda: any(world.table().search(name).seen) and world.table().looks)
-    restore_state(state := ReplicatedState(), encode_state(world.state()))
-    world.fleet.power_off('robot_1')
-    world.world.replace_disk('robot_1', clock_ms=100)
-    with closing(world.world.disk('robot_1').open()) as storage:
-        found_generation(storage, state, restored_generation(b'a'), Membership(world.robots))
-    world.fleet.power_on('robot_1')
-    assert world.wait(name).share > 0.95
+    searchers = Searchers(tmp_path, robots=1, **ROOM)
+    name = searchers.start()
+    searchers.until(lambda: any(searchers.table().search(name).seen) and searchers.table().looks)
+    restore_state(state := ReplicatedState(), encode_state(searchers.state()))
+    searchers.fleet.power_off('robot_1')
+    searchers.swarm.world.replace_disk('robot_1', clock_ms=100)
+    with closing(searchers.swarm.world.disk('robot_1').open()) as storage:
+        found_generation(
+            storage, state, restored_generation(b'a'), Membership(searchers.swarm.robots)
+        )
+    searchers.fleet.power_on('robot_1')
+    assert searchers.wait(name).share > 0.95
 
 
 def test_older_format_refuses_searches_and_reports_second_looks(tmp_path):
-    world = SearchWorld(tmp_path, robots=1, more='second_look: true, format_max: 22', **ROOM)
-    assert 'need format 23' in world.change(SearchOrder()).reason
-    world.until(world.fleet.findings, 45)
-    assert [each.code for each in world.fleet.findings()] == ['second-look-inactive']
+    searchers = Searchers(tmp_path, robots=1, more='second_look: true, format_max: 22', **ROOM)
+    assert 'need format 23' in searchers.change(SearchOrder()).reason
+    searchers.until(searchers.fleet.findings, 45)
+    assert [each.code for each in searchers.fleet.findings()] == ['second-look-inactive']

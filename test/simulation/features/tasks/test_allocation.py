@@ -14,6 +14,7 @@ import pytest
 from swarm_testing.seeds import seeds
 from swarm_testing.simulations.allocation.crew import Crew
 from swarm_testing.simulations.allocation.storm import Storm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
 from swarm_consensus.features.tasks.messages import TaskRequest
@@ -22,7 +23,6 @@ from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.operations import AddTask, Renew
 from swarm_consensus.features.tasks.runtime.feature import TaskFeature
 from swarm_consensus.simulation.checks.facts import InvariantBroken
-from swarm_consensus.simulation.world import World
 
 TROUBLED_NS = 30 * SECOND
 
@@ -43,14 +43,14 @@ def cut_off_at_work() -> Crew:
     """Isolate a robot for a long time in the middle of a task, and return the crew."""
     robots = ('r1', 'r2', 'r3')
     configs = [RuntimeConfig('zoo', robot, robots, (), name_probe_ns=0) for robot in robots]
-    world = World(1, configs, listener=lambda *told: crew.hear(*told), overhear=False)
+    swarm = VirtualSwarm(configs, overhear=False)
+    world = swarm.world
     workers = {robot: Worker(robot, 10.0 * n, 0.0) for n, robot in enumerate(robots)}
     crew = Crew(world, workers, SECOND, Random(1))
+    swarm.listen(crew.hear)
 
     def run(seconds: float) -> None:
-        for _ in range(int(2 * seconds)):
-            crew.report_places()
-            world.run(world.now_ns + SECOND // 2)
+        swarm.run_in_steps(seconds, 0.5, crew.report_places)
 
     run(3)
     task = Task('t', 0.0, 0.0, work=60.0)

@@ -9,6 +9,7 @@ from random import Random
 import pytest
 from swarm_testing.floors import roadmap_of
 from swarm_testing.seeds import BASE
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.composition.swarm_file import parse_swarm
 from swarm_consensus.core.runtime_types.config import SECOND
@@ -17,7 +18,6 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
-from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.robot_settings import settings_of
 
 # Two rooms with a door. A closed pen stands in the left one, so its robot is near many tasks.
@@ -40,12 +40,13 @@ class Shift:
 
     def __init__(self, seed, broken):
         self.random = Random(seed)
-        self.swarm = InProcessSwarm(settings_of(parse_swarm('{swarm: a, robots: 5}', 'a')), seed)
-        self.swarm.run_until_led()
+        robots = settings_of(parse_swarm('{swarm: a, robots: 5}', 'a'))
+        self.swarm = VirtualSwarm.of_settings(robots, seed, record=False)
+        self.swarm.simulation.run_until_led()
         starts = {name: (*self.place(), 0.0) for name in self.swarm.robots}
         if broken:
             starts[WALLED] = (*IN_PEN, 0.0)
-        self.fleet = KinematicFleet(self.swarm, FLOOR, starts, solid=False)
+        self.fleet = KinematicFleet(self.swarm.simulation, FLOOR, starts, solid=False)
         self.records, self.found = {}, {}
         self.swarm.listen(self.on_output)
         self.swarm.run(5.0)
@@ -70,7 +71,7 @@ class Shift:
 
     def add(self, number):
         task = AddTask(Task(f'task_{number}', *self.place(), work=1.0))
-        self.swarm.put('robot_5', TaskRequest(number, task, '', 10 * SECOND))
+        self.swarm.world.put('robot_5', TaskRequest(number, task, '', 10 * SECOND))
 
     def on_output(self, now_ns, robot, output):
         if robot == 'robot_5' and isinstance(output, TaskChanged):

@@ -3,7 +3,7 @@
 from random import Random
 
 import pytest
-from swarm_testing.transport_world import PICKUP, TransportWorld
+from swarm_testing.carriers import PICKUP, Carriers
 
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.state.replicated import ReplicatedState
@@ -18,7 +18,7 @@ from swarm_consensus.features.tasks.settings import TaskSettings
 
 
 def paused_world(**settings):
-    site = TransportWorld(**settings)
+    site = Carriers(**settings)
     for worker in site.workers.values():
         worker.paused = True
     return site
@@ -30,7 +30,7 @@ def done(site):
 
 def why(site, name):
     site.world.put('r3', ExplainRequest(0, name))
-    site.run(0.25)
+    site.work(0.25)
     return site.swarm.outputs('r3', ExplainResponse)[-1].tasks[0].text
 
 
@@ -41,7 +41,7 @@ def test_urgent_work_goes_first_after_a_restart_and_later_work_does_not_idle_the
         site.add(name, priority=priority, worth=worth)
     site.power_off('r1')
     site.world.start('r1')
-    site.run(25)
+    site.work(25)
     assert done(site) == ['high', 'low', 'plain']
 
 
@@ -49,14 +49,14 @@ def test_priority_counts_from_the_opening_time_and_is_explained():
     site = paused_world()
     site.workers['r1'].paused, site.workers['r1'].frozen = False, 'dropoff'
     site.add('running')
-    site.run(4)
+    site.work(4)
     site.add('plain', worth=100)
     site.add('urgent', priority=1, opens_ms=3000)
     assert why(site, 'plain').startswith('r1 is busy') and 'first' not in why(site, 'plain')
-    site.run(5)
+    site.work(5)
     assert why(site, 'plain').endswith('open tasks that go first: 1')
     site.workers['r1'].frozen = ''
-    site.run(12)
+    site.work(12)
     assert done(site) == ['running', 'urgent', 'plain']
 
 
@@ -73,7 +73,7 @@ def under_a_stream(seed, robots):
             continue
         for worker in list(site.workers.values())[:robots]:
             worker.paused = False
-        site.run(0.25)
+        site.work(0.25)
         if len(done(site)) >= 3 * (priorities.TURN_AFTER + 2 * robots - 1):
             return done(site)
     pytest.fail('the work does not finish')
@@ -95,12 +95,12 @@ def test_low_priorities_would_starve_without_turns(monkeypatch):
 
 
 def test_only_less_urgent_robots_give_way_and_only_for_a_while():
-    site = TransportWorld()
+    site = Carriers()
     for worker in site.workers.values():
         worker.frozen = 'dropoff'
     for name, priority in (('a', 0), ('b', 3)):
         site.add(name, priority=priority)
-    site.run(10)
+    site.work(10)
     book, now = site.state.tasks, site.state.keyvalue.leases.time_ms
     (low,), (high,) = book.live['a'].holders, book.live['b'].holders
     assert priorities.giving_way(book, high, now) == (low,)
@@ -112,7 +112,7 @@ def test_only_less_urgent_robots_give_way_and_only_for_a_while():
 
 
 def test_priority_is_refused_while_a_robot_has_an_older_format():
-    site = TransportWorld(own={'r1': {'format_max': 21}})
+    site = Carriers(own={'r1': {'format_max': 21}})
     assert 'priorities need format 22: update' in site.add('urgent', priority=1).reason
     assert site.add('plain').result and list(site.state.tasks.itineraries) == ['plain']
 
@@ -140,9 +140,9 @@ def test_priority_0_is_not_encoded():
 def test_aging_lets_an_old_task_go_before_a_better_one_but_not_before_urgent_work(aging_s, order):
     site = paused_world(tasks=TaskSettings(aging_ns=aging_s * SECOND))
     site.add('old', worth=1)
-    site.run(41)
+    site.work(41)
     site.add('new', worth=100)
     site.add('urgent', priority=1)
     site.workers['r1'].paused = False
-    site.run(25)
+    site.work(25)
     assert done(site) == order

@@ -11,6 +11,7 @@ from random import Random
 
 import pytest
 from swarm_testing.seeds import seeds
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Output
@@ -119,13 +120,15 @@ def play(seed: int) -> int:
             assert not at_it, f'{robot} begins what {at_it} is at'
         programs[robot].hear(output)
 
-    world = World(seed, configs, faults, hear, overhear=False)
+    swarm = VirtualSwarm(configs, seed, faults, overhear=False, record=False)
+    swarm.listen(hear)
+    world = swarm.world
     programs = {robot: Program(world, robot, done, random) for robot in ROBOTS}
 
     def run() -> None:
         for program in programs.values():
             program.tell()
-        world.run(world.now_ns + SECOND // 4)
+        swarm.run(0.25)
 
     while world.now_ns < 3 * SECOND:
         run()

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from swarm_testing.transport_world import TransportWorld, run_with_faults
+from swarm_testing.carriers import Carriers, run_with_faults
 
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
@@ -47,15 +47,15 @@ def test_checker_finds_a_transport_that_starts_again_by_itself(monkeypatch):
     site.loads.touch('r1', 't', 'pickup')
     site.power_off('r1')
     with pytest.raises(AssertionError, match='picked up twice'):
-        site.run(14)
+        site.work(14)
 
 
 def held_at(step, **fields):
     """Return a world in which r1 stays in a step of the transport `t`."""
-    site = TransportWorld()
+    site = Carriers()
     site.workers['r1'].frozen = step
     site.add('t', **fields)
-    site.run(5)
+    site.work(5)
     assert site.workers['r1'].go.itinerary.step == step
     return site
 
@@ -68,9 +68,9 @@ def findings(site):
 def test_lost_carrier_is_reported_and_continues_before_other_tasks_when_it_returns():
     site = held_at('dropoff', deadline_ms=30_000)
     site.workers['r1'].x = 7.0
-    site.run(6)
+    site.work(6)
     site.power_off('r1')
-    site.run(30)
+    site.work(30)
     assert 'the load is on r1, last seen near (7.0, 0.0)' in findings(site)[0]
     copy = ReplicatedState()
     restore_state(copy, encode_state(site.state))
@@ -78,14 +78,14 @@ def test_lost_carrier_is_reported_and_continues_before_other_tasks_when_it_retur
     site.workers['r2'].paused = site.workers['r3'].paused = True
     site.add('a', worth=100.0)
     site.world.start('r1')
-    site.run(12)
+    site.work(12)
     assert site.loads.at == {'t': 'shelf', 'a': 'shelf'} and not findings(site)
 
 
 def test_robot_that_is_lost_on_its_approach_needs_no_person():
     site = held_at('approach')
     site.power_off('r1')
-    site.run(14)
+    site.work(14)
     assert site.state.tasks.record('t').status.name == 'DONE'
 
 
@@ -93,10 +93,10 @@ def test_pickup_that_the_log_has_missed_is_settled_by_the_worker():
     site = held_at('pickup')
     site.world.crash('r1')
     site.workers['r1'].frozen = ''
-    site.run(9)
+    site.work(9)
     assert 'the load is at inbound, or on r1' in findings(site)[0]
     site.world.start('r1')
-    site.run(7)
+    site.work(7)
     assert site.state.tasks.record('t').status.name == 'DONE'
 
 
@@ -116,10 +116,10 @@ def test_cancelled_transport_keeps_its_load_until_a_person_resolves_it(said, sta
     assert 'cancel it first' in site.ask(resolve).reason
     site.ask(CancelTask('t'))
     site.workers['r1'].frozen = ''
-    site.run(3)
+    site.work(3)
     assert site.loads.at == {'t': 'r1'} and 'cancelled' in findings(site)[0]
     assert site.ask(resolve).reason == ''
-    site.run(3)
+    site.work(3)
     record = site.state.tasks.record('t')
     assert (record.status.name, record.task.x_m) == (status, x)
     assert not site.state.tasks.loads and not site.state.keyvalue.get('swarm_consensus/tasks/t')
@@ -128,24 +128,24 @@ def test_cancelled_transport_keeps_its_load_until_a_person_resolves_it(said, sta
 def test_another_robot_fetches_the_load_where_a_person_has_put_it():
     site = held_at('dropoff')
     site.power_off('r1')
-    site.run(8)
+    site.work(8)
     site.loads.at['t'], site.workers['r2'].frozen = 'inbound', 'pickup'
     site.ask(ResolveTransport('t', LoadResolution.AT_PLACE, TaskPlace(4.0, 0.0)))
-    site.run(4)
+    site.work(4)
     assert site.workers['r2'].go.record.task.x_m == 4.0
 
 
 def test_retried_resolution_does_not_apply_to_the_next_carrier():
     site = held_at('dropoff')
     site.power_off('r1')
-    site.run(8)
+    site.work(8)
     site.loads.at['t'], site.workers['r2'].frozen = 'inbound', 'dropoff'
     site.workers['r3'].paused = True
     resolve = ResolveTransport('t', LoadResolution.AT_PICKUP)
     first = site.ask(resolve, 'once')
-    site.run(5)
+    site.work(5)
     site.ask(CancelTask('t'))
-    site.run(1)
+    site.work(1)
     assert not site.state.tasks.live['t'].holders
     assert site.ask(resolve, 'once') == first and site.state.tasks.loads == {'r2': 't'}
 
@@ -154,19 +154,19 @@ def test_failures_never_end_a_loaded_transport():
     site = held_at('dropoff', attempts=1)
     site.workers['r1'].end(ReportKind.FAILED)
     site.workers['r1'].frozen = ''
-    site.run(1)
+    site.work(1)
     assert findings(site)
-    site.run(5)
+    site.work(5)
     assert site.state.tasks.record('t').status.name == 'DONE'
 
 
 def test_worker_without_transports_gets_none():
-    site = TransportWorld()
+    site = Carriers()
     for worker in site.workers.values():
         worker.capabilities = ()
-    site.run(1)
+    site.work(1)
     site.add('t')
-    site.run(3)
+    site.work(3)
     assert site.state.tasks.record('t').revision == 1
     assert 'no robot has picked' in site.ask(ResolveTransport('t', LoadResolution.DELIVERED)).reason
     with pytest.raises(ValueError, match='takes one robot'):

@@ -5,7 +5,6 @@ What the cameras really saw is computed from the true poses, without the code of
 """
 
 from dataclasses import replace
-from itertools import count
 import math
 from random import Random
 
@@ -30,10 +29,13 @@ from swarm_consensus.features.search.scouting.scout import Scout
 from swarm_consensus.features.search.settings import SearchSettings
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.simulation.fleet.shift import fleet_of
-from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.robot_settings import settings_of
+from swarm_testing.virtual_swarm import VirtualSwarm
 
-RESOLUTION, RADIUS, DOOR_M, STEP_NS = 0.1, 0.2, 2.0, SECOND // 2
+RESOLUTION = 0.1
+RADIUS = 0.2
+DOOR_M = 2.0
+STEP_S = 0.5
 VIEW_RAD, RANGE_M, NEAR_M = 1.2, 5.0, 0.7
 FILE = """
 swarm: search
@@ -81,8 +83,10 @@ class Pillar:
         self.at = x, y, 0.0
 
 
-class SearchWorld(InProcessSwarm):
+class Searchers:
     """
+    The bodies, cameras and scouts of a virtual swarm.
+
     :param detector: takes a true view and a stamp, and returns `Detections`.
     :ivar blind: the robots whose cameras are dead.
     :ivar scanning: whether the robots have lidars.
@@ -104,19 +108,21 @@ class SearchWorld(InProcessSwarm):
         text = FILE.format(robots=robots, more=more, seed=seed, right_of_way=right_of_way)
         (folder / 'swarm.yaml').write_text(text)
         file = load_swarm(folder / 'swarm.yaml')
-        super().__init__(settings_of(file), seed, slot_ns=SECOND // 10)
-        self.site = self.world.config('robot_1').of(SiteSettings).site
-        self.fleet = fleet_of(self, file, self.site, Random(seed))
+        self.swarm = VirtualSwarm.of_settings(
+            settings_of(file), seed, slot_ns=SECOND // 10, record=False
+        )
+        self.simulation = self.swarm.simulation
+        self.site = self.swarm.world.config('robot_1').of(SiteSettings).site
+        self.fleet = fleet_of(self.simulation, file, self.site, Random(seed))
         self.detector, self.blind, self.scanning = detector or scripted(), set(), True
         self.scouts, self.trackers, self._boots = {}, {}, {}
-        self._keys, self._answers = count(1), {}
         # The samples are off the centres of the search's cells.
         samples = centres + np.random.default_rng(seed).uniform(-0.05, 0.05, centres.shape)
         self._unseen = self._floor = samples[free.ravel()]
-        self.listen(self._on_output)
-        self._step()
-        self.run_until_led()
-        self.run(3.0)
+        self.swarm.listen(self._on_output)
+        self.swarm.every(STEP_S, self._step)
+        self.simulation.run_until_led()
+        self.swarm.run(3.0)
 
     @property
     def true_share(self):
@@ -128,7 +134,7 @@ class SearchWorld(InProcessSwarm):
         return sum(each.body.driven_m for each in self.fleet.robots.values())
 
     def state(self, robot=''):
-        return self.world.runtime(robot or self._running_leader()).state
+        return self.swarm.world.runtime(robot or self._running_leader()).state
 
     def table(self, robot=''):
         return self.state(robot).of(SearchTable)
@@ -137,23 +143,25 @@ class SearchWorld(InProcessSwarm):
         self.fleet.robots[robot].body.at = x, y, heading
 
     def until(self, condition, seconds=300.0):
-        end_s = self.now_s + seconds
-        while not condition():
-            assert self.now_s < end_s, f'timeout after {seconds} s'
-            self.run(0.5)
+        self.swarm.run_until(condition, seconds, STEP_S)
 
-    def ask(self, kind, *fields):
-        self.put(self._running_leader(), kind(key := next(self._keys), *fields))
-        self.until(lambda: key in self._answers)
-        return self._answers.pop(key)
+    def ask(self, kind, response, *fields):
+        key = self.swarm.request(self._running_leader(), kind, *fields)
+        return self.swarm.wait_for(key, response, 300, STEP_S)
 
     def change(self, operation, request_id=''):
         if isinstance(operation, messages.SearchOrder):
             self._unseen = self._floor
-        return self.ask(messages.SearchChangeRequest, operation, request_id, 5 * SECOND)
+        return self.ask(
+            messages.SearchChangeRequest,
+            messages.SearchChangeResponse,
+            operation,
+            request_id,
+            5 * SECOND,
+        )
 
     def listing(self, name='', images=False):
-        return self.ask(messages.SearchListRequest, name, images)
+        return self.ask(messages.SearchListRequest, messages.SearchListResponse, name, images)
 
     def start(self, **order):
         answer = self.change(messages.SearchOrder(**order))
@@ -165,8 +173,8 @@ class SearchWorld(InProcessSwarm):
         return self.listing(name).searches[0]
 
     def _running_leader(self):
-        self.until(lambda: self.leader and self.world.up(self.leader))
-        return self.leader
+        self.until(lambda: self.simulation.leader and self.swarm.world.up(self.simulation.leader))
+        return self.simulation.leader
 
     def _on_output(self, now_ns, robot, output):
         if robot not in self.scouts:
@@ -177,32 +185,29 @@ class SearchWorld(InProcessSwarm):
             self.scouts[robot].sharing.receive(output, now_ns)
         elif isinstance(output, DecisionMade):
             self.scouts[robot].sharing.labels.hear(output.decision.subject, output.decision)
-        elif hasattr(output, 'key'):
-            self._answers[output.key] = output
 
     def _boot(self, robot):
-        config = self.world.config(robot)
+        config = self.swarm.world.config(robot)
         objects = config.of(ObjectSettings)
         sharing = MapSharing(
-            MapSettings(robot, self.robots, sight=Visibility(objects.tracks_detected)),
+            MapSettings(robot, self.swarm.robots, sight=Visibility(objects.tracks_detected)),
             policy=Policies(config.policies).find(objects.objects_subject),
         )
         settings = TrackerSettings(detection_probability=objects.tracks_detected)
-        self.trackers[robot], self._boots[robot] = Tracker(settings), self.world.boots(robot)
+        self.trackers[robot], self._boots[robot] = Tracker(settings), self.swarm.world.boots(robot)
         self.scouts[robot] = Scout(
             robot, config.of(SearchSettings), self.site, sharing, crop=lambda _: robot.encode()
         )
 
     def _step(self):
-        now_ns = self.world.now_ns
-        for robot in filter(self.world.up, self.robots):
-            if self._boots.get(robot) != self.world.boots(robot):
+        now_ns = self.swarm.world.now_ns
+        for robot in filter(self.swarm.world.up, self.swarm.robots):
+            if self._boots.get(robot) != self.swarm.world.boots(robot):
                 self._boot(robot)
             scout = self.scouts[robot]
             inputs = [] if robot in self.blind or not now_ns else self._look(robot, now_ns)
             for each in inputs + scout.sharing.step(now_ns, now_ns / SECOND) + scout.step(now_ns):
-                self.world.put_in_slot(robot, each)
-        self.world.at(now_ns + STEP_NS, self._step)
+                self.swarm.world.put_in_slot(robot, each)
 
     def _look(self, robot, now_ns):
         body, scout = self.fleet.robots[robot].body, self.scouts[robot]

@@ -44,8 +44,8 @@ from swarm_consensus.simulation.nemesis.radio import Clogs, Cuts, Gaps, Weather
 from swarm_consensus.simulation.nemesis.trouble import Trouble
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.probe import Probe
-from swarm_consensus.simulation.world import World
 from swarm_testing.simulations.stop_missions import CANCEL_NS, ActionServer, random_trip, registry
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 TROUBLES: tuple[type[Trouble], ...] = (Weather, Cuts, Gaps, Clogs, Stalls, Crashes, Blackouts)
 TROUBLED_NS = 12 * SECOND
@@ -128,7 +128,9 @@ class StopStorm(Observer):
         self._probes: dict[str, Probe] = {}
         self._servers = {robot: ActionServer() for robot in robots}
         self._missions: list[str] = []
-        self.world = World(seed, configs, listener=self._hear, observer=self, missions=registry)
+        swarm = VirtualSwarm(configs, seed, observer=self, missions=registry, record=False)
+        swarm.listen(self._hear)
+        self.world = swarm.world
         for robot in robots:
             self.world.skew(robot, random.randint(900, 1100))
         self._bodies = {robot: Body(random.choice((0.4, 1.0, 5.0))) for robot in robots}

@@ -10,7 +10,7 @@ from random import Random
 
 import pytest
 from swarm_testing.seeds import seeds
-from swarm_testing.virtual_swarm import Swarm, policy
+from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
 from swarm_consensus.core.comparison.installed import INSTALLED, installed
 from swarm_consensus.core.health.finding import Finding, merged
@@ -54,8 +54,8 @@ def config_of(folder: Path, robot: str, text: str, **models: bytes) -> RuntimeCo
     return robot_from(values | {INSTALLED: found})[0]
 
 
-def started(configs: Sequence[RuntimeConfig], **options: object) -> Swarm:
-    swarm = Swarm(len(configs), **options)
+def started(configs: Sequence[RuntimeConfig], **options: object) -> VirtualSwarm:
+    swarm = VirtualSwarm(len(configs), **options)
     for config in configs:
         swarm.world.crash(config.robot)
         swarm.world.configure(config.robot, lambda _, new=config: new)
@@ -64,7 +64,7 @@ def started(configs: Sequence[RuntimeConfig], **options: object) -> Swarm:
     return swarm
 
 
-def findings(swarm: Swarm) -> tuple[Finding, ...]:
+def findings(swarm: VirtualSwarm) -> tuple[Finding, ...]:
     """Return the findings of all robots, as the views show them."""
     running = filter(swarm.world.up, swarm.robots)
     return merged(each for robot in running for each in swarm.status(robot).status.findings)
@@ -165,7 +165,7 @@ def test_models_missing_on_other_robots_are_not_a_mismatch(tmp_path, content) ->
 )
 def test_version_mismatch_is_reported(version: str, commit: str, differs: bool) -> None:
     own = {'r2': {'profile': Profile(version, commit)}}
-    swarm = Swarm(3, profile=Profile('1.0.0', 'abcdef0'), own=own)
+    swarm = VirtualSwarm(3, profile=Profile('1.0.0', 'abcdef0'), own=own)
     swarm.run(3)
     release = f'{version} {commit}'.strip()
     text = f'the version of r2 ({release}) differs from that of r1 (1.0.0 abcdef0)'
@@ -174,7 +174,7 @@ def test_version_mismatch_is_reported(version: str, commit: str, differs: bool) 
 
 @pytest.mark.parametrize('format_max', [1, 12, 16])
 def test_robot_without_profile_is_reported_as_not_compared(format_max: int) -> None:
-    swarm = Swarm(3, own={'r2': {'format_max': format_max}})
+    swarm = VirtualSwarm(3, own={'r2': {'format_max': format_max}})
     swarm.run(3)
     (found,) = swarm.status('r1').status.findings
     assert found.code == 'settings-not-compared'
@@ -186,7 +186,7 @@ def test_a_large_profile_arrives_despite_loss(seed: int) -> None:
     settings = {f'subjects.subject_{n}.confidence': 0.5 for n in range(1000)}
     own = {'r3': {'profile': Profile(settings=settings | {'voters_max': 3})}}
     usual = Profile(settings=settings | {'voters_max': 5})
-    swarm = Swarm(3, seed, Faults(loss=0.2, duplication=0.1), profile=usual, own=own)
+    swarm = VirtualSwarm(3, seed, Faults(loss=0.2, duplication=0.1), profile=usual, own=own)
     swarm.run(15)
     assert all('voters_max is 3' in swarm.status(r).status.findings[0].text for r in swarm.robots)
 
@@ -194,7 +194,7 @@ def test_a_large_profile_arrives_despite_loss(seed: int) -> None:
 @pytest.mark.parametrize('size', [8, 16])
 def test_large_swarm_detects_learner_mismatch_with_neighbor_only_traffic(size, sent) -> None:
     own = {f'r{size}': {'profile': Profile(settings={'voters_max': 3})}}
-    swarm = Swarm(size, crowd=True, profile=Profile(settings={'voters_max': 5}), own=own)
+    swarm = VirtualSwarm(size, crowd=True, profile=Profile(settings={'voters_max': 5}), own=own)
     swarm.run(8)
     (found,) = findings(swarm)
     assert f'r{size} differ' in found.text
@@ -221,6 +221,6 @@ def test_corrupt_profile_is_decoded_or_rejected_cleanly(seed: int) -> None:
 
 
 def test_a_peer_with_a_policy_that_cannot_be_applied_is_not_compared() -> None:
-    swarm = Swarm(3, own={'r3': {'policies': (replace(policy(3), fusion='newer'),)}})
+    swarm = VirtualSwarm(3, own={'r3': {'policies': (replace(policy(3), fusion='newer'),)}})
     swarm.run(3)
     assert [each.code for each in swarm.status('r1').status.findings] == ['settings-not-compared']

@@ -8,7 +8,7 @@ from random import Random
 
 import pytest
 from swarm_testing.seeds import seeds
-from swarm_testing.virtual_swarm import LABELS, Swarm, policy
+from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.decisions.electorate import STRICTER
 from swarm_consensus.core.decisions.policy import Policy
@@ -31,13 +31,13 @@ def loose(level: Level = Level.COMMITTED, **changes: object) -> Policy:
     return strict(level, **{'quorum': 1, 'confidence': 0.5, **changes})
 
 
-def swarm_of(*policies: Policy, **options: object) -> Swarm:
+def swarm_of(*policies: Policy, **options: object) -> VirtualSwarm:
     """Return a swarm with one policy for each robot."""
     own = {f'r{n}': {'policies': (each,)} for n, each in enumerate(policies, 1)}
-    return Swarm(len(policies), own=own, agreed_faults=(len(policies) - 1) // 2, **options)
+    return VirtualSwarm(len(policies), own=own, agreed_faults=(len(policies) - 1) // 2, **options)
 
 
-def answers(swarm: Swarm, subject: str = 'animal') -> dict[str, Decision]:
+def answers(swarm: VirtualSwarm, subject: str = 'animal') -> dict[str, Decision]:
     """Return the last answer of each robot that has one."""
     return {
         robot: each
@@ -47,12 +47,12 @@ def answers(swarm: Swarm, subject: str = 'animal') -> dict[str, Decision]:
     }
 
 
-def all_believe(swarm: Swarm, belief: tuple[float, ...], subject: str = 'animal') -> None:
+def all_believe(swarm: VirtualSwarm, belief: tuple[float, ...], subject: str = 'animal') -> None:
     for robot in filter(swarm.world.up, swarm.robots):
         swarm.believe(robot, *belief, subject=subject)
 
 
-def restart(swarm: Swarm, robot: str, new: Policy) -> None:
+def restart(swarm: VirtualSwarm, robot: str, new: Policy) -> None:
     swarm.world.crash(robot)
     swarm.reconfigure(robot, policies=(new,))
     swarm.world.start(robot)
@@ -143,7 +143,7 @@ def test_proposal_requires_label_from_majority_policy() -> None:
     swarm.run(2)
     keys = [swarm.propose('r3', choice, 'animal') for choice in ('owl', 'cat')]
     swarm.run(1)
-    assert [swarm.proposed(key).status for key in keys] == [Status.REFUSED, Status.DECIDED]
+    assert [swarm.decision_for(key).status for key in keys] == [Status.REFUSED, Status.DECIDED]
 
 
 def test_even_policy_split_at_agreed_level_requires_both_policies() -> None:
@@ -208,7 +208,7 @@ def test_robot_decides_among_peers_of_older_releases(level: Level, format_max: i
     older = {'format_max': format_max, 'policies': (strict(level, name='other'),)}
     if level is Level.AGREED:
         older['policies'] = (loose(level),)
-    swarm = Swarm(3, policies=[loose(level)], own={'r1': older, 'r2': older})
+    swarm = VirtualSwarm(3, policies=[loose(level)], own={'r1': older, 'r2': older})
     swarm.run(3)
     swarm.believe('r3', *WEAK)
     swarm.run(0.4)
@@ -218,7 +218,7 @@ def test_robot_decides_among_peers_of_older_releases(level: Level, format_max: i
 @LEVELS
 def test_policy_comparison_does_not_delay_first_decision(level: Level) -> None:
     def first_s(seed: int, format_max: int) -> float:
-        swarm = Swarm(
+        swarm = VirtualSwarm(
             3, seed, policies=[strict(level)], name_probe_ns=SECOND, format_max=format_max
         )
         while not answers(swarm):

@@ -8,7 +8,7 @@ from pathlib import Path
 import re
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.health.finding import (
     Finding,
@@ -24,7 +24,7 @@ ROOT = Path(__file__).resolve().parents[4]
 
 
 def test_findings_follow_the_loss_of_voters():
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     leader = swarm.elect()
     others = [each for each in ('r1', 'r2', 'r3') if each != leader]
     found = []
@@ -37,7 +37,7 @@ def test_findings_follow_the_loss_of_voters():
 
 
 def test_two_voters_and_a_learner_report_no_spare_voter():
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     status = replace(swarm.status(swarm.elect()).status, voters=('r1', 'r2'), learners=('r3',))
     assert [each.code for each in robot_findings(status)] == ['no-spare-voter']
 

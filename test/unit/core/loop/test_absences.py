@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from functools import partial
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm, policy
+from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
 from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.loop.robot import RobotRuntime
@@ -16,17 +16,17 @@ SETTLE_S = 0.3
 SEEDS = range(3)
 
 
-def started(seed: int, **changes: object) -> tuple[Swarm, str, list[str]]:
+def started(seed: int, **changes: object) -> tuple[VirtualSwarm, str, list[str]]:
     """Return five robots with the subjects 'animal' and 'door', the leader and the followers."""
     patient = policy(5, settle_ns=int(SETTLE_S * SECOND), **changes)
     door = policy(5, name='door', settle_ns=patient.settle_ns)
-    swarm = Swarm(5, seed, policies=[patient, door])
+    swarm = VirtualSwarm(5, seed, policies=[patient, door])
     swarm.elect()
     swarm.run(1.0)
     return swarm, swarm.leader, [robot for robot in swarm.robots if robot != swarm.leader]
 
 
-def decide(swarm: Swarm, subject: str, robots: Sequence[str], slow: str = '') -> Decision:
+def decide(swarm: VirtualSwarm, subject: str, robots: Sequence[str], slow: str = '') -> Decision:
     """Show a subject to robots, and to `slow` 100 ms later; return the first one's decision."""
     for robot in robots:
         swarm.believe(robot, 0.8, 0.1, 0.1, subject=subject)
@@ -115,7 +115,7 @@ def test_replay_of_earlier_release_always_waits_settle_time(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setitem(RobotRuntime.__init__.__kwdefaults__, 'release_format', 12)
-    swarm = Swarm(3, policies=[policy(3, settle_ns=int(SETTLE_S * SECOND))], format_max=12)
+    swarm = VirtualSwarm(3, policies=[policy(3, settle_ns=int(SETTLE_S * SECOND))], format_max=12)
     leader = swarm.elect()
     dead, other = (robot for robot in swarm.robots if robot != leader)
     swarm.world.crash(dead)

@@ -5,22 +5,24 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm, names
+from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.cli.members import describe
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.membership.messages import VoterChangeResponse
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Notice
+from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 
-def with_another_file(*robots: str, before: int = 3) -> Swarm:
+def with_another_file(*robots: str, before: int = 3) -> VirtualSwarm:
     """Return a swarm that committed a value and then restarted with another swarm.yaml."""
-    swarm = Swarm(before, replace_ns=3600 * SECOND)
+    swarm = VirtualSwarm(before, replace_ns=3600 * SECOND)
     swarm.elect()
     key = swarm.change('r1', Put('a', b'1'))
     swarm.run(1.0)
-    answer = swarm.changed(key)
+    answer = swarm.response(key, KeyValueResponse)
     assert answer is not None and answer.status is Status.DECIDED
     for robot in swarm.robots:
         swarm.world.crash(robot)
@@ -35,12 +37,12 @@ def with_another_file(*robots: str, before: int = 3) -> Swarm:
     return swarm
 
 
-def warnings(swarm: Swarm, robot: str) -> list[str]:
+def warnings(swarm: VirtualSwarm, robot: str) -> list[str]:
     """Return the warnings that a robot has logged."""
     return [notice.text for notice in swarm.outputs(robot, Notice) if notice.warning]
 
 
-def type_in(swarm: Swarm, text: str) -> None:
+def type_in(swarm: VirtualSwarm, text: str) -> None:
     """Apply the `swarm members` command quoted in `text`."""
     words = text.split('`')[1].split()
     assert words[:3] == ['swarm', 'members', '--robot']
@@ -54,15 +56,15 @@ def type_in(swarm: Swarm, text: str) -> None:
         voters = [robot for robot in voters if robot not in robots]
     key = swarm.change_members(asked, voters, learners)
     swarm.run(3.0)
-    answer = swarm.was_changed(key)
+    answer = swarm.response(key, VoterChangeResponse)
     assert answer is not None and answer.status is Status.DECIDED, answer
 
 
-def value_at(swarm: Swarm, robot: str) -> bytes | str:
+def value_at(swarm: VirtualSwarm, robot: str) -> bytes | str:
     """Return the value written earlier, or the reason why it cannot be read."""
     key = swarm.range(robot, 'a')
     swarm.run(3.0)
-    answer = swarm.ranged(key)
+    answer = swarm.response(key, RangeResponse)
     assert answer is not None
     return answer.items[0].value if answer.items else answer.reason
 
@@ -94,7 +96,7 @@ def test_robot_serves_requests_immediately_after_admission() -> None:
         swarm.run(0.001)
     key = swarm.change('r4', Put('a', b'2'))
     swarm.run(1.0)
-    answer = swarm.changed(key)
+    answer = swarm.response(key, KeyValueResponse)
     assert answer is not None and answer.status is Status.DECIDED, answer
 
 
@@ -150,7 +152,7 @@ def test_unlisted_robot_can_be_removed_while_another_remains() -> None:
     swarm = with_another_file(*names(3), before=5)
     key = swarm.change_members('r2', ['r1', 'r2', 'r3', 'r5'], [])
     swarm.run(3.0)
-    answer = swarm.was_changed(key)
+    answer = swarm.response(key, VoterChangeResponse)
     assert answer is not None and answer.status is Status.DECIDED, answer
     type_in(swarm, warnings(swarm, swarm.leader)[-1])
     assert swarm.status('r1').status.voters == names(3)
@@ -158,7 +160,7 @@ def test_unlisted_robot_can_be_removed_while_another_remains() -> None:
 
 def test_robot_unlisted_by_peers_reports_problem_and_fix() -> None:
     """A robot that its peers do not list reports the problem and a fix that works."""
-    swarm = Swarm(3, own={'r1': {'robots': names(2)}, 'r2': {'robots': names(2)}})
+    swarm = VirtualSwarm(3, own={'r1': {'robots': names(2)}, 'r2': {'robots': names(2)}})
     swarm.run(13.0)
     for robot in names(2):
         (said,) = warnings(swarm, robot)
@@ -185,7 +187,9 @@ def test_robot_unlisted_by_peers_reports_problem_and_fix() -> None:
 
 def test_robot_infers_it_is_unlisted_when_peers_do_not_respond() -> None:
     """A robot infers that it is unlisted if an older format keeps peers from reporting it."""
-    swarm = Swarm(3, own={'r1': {'robots': names(2), 'format_max': 1}, 'r2': {'robots': names(2)}})
+    swarm = VirtualSwarm(
+        3, own={'r1': {'robots': names(2), 'format_max': 1}, 'r2': {'robots': names(2)}}
+    )
     swarm.run(13.0)
     (said,) = warnings(swarm, 'r3')
     assert said == (
@@ -195,7 +199,7 @@ def test_robot_infers_it_is_unlisted_when_peers_do_not_respond() -> None:
 
 def test_bootstrap_does_not_wait_if_all_robots_respond() -> None:
     """Bootstrapping the log takes only one extra round trip if all robots respond."""
-    swarm = Swarm(7)
+    swarm = VirtualSwarm(7)
     began = swarm.world.now_ns
     while not any(swarm.outputs(robot, Notice) and swarm.leader for robot in swarm.robots):
         swarm.run(0.05)

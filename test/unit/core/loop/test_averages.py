@@ -7,7 +7,7 @@ from collections.abc import Sequence
 import numpy as np
 import pytest
 from swarm_testing.seeds import seeds
-from swarm_testing.virtual_swarm import LABELS, Swarm, policy
+from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.decisions.averages import components, pooled, width
 from swarm_consensus.core.decisions.fusion import fuse, spread
@@ -32,7 +32,7 @@ def averaged(robots: int, **changes: object) -> Policy:
     return policy(robots, **{**settings, **changes})
 
 
-def chain(swarm: Swarm) -> None:
+def chain(swarm: VirtualSwarm) -> None:
     """Connect the robots in a chain, so that each reaches only its neighbors."""
     for here, one in enumerate(swarm.robots):
         for there, other in enumerate(swarm.robots):
@@ -40,12 +40,14 @@ def chain(swarm: Swarm) -> None:
                 swarm.world.network.cut_one_way(one, other)
 
 
-def newest(swarm: Swarm, robot: str) -> Decision:
+def newest(swarm: VirtualSwarm, robot: str) -> Decision:
     """Return the latest decision of a robot."""
     return swarm.decisions(robot)[-1]
 
 
-def check(swarm: Swarm, robots: Sequence[str], rows: Sequence[Sequence[float]], rule: str) -> None:
+def check(
+    swarm: VirtualSwarm, robots: Sequence[str], rows: Sequence[Sequence[float]], rule: str
+) -> None:
     """Assert that the robots' decisions match a centralized fusion of `rows`."""
     logs = np.log(np.array(rows))
     logs -= logs.max(axis=1, keepdims=True)
@@ -65,7 +67,7 @@ def check(swarm: Swarm, robots: Sequence[str], rows: Sequence[Sequence[float]], 
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 def test_averaging_over_chain_includes_all_beliefs(rule: str, loss: float) -> None:
     """Robots that reach only their neighbors average all beliefs, without a list of voters."""
-    swarm = Swarm(5, 1, Faults(loss=loss), [averaged(5, fusion=rule)])
+    swarm = VirtualSwarm(5, 1, Faults(loss=loss), [averaged(5, fusion=rule)])
     chain(swarm)
     swarm.run(1.0)
     for robot, row in zip(swarm.robots, ROWS, strict=True):
@@ -76,7 +78,7 @@ def test_averaging_over_chain_includes_all_beliefs(rule: str, loss: float) -> No
 
 def test_partitions_average_separately_and_merge_after_healing() -> None:
     """A robot's contribution leaves the average during a partition and returns afterwards."""
-    swarm = Swarm(4, policies=[averaged(4)])
+    swarm = VirtualSwarm(4, policies=[averaged(4)])
     swarm.run(1.0)
     rows = dict(zip(swarm.robots, ROWS, strict=False))
     for robot, row in rows.items():
@@ -98,7 +100,7 @@ def test_partitions_average_separately_and_merge_after_healing() -> None:
 
 def test_a_robot_that_restarts_is_counted_once() -> None:
     """A restarted robot counts once, and its new evidence replaces the old."""
-    swarm = Swarm(3, policies=[averaged(3)])
+    swarm = VirtualSwarm(3, policies=[averaged(3)])
     swarm.run(1.0)
     for robot in swarm.robots:
         swarm.believe(robot, 0.3, 0.4, 0.3)
@@ -114,7 +116,7 @@ def test_a_robot_that_restarts_is_counted_once() -> None:
 
 def test_robot_without_evidence_averages_and_old_evidence_expires() -> None:
     """Once all evidence has expired, the subject closes and causes no more traffic."""
-    swarm = Swarm(3, policies=[averaged(3, evidence_age_max_ns=20 * SECOND)])
+    swarm = VirtualSwarm(3, policies=[averaged(3, evidence_age_max_ns=20 * SECOND)])
     swarm.run(1.0)
     swarm.believe('r1', 0.8, 0.1, 0.1)
     swarm.run(10.0)
@@ -131,7 +133,7 @@ def test_robot_without_evidence_averages_and_old_evidence_expires() -> None:
 
 def test_averaging_without_quorum_ends_undecided() -> None:
     """The quorum counts contributing robots; without it, the subject ends undecided."""
-    swarm = Swarm(3, policies=[averaged(3, quorum=2, deadline_ns=20 * SECOND)])
+    swarm = VirtualSwarm(3, policies=[averaged(3, quorum=2, deadline_ns=20 * SECOND)])
     swarm.run(1.0)
     swarm.believe('r1', 0.8, 0.1, 0.1)
     swarm.run(25.0)

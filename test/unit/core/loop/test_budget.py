@@ -9,7 +9,7 @@ from random import Random
 
 import numpy as np
 import pytest
-from swarm_testing.virtual_swarm import Swarm, policy
+from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.peer_tracker import Presence
@@ -62,13 +62,13 @@ class Radio(Observer):
         return sum(sizes) * SECOND / (until_ns - since_ns)
 
 
-def swarm_of(robots: int, radio: Radio, seed: int = 1, **changes: object) -> Swarm:
+def swarm_of(robots: int, radio: Radio, seed: int = 1, **changes: object) -> VirtualSwarm:
     many = policy(robots, name='crowd', labels=LABELS, quorum=robots + 1, deadline_ns=100 * SECOND)
     settings = {'bytes_per_second': RATE, **changes}
-    return Swarm(robots, seed, policies=[policy(robots), many], observer=radio, **settings)
+    return VirtualSwarm(robots, seed, policies=[policy(robots), many], observer=radio, **settings)
 
 
-def flood(swarm: Swarm, seconds: float, hz: float = 250.0) -> None:
+def flood(swarm: VirtualSwarm, seconds: float, hz: float = 250.0) -> None:
     """Make every robot publish beliefs at more than ten times its budget."""
     random = Random(1)
     for step in range(max(1, int(seconds * hz))):
@@ -79,17 +79,17 @@ def flood(swarm: Swarm, seconds: float, hz: float = 250.0) -> None:
         swarm.run(1.0 / hz)
 
 
-def latency(swarm: Swarm, robot: str) -> float:
+def latency(swarm: VirtualSwarm, robot: str) -> float:
     """Return the latency of a proposal at a robot, in seconds of virtual time."""
     began = swarm.world.now_ns
     key = swarm.propose(robot, 'x', subject=f'load/{robot}')
-    while swarm.proposed(key) is None:
+    while swarm.decision_for(key) is None:
         swarm.run(0.0002)
-    assert swarm.proposed(key).status is Status.DECIDED
+    assert swarm.decision_for(key).status is Status.DECIDED
     return (swarm.world.now_ns - began) / SECOND
 
 
-def check_counts(swarm: Swarm) -> dict[str, StatusReport]:
+def check_counts(swarm: VirtualSwarm) -> dict[str, StatusReport]:
     """Assert that each robot's traffic counters add up and its queues are bounded."""
     reports = {robot: swarm.status(robot).status for robot in swarm.robots}
     for status in reports.values():
@@ -198,8 +198,8 @@ def test_proposals_over_budget_are_refused_without_retransmissions() -> None:
             keys.append(swarm.propose(robot, str(step), f'load/{robot}', value=value, timeout=3.0))
         swarm.run(0.05)
     swarm.run(5)
-    ends = Counter(swarm.proposed(key).status for key in keys)
-    refused = [d for key in keys if (d := swarm.proposed(key)).status is Status.REFUSED]
+    ends = Counter(swarm.decision_for(key).status for key in keys)
+    refused = [d for key in keys if (d := swarm.decision_for(key)).status is Status.REFUSED]
     assert ends[Status.DECIDED] > 200 and len(refused) > 100
     assert all(decision.reason.startswith('OVERLOADED: ') for decision in refused)
     # Almost no log entry was sent to the same robot twice.

@@ -6,7 +6,7 @@ from random import Random
 
 import pytest
 from swarm_testing.seeds import seeds
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.reasons import EXPIRED
@@ -16,6 +16,7 @@ from swarm_consensus.core.state.commands import keyvalue_command
 from swarm_consensus.core.state.replicated import FORMAT_KEY, ReplicatedState
 from swarm_consensus.core.state.seen_ids import SeenIds, position_of
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put, ResultStatus
 
 UUID = '9f1c2d3e4b5a46978877665544332211'
@@ -173,14 +174,14 @@ def test_no_id_is_applied_twice_across_the_upgrade_and_restarts(seed, monkeypatc
 def test_a_swarm_refuses_an_expired_duplicate_at_any_robot_after_an_update(monkeypatch):
     monkeypatch.setattr(sessions, 'SESSIONS_MAX', 10)
     monkeypatch.setattr(deduplication, 'CACHED_MAX', 10)
-    swarm = Swarm(3, own={'r3': {'format_max': 17}}, snapshot_entries=10)
+    swarm = VirtualSwarm(3, own={'r3': {'format_max': 17}}, snapshot_entries=10)
     swarm.elect()
     swarm.run(3.0)
 
     def put(robot, value, request_id):
         key = swarm.change(robot, Put('gate', value), request_id)
         swarm.run(0.3)
-        return swarm.changed(key)
+        return swarm.response(key, KeyValueResponse)
 
     assert swarm.status('r1').status.format == 17
     assert put('r1', b'open', 'dispatcher#1017').status is Status.DECIDED
@@ -202,6 +203,6 @@ def test_a_swarm_refuses_an_expired_duplicate_at_any_robot_after_an_update(monke
         assert (again.status, again.reason) == (Status.REFUSED, EXPIRED)
     proposal, read = swarm.propose('r2', 'x', request_id='other 0#7'), swarm.range('r2', 'gate')
     swarm.run(0.5)
-    assert swarm.proposed(proposal).reason == EXPIRED
-    assert swarm.ranged(read).items[0].value == b'closed'
+    assert swarm.decision_for(proposal).reason == EXPIRED
+    assert swarm.response(read, RangeResponse).items[0].value == b'closed'
     assert len(set(swarm.digests().values())) == 1

@@ -6,18 +6,19 @@ from random import Random
 
 import pytest
 from swarm_testing.seeds import seeds
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.core.runtime_types.events import Notice
+from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.simulation.network import Faults
 
 
 def led(robots=3, **changes):
     """Return a swarm, its leader, and the last of the other robots."""
-    swarm = Swarm(robots, **changes)
+    swarm = VirtualSwarm(robots, **changes)
     leader = swarm.elect()
     swarm.run(3)
     return swarm, leader, [robot for robot in swarm.robots if robot != leader][-1]
@@ -30,7 +31,7 @@ def write(swarm, robot, count, size, seconds_each):
         keys.append(swarm.change(robot, Put(f'key{number}', Random(number).randbytes(size))))
         swarm.run(seconds_each)
     swarm.run(2)
-    return {swarm.changed(key).status for key in keys}
+    return {swarm.response(key, KeyValueResponse).status for key in keys}
 
 
 def radio(swarm, robot):

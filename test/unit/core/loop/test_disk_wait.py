@@ -13,7 +13,7 @@ from unittest.mock import Mock
 
 import pytest
 from swarm_testing.patience import WAIT_S
-from swarm_testing.virtual_swarm import Swarm, names
+from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.decisions.types import Status
@@ -32,7 +32,7 @@ from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 def test_leader_stays_while_all_follower_disks_stall() -> None:
     """The leader outlasts a stall beyond its timeout and commits once the writes finish."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     leader = swarm.elect()
     term = swarm.status(leader).status.term
     for robot in swarm.robots:
@@ -40,16 +40,16 @@ def test_leader_stays_while_all_follower_disks_stall() -> None:
             swarm.world.slow_disk(robot, 2 * SECOND)
     key = swarm.change(leader, Put('k', b'1'), timeout=5.0)
     swarm.run(1.9)
-    assert swarm.changed(key) is None
+    assert swarm.response(key, KeyValueResponse) is None
     swarm.run(1.1)
-    answer = swarm.changed(key)
+    answer = swarm.response(key, KeyValueResponse)
     assert answer is not None and answer.status is Status.DECIDED
     assert (swarm.leader, swarm.status(leader).status.term) == (leader, term)
 
 
 def test_leader_with_stalled_disk_is_replaced() -> None:
     """Presence messages are not heartbeats, so a leader with a stalled disk is replaced."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     leader = swarm.elect()
     other = next(robot for robot in swarm.robots if robot != leader)
     swarm.world.slow_disk(leader, 8 * SECOND)
@@ -57,7 +57,7 @@ def test_leader_with_stalled_disk_is_replaced() -> None:
     swarm.run(2.0)
     key = swarm.change(other, Put('k', b'2'), timeout=3.0)
     swarm.run(3.0)
-    answer = swarm.changed(key)
+    answer = swarm.response(key, KeyValueResponse)
     assert answer is not None and answer.status is Status.DECIDED
     assert swarm.leader != leader
 

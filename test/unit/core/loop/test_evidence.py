@@ -8,7 +8,7 @@ from random import Random
 
 import numpy as np
 import pytest
-from swarm_testing.virtual_swarm import LABELS, Swarm, names, policy
+from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, names, policy
 
 from swarm_consensus.core.decisions.fusion import fuse, spread
 from swarm_consensus.core.decisions.policy import Policy
@@ -42,7 +42,7 @@ def fused(robots: int, quorum: int = 1, **changes: object) -> Policy:
     )
 
 
-def chain(swarm: Swarm) -> None:
+def chain(swarm: VirtualSwarm) -> None:
     """Connect the robots in a chain, so that each reaches only its neighbors."""
     for here, one in enumerate(swarm.robots):
         for there, other in enumerate(swarm.robots):
@@ -58,12 +58,12 @@ def central(robots: Sequence[str], rule: str = 'log_linear') -> tuple[list[float
     return list(fuse(rule, rows, weights)), spread(rows, weights)
 
 
-def newest(swarm: Swarm, robot: str) -> Decision:
+def newest(swarm: VirtualSwarm, robot: str) -> Decision:
     """Return the latest decision of a robot."""
     return swarm.decisions(robot)[-1]
 
 
-def check(swarm: Swarm, robots: Sequence[str], rule: str = 'log_linear') -> None:
+def check(swarm: VirtualSwarm, robots: Sequence[str], rule: str = 'log_linear') -> None:
     """Assert that each of `robots` has fused the evidence of exactly those robots."""
     probabilities, apart = central(robots, rule)
     for robot in robots:
@@ -83,7 +83,7 @@ def test_a_chain_of_robots_fuses_all_evidence(rule: str, loss: float, signed: bo
     keys: dict[str, Keys] | None = None
     if signed:
         keys = dict(deal('zoo', names(5), 0, Random(1).randbytes))
-    swarm = Swarm(5, 1, Faults(loss=loss), [fused(5, fusion=rule)], keys=keys)
+    swarm = VirtualSwarm(5, 1, Faults(loss=loss), [fused(5, fusion=rule)], keys=keys)
     chain(swarm)
     swarm.run(1.0)
     for robot, row in ROWS.items():
@@ -94,7 +94,7 @@ def test_a_chain_of_robots_fuses_all_evidence(rule: str, loss: float, signed: bo
 
 def test_reported_evidence_age_includes_time_in_transit() -> None:
     """The reported age includes the initial 0.5 s and a further 1 s of waiting."""
-    swarm = Swarm(5, policies=[fused(5)])
+    swarm = VirtualSwarm(5, policies=[fused(5)])
     chain(swarm)
     swarm.run(1.0)
     swarm.believe('r1', *ROWS['r1'], age_ms=500)
@@ -110,7 +110,7 @@ def test_reported_evidence_age_includes_time_in_transit() -> None:
 
 def test_partitions_fuse_own_evidence_and_merge_after_healing() -> None:
     """Evidence of unreachable robots is dropped, and restored when they reconnect."""
-    swarm = Swarm(6, policies=[fused(6)])
+    swarm = VirtualSwarm(6, policies=[fused(6)])
     everybody = swarm.robots
     rows = dict(zip(everybody, [*ROWS.values(), (0.3, 0.3, 0.4)], strict=True))
     swarm.run(1.0)
@@ -139,7 +139,7 @@ def test_partitions_fuse_own_evidence_and_merge_after_healing() -> None:
 
 def test_evidence_of_crashed_robot_is_dropped_across_relays() -> None:
     """The far end of a chain detects a crash by the missing presence messages."""
-    swarm = Swarm(4, policies=[fused(4)])
+    swarm = VirtualSwarm(4, policies=[fused(4)])
     chain(swarm)
     swarm.run(1.0)
     for robot in swarm.robots:
@@ -153,7 +153,7 @@ def test_evidence_of_crashed_robot_is_dropped_across_relays() -> None:
 
 def test_a_robot_that_restarts_is_counted_once() -> None:
     """A restarted robot's evidence replaces that of its previous boot on all robots."""
-    swarm = Swarm(4, policies=[fused(4)])
+    swarm = VirtualSwarm(4, policies=[fused(4)])
     chain(swarm)
     swarm.run(1.0)
     for robot in swarm.robots:
@@ -171,7 +171,7 @@ def test_a_robot_that_restarts_is_counted_once() -> None:
 
 def test_evidence_on_committed_subject_is_relayed_to_leader() -> None:
     """The decision includes all four robots, although the leader cannot reach one directly."""
-    swarm = Swarm(4, policies=[policy(4, quorum=4, deadline_ns=5 * SECOND)])
+    swarm = VirtualSwarm(4, policies=[policy(4, quorum=4, deadline_ns=5 * SECOND)])
     leader = swarm.elect()
     far = next(robot for robot in swarm.robots if robot != leader)
     for one, other in ((leader, far), (far, leader)):
@@ -189,7 +189,7 @@ def test_evidence_on_committed_subject_is_relayed_to_leader() -> None:
 
 def test_evidence_weight_decays_with_half_life() -> None:
     """With a half-life of 1 s, evidence that is 1 s older has half the weight."""
-    swarm = Swarm(2, policies=[fused(2, half_life_ns=SECOND)])
+    swarm = VirtualSwarm(2, policies=[fused(2, half_life_ns=SECOND)])
     swarm.run(1.0)
     swarm.believe('r1', 0.8, 0.1, 0.1)
     swarm.run(1.0)
@@ -230,7 +230,7 @@ def claim(robot: str, signer: Signer | None = None) -> RelayItem:
 def test_relayed_evidence_requires_signature_of_origin() -> None:
     """A robot can relay a peer's evidence only with that peer's signature."""
     keys = dict(deal('zoo', names(3), 0, Random(1).randbytes))
-    swarm = Swarm(3, policies=[fused(3)], keys=keys)
+    swarm = VirtualSwarm(3, policies=[fused(3)], keys=keys)
     swarm.run(1.0)
     own, true = (Signer(keys[robot].signing_key) for robot in ('r2', 'r3'))
     for item in (claim('r3'), claim('r3', own)):
@@ -245,7 +245,7 @@ def test_relayed_evidence_requires_signature_of_origin() -> None:
 
 def test_unsigned_contribution_is_accepted_only_from_origin() -> None:
     """The older, unsigned form of evidence is accepted only directly from its origin."""
-    swarm = Swarm(3, policies=[fused(3)])
+    swarm = VirtualSwarm(3, policies=[fused(3)])
     swarm.run(1.0)
     contribution = RobotEvidence(
         'r3', 2**61, 1, 'animal', labels_hash(LABELS), (-5.0, -5.0, 0.0), 1.0, 0
@@ -261,7 +261,7 @@ def test_unsigned_contribution_is_accepted_only_from_origin() -> None:
 
 def test_malformed_evidence_is_counted_once() -> None:
     """A body that cannot be decoded is counted once and not requested again."""
-    swarm = Swarm(2, policies=[fused(2)])
+    swarm = VirtualSwarm(2, policies=[fused(2)])
     swarm.run(1.0)
     swarm.world.put('r1', frame('r2', Items((RelayItem('r2', 2**61, 1, 'animal', b'\xff'),))))
     swarm.run(1.0)
@@ -271,7 +271,7 @@ def test_malformed_evidence_is_counted_once() -> None:
 
 def test_proposal_only_subjects_send_no_belief_traffic() -> None:
     """Subjects that are decided only by proposals cause no hello messages."""
-    swarm = Swarm(3, policies=[policy(3, labels=(), labels_hash=labels_hash(()))])
+    swarm = VirtualSwarm(3, policies=[policy(3, labels=(), labels_hash=labels_hash(()))])
     sent: list[int] = []
     broadcast = swarm.world.broadcast
 
@@ -286,7 +286,7 @@ def test_proposal_only_subjects_send_no_belief_traffic() -> None:
 
 def test_decided_subject_is_omitted_from_hello_digests() -> None:
     """Between decisions, a robot sends only periodic hellos without digests."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     for robot in swarm.robots:
         swarm.believe(robot, 0.85, 0.1, 0.05)

@@ -9,7 +9,7 @@ import sys
 from typing import Any
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop.feature_loader import request_types
@@ -98,7 +98,7 @@ LOADED_BY = {
 NEVER_LOADED = [f'features.{name}.runtime.feature' for name in ('models', 'objects', 'event_log')]
 
 
-def loaded(swarm: Swarm, kind: type[Feature]) -> list[str]:
+def loaded(swarm: VirtualSwarm, kind: type[Feature]) -> list[str]:
     """Return the robots that have loaded a feature."""
     runtimes = {robot: swarm.world.runtime(robot) for robot in swarm.robots}
     return [robot for robot, each in runtimes.items() if each and each.features.loaded(kind)]
@@ -117,7 +117,7 @@ def test_a_fresh_process_imports_each_feature_at_its_first_use() -> None:
 def test_peers_load_feature_on_message_log_entry_snapshot_or_restart(
     first: Any, kind: type[Feature]
 ) -> None:
-    swarm = Swarm(snapshot_entries=8, trailing_entries=2)
+    swarm = VirtualSwarm(snapshot_entries=8, trailing_entries=2)
     swarm.elect()
     swarm.world.crash('r3')
     swarm.run(3.0)
@@ -146,8 +146,8 @@ class Eager(Trace):
                     runtime.feature(manifest.load(part.reference))
 
 
-def use_everything_late(observer: Observer) -> Swarm:
-    swarm = Swarm(observer=observer)
+def use_everything_late(observer: Observer) -> VirtualSwarm:
+    swarm = VirtualSwarm(observer=observer)
     swarm.elect()
     # The lease makes committed time advance before the first task.
     swarm.change('r1', Grant(60_000))
@@ -174,14 +174,14 @@ def test_lazy_loading_changes_no_frame_write_or_output() -> None:
 
 
 def test_first_write_after_lazy_load_does_not_wait_for_peers() -> None:
-    swarm = Swarm()
+    swarm = VirtualSwarm()
     swarm.run(5.0)
     swarm.world.put('r1', WRITE)
     assert [each.status for each in swarm.outputs('r1', SharedResponse)] == [Status.DECIDED]
 
 
 def test_declared_status_matches_idle_feature() -> None:
-    swarm = Swarm(5, agreed_faults=2)
+    swarm = VirtualSwarm(5, agreed_faults=2)
     runtime = swarm.world.runtime('r1')
     assert runtime is not None
     declared = runtime.features.idle_status
@@ -203,14 +203,14 @@ def test_every_request_of_a_feature_is_declared() -> None:
 
 
 def test_a_feature_that_is_not_configured_cannot_be_loaded() -> None:
-    runtime = Swarm().world.runtime('r1')
+    runtime = VirtualSwarm().world.runtime('r1')
     assert runtime is not None
     with pytest.raises(LookupError, match='no AgreedFeature'):
         runtime.feature(AgreedFeature)
 
 
 def test_loader_rejects_unknown_feature_argument() -> None:
-    host = Swarm().world._hosts['r1']
+    host = VirtualSwarm().world._hosts['r1']
     opened = open_recovering(MemoryDisk(), robot='r1', now_ms=1)
     with pytest.raises(TypeError, match='no feature takes the arguments mission$'):
         RobotRuntime(

@@ -7,8 +7,8 @@ import itertools
 from typing import Any
 
 import pytest
-from swarm_testing.mission_swarm import MissionSwarm
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.mission_driver import MissionDriver
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.config import SECOND
@@ -20,7 +20,11 @@ from swarm_consensus.features.keyvalue.messages import (
     RangeResponse,
 )
 from swarm_consensus.features.keyvalue.protocol.operations import Put
-from swarm_consensus.features.missions.messages import MissionsRequest, MissionsResponse
+from swarm_consensus.features.missions.messages import (
+    MissionResponse,
+    MissionsRequest,
+    MissionsResponse,
+)
 from swarm_consensus.features.missions.protocol.events import MissionStatus
 from swarm_consensus.features.missions.protocol.operations import (
     BeginMission,
@@ -56,7 +60,7 @@ def code(robot: str) -> Registry:
     return Registry({'anywhere': anywhere}, {'where': lambda context, given: given})
 
 
-def join(swarm: Swarm) -> None:
+def join(swarm: VirtualSwarm) -> None:
     """Add a guest with the same configuration as the other robots."""
     config = swarm.world._hosts['r1'].config
     swarm.world.add(replace(config, robot=GUEST))
@@ -66,59 +70,65 @@ def join(swarm: Swarm) -> None:
 
 
 @pytest.fixture
-def swarm() -> MissionSwarm:
-    swarm = MissionSwarm(code, open_membership=True, tasks=TaskSettings(silence_ns=3600 * SECOND))
+def missions() -> MissionDriver:
+    swarm = VirtualSwarm(
+        missions=code, open_membership=True, tasks=TaskSettings(silence_ns=3600 * SECOND)
+    )
+    missions = MissionDriver(swarm)
     swarm.elect()
     join(swarm)
-    return swarm
+    return missions
 
 
-def test_guest_refuses_mission_changes_immediately(swarm: MissionSwarm) -> None:
-    swarm.begin('r1', 'm', 'anywhere', 'nobody')
+def test_guest_refuses_mission_changes_immediately(missions: MissionDriver) -> None:
+    swarm = missions.swarm
+    missions.begin('r1', 'm', 'anywhere', 'nobody')
     for operation in (
         BeginMission('g', 'anywhere', b'null'),
         Signal('m', 's', b'1'),
         CancelMission('m', 'x'),
         ForgetMission('m'),
     ):
-        key = swarm.ask(GUEST, operation)
+        key = missions.ask(GUEST, operation)
         swarm.run(0.05)
-        answer = swarm.answered(key)
+        answer = swarm.response(key, MissionResponse)
         assert answer is not None
         assert (answer.status, answer.reason) == (Status.REFUSED, WORDS)
-    assert swarm.query(GUEST, 'm', 'q') == WORDS
+    assert missions.query(GUEST, 'm', 'q') == WORDS
     for mission in ('', 'm'):
         swarm.world.put(GUEST, MissionsRequest(next(_keys), mission, '', 0, 10))
         told = swarm.outputs(GUEST, MissionsResponse)[-1]
         assert (told.missions, told.reason) == ((), WORDS)
     swarm.run(0.5)
-    assert swarm.row('g') is None
-    row = swarm.row('m')
+    assert missions.row('g') is None
+    row = missions.row('m')
     assert row is not None and not row.cancel_asked
 
 
-def test_guest_runs_no_mission_activities(swarm: MissionSwarm) -> None:
+def test_guest_runs_no_mission_activities(missions: MissionDriver) -> None:
     """A guest runs no activity, even if it has the code and is requested by name."""
-    swarm.begin('r1', 'any', 'anywhere', ANY_ROBOT)
-    swarm.begin('r2', 'guest', 'anywhere', GUEST)
-    assert swarm.finish('any') is MissionStatus.COMPLETED
-    assert swarm.finish('guest') is MissionStatus.FAILED
-    assert len(swarm.runs) == 6 and all(robot != GUEST for _, robot, _ in swarm.jobs)
-    assert 'ran out of schedule-to-start time' in str(swarm.events('guest')[-1])
+    swarm = missions.swarm
+    missions.begin('r1', 'any', 'anywhere', ANY_ROBOT)
+    missions.begin('r2', 'guest', 'anywhere', GUEST)
+    assert missions.finish('any') is MissionStatus.COMPLETED
+    assert missions.finish('guest') is MissionStatus.FAILED
+    assert len(missions.runs) == 6 and all(robot != GUEST for _, robot, _ in missions.jobs)
+    assert 'ran out of schedule-to-start time' in str(missions.events('guest')[-1])
     # The guest does not take over when the other robots are down.
-    swarm.begin('r1', 'late', 'anywhere', ANY_ROBOT)
+    missions.begin('r1', 'late', 'anywhere', ANY_ROBOT)
     swarm.run(0.02)
     for robot in swarm.robots:
         swarm.world.crash(robot)
     swarm.run(10)
-    assert all(robot != GUEST for _, robot, _ in swarm.jobs)
+    assert all(robot != GUEST for _, robot, _ in missions.jobs)
     for robot in swarm.robots:
         swarm.world.start(robot)
-    assert swarm.finish('late') in (MissionStatus.COMPLETED, MissionStatus.FAILED)
+    assert missions.finish('late') in (MissionStatus.COMPLETED, MissionStatus.FAILED)
 
 
-def test_guest_can_neither_add_nor_receive_tasks(swarm: MissionSwarm) -> None:
+def test_guest_can_neither_add_nor_receive_tasks(missions: MissionDriver) -> None:
     """A guest gets no task even if it is ready and nearest, and it reports this once."""
+    swarm = missions.swarm
     operations: tuple[Operation, ...] = (AddTask(Task('g', 0.0, 0.0)), CancelTask('t', ''))
     for operation in operations:
         key = next(_keys)
@@ -140,8 +150,9 @@ def test_guest_can_neither_add_nor_receive_tasks(swarm: MissionSwarm) -> None:
     assert swarm.status(GUEST).status.last_index == 0
 
 
-def test_guest_refuses_key_value_requests(swarm: MissionSwarm) -> None:
+def test_guest_refuses_key_value_requests(missions: MissionDriver) -> None:
     """A guest refuses key-value requests, because its empty store would give wrong results."""
+    swarm = missions.swarm
     key = next(_keys)
     swarm.world.put(GUEST, KeyValueRequest(key, Put('k', b'v'), '', 2 * SECOND))
     answer = swarm.outputs(GUEST, KeyValueResponse)[-1]

@@ -4,23 +4,23 @@ from __future__ import annotations
 
 import pytest
 from swarm_testing.seeds import seeds
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Notice, StatusReport
 from swarm_consensus.core.runtime_types.robot_findings import quorum_finding
 
 
-def settled(robots: int, seed: int = 1, **changes: object) -> tuple[Swarm, str, list[str]]:
+def settled(robots: int, seed: int = 1, **changes: object) -> tuple[VirtualSwarm, str, list[str]]:
     """Return a swarm at work, its leader and the other robots."""
-    swarm = Swarm(robots, seed, **changes)
+    swarm = VirtualSwarm(robots, seed, **changes)
     swarm.elect()
     swarm.run(3.0)
     swarm.told[:] = [(0, robot, swarm.status(robot)) for robot in swarm.robots]
     return swarm, swarm.leader, [robot for robot in swarm.robots if robot != swarm.leader]
 
 
-def complaints(swarm: Swarm, *robots: str) -> list[str]:
+def complaints(swarm: VirtualSwarm, *robots: str) -> list[str]:
     """Return the warnings, and the codes of the findings about the quorum."""
     found = []
     for robot in robots:
@@ -30,7 +30,7 @@ def complaints(swarm: Swarm, *robots: str) -> list[str]:
     return found
 
 
-def lost_quorum(swarm: Swarm, robot: str) -> bool:
+def lost_quorum(swarm: VirtualSwarm, robot: str) -> bool:
     found = complaints(swarm, robot)
     return 'no-quorum' in found and any(each.startswith('no quorum') for each in found)
 

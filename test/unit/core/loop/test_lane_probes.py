@@ -6,17 +6,18 @@ from dataclasses import replace
 from random import Random
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop import robot
 from swarm_consensus.core.runtime_types.config import MILLISECOND
+from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 
 def run(seed, loss, size=100, bits_per_second=0, delay_ms=1, **changes):
     """Return how many of 20 writes succeed within 1 s, and the bytes that were sent."""
-    swarm = Swarm(3, seed, loss_repair=False, **changes)
+    swarm = VirtualSwarm(3, seed, loss_repair=False, **changes)
     leader, network = swarm.elect(), swarm.world.network
     swarm.run(2)
     network.bits_per_second = bits_per_second
@@ -29,7 +30,7 @@ def run(seed, loss, size=100, bits_per_second=0, delay_ms=1, **changes):
         keys.append(swarm.change(leader, put, timeout=1.0))
         swarm.run(0.5)
     swarm.run(1)
-    done = sum(swarm.changed(key).status is Status.DECIDED for key in keys)
+    done = sum(swarm.response(key, KeyValueResponse).status is Status.DECIDED for key in keys)
     return done, network.bytes - before
 
 

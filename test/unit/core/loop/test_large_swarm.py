@@ -7,11 +7,12 @@ from statistics import mean
 import pytest
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_gates import run_gates
-from swarm_testing.virtual_swarm import Swarm, names, policy
+from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.membership.ring import ring_neighbours
 from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
+from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.stop.messages import StopNotification, StopRequest, StopResponse
 from swarm_consensus.features.stop.protocol.messages import Motion
@@ -22,7 +23,7 @@ LEARNER = 'r9'
 
 
 def settled(robots=ROBOTS, **changes):
-    swarm = Swarm(robots, **changes)
+    swarm = VirtualSwarm(robots, **changes)
     swarm.elect()
     swarm.run(6)
     return swarm
@@ -86,7 +87,7 @@ def test_learners_fill_their_gaps_and_serve_their_own_writes_despite_loss(seed):
         keys.append(swarm.change(swarm.robots[number % ROBOTS], Put('key', b'x'), timeout=5))
         swarm.run(0.05)
     swarm.run(5)
-    assert {swarm.changed(key).status for key in keys} == {Status.DECIDED}
+    assert {swarm.response(key, KeyValueResponse).status for key in keys} == {Status.DECIDED}
     assert len(set(swarm.digests().values())) == 1
 
 
@@ -172,7 +173,7 @@ def test_evidence_on_a_fused_subject_reaches_all_robots_despite_loss():
 
 
 def test_simultaneous_start_or_radio_outage_does_not_congest_channel():
-    swarm = Swarm(60, faults=Faults(loss=0.1), crowd=True, name_probe_ns=SECOND)
+    swarm = VirtualSwarm(60, faults=Faults(loss=0.1), crowd=True, name_probe_ns=SECOND)
     network = swarm.world.network
     network.bits_per_second = 12_000_000
     swarm.run(10)
@@ -182,5 +183,5 @@ def test_simultaneous_start_or_radio_outage_does_not_congest_channel():
     network.mend()
     key = swarm.change(LEARNER, Put('key', b'x'), timeout=4)
     swarm.run(4)
-    assert swarm.changed(key).status is Status.DECIDED
+    assert swarm.response(key, KeyValueResponse).status is Status.DECIDED
     assert network.overflows == 0

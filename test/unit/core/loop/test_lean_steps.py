@@ -6,7 +6,7 @@ from collections import Counter
 from typing import Any
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm, policy
+from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop.robot import RobotRuntime
@@ -16,7 +16,7 @@ DECISIONS = 30
 
 def work_per_decision(monkeypatch: pytest.MonkeyPatch) -> dict[str, float]:
     """Return how often five robots run the periodic work and the features, per decision."""
-    swarm = Swarm(5, policies=[policy(5, quorum=5)])
+    swarm = VirtualSwarm(5, policies=[policy(5, quorum=5)])
     swarm.elect()
     swarm.run(1.0)
     calls: Counter[str] = Counter()
@@ -44,7 +44,7 @@ def test_a_decision_needs_few_full_steps(monkeypatch: pytest.MonkeyPatch) -> Non
 
 
 def test_follower_that_only_receives_evidence_enforces_deadline() -> None:
-    swarm = Swarm(3, policies=[policy(3)], heartbeat_ticks=50, election_ticks=100)
+    swarm = VirtualSwarm(3, policies=[policy(3)], heartbeat_ticks=50, election_ticks=100)
     leader = swarm.elect()
     speaker, listener = (robot for robot in swarm.robots if robot != leader)
     swarm.run(1.0)

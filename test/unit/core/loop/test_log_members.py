@@ -6,7 +6,7 @@ from dataclasses import replace
 from random import Random
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm, names, policy
+from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
 from swarm_consensus.cli.members import describe
 from swarm_consensus.core.decisions.types import Status
@@ -14,6 +14,7 @@ from swarm_consensus.core.membership.messages import VoterChangeResponse
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Notice
 from swarm_consensus.core.transport.dealing import deal
+from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.tasks.messages import TaskGo, TaskRequest, WorkerUpdate
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
@@ -22,9 +23,9 @@ from swarm_consensus.features.tasks.protocol.operations import AddTask
 GUESTS = ('g1', 'g2', 'g3')
 
 
-def open_swarm(**changes: object) -> Swarm:
+def open_swarm(**changes: object) -> VirtualSwarm:
     """Return a swarm of three robots with a leader, and three guests."""
-    swarm = Swarm(3, open_membership=True, policies=[policy(3, quorum=3)], **changes)
+    swarm = VirtualSwarm(3, open_membership=True, policies=[policy(3, quorum=3)], **changes)
     swarm.elect()
     for guest in GUESTS:
         swarm.world.add(replace(swarm.world.config('r1'), robot=guest))
@@ -34,25 +35,25 @@ def open_swarm(**changes: object) -> Swarm:
 
 
 def change(
-    swarm: Swarm, robot: str, voters: tuple[str, ...], learners: tuple[str, ...]
+    swarm: VirtualSwarm, robot: str, voters: tuple[str, ...], learners: tuple[str, ...]
 ) -> VoterChangeResponse:
     key = swarm.change_members(robot, voters, learners)
     swarm.run(3.0)
-    answer = swarm.was_changed(key)
+    answer = swarm.response(key, VoterChangeResponse)
     assert answer is not None
     return answer
 
 
-def let_in(swarm: Swarm) -> None:
+def let_in(swarm: VirtualSwarm) -> None:
     """Admit all guests to the log, as the operator hint recommends."""
     answer = change(swarm, 'r2', swarm.robots, GUESTS)
     assert answer.status is Status.DECIDED, answer.reason
 
 
-def write(swarm: Swarm, robot: str, key: str) -> Status:
+def write(swarm: VirtualSwarm, robot: str, key: str) -> Status:
     asked = swarm.change(robot, Put(key, robot.encode()))
     swarm.run(2.0)
-    answer = swarm.changed(asked)
+    answer = swarm.response(asked, KeyValueResponse)
     assert answer is not None
     return answer.status
 
@@ -62,7 +63,7 @@ def test_admitted_guests_serve_keys_tasks_and_beliefs() -> None:
     swarm = open_swarm()
     asked = swarm.change('g1', Put('a', b'1'))
     swarm.run(0.1)
-    refused = swarm.changed(asked)
+    refused = swarm.response(asked, KeyValueResponse)
     assert refused is not None and refused.status is Status.REFUSED
     assert refused.reason.endswith('`swarm members --robot r1 --add g1`')
     status = swarm.status('r1').status
@@ -77,7 +78,7 @@ def test_admitted_guests_serve_keys_tasks_and_beliefs() -> None:
     assert [write(swarm, robot, robot) for robot in everybody] == [Status.DECIDED] * 6
     read = swarm.range('g3')
     swarm.run(1.0)
-    found = swarm.ranged(read)
+    found = swarm.response(read, RangeResponse)
     assert found is not None
     assert {each.key for each in found.items if '/' not in each.key} == set(everybody)
     for robot in everybody:
@@ -164,7 +165,7 @@ def test_admission_is_refused_for_absent_robot_or_closed_swarm() -> None:
     answer = change(swarm, 'r1', swarm.robots, ('g9',))
     assert answer.status is Status.REFUSED
     assert "'g9' is not running" in answer.reason and '--guests g9' in answer.reason
-    closed = Swarm(3)
+    closed = VirtualSwarm(3)
     closed.elect()
     answer = change(closed, 'r1', closed.robots, GUESTS)
     assert 'in swarm.yaml of every robot first' in answer.reason
@@ -172,7 +173,7 @@ def test_admission_is_refused_for_absent_robot_or_closed_swarm() -> None:
 
 def test_robots_with_newer_swarm_file_are_admitted_by_existing_members() -> None:
     """Newcomers are admitted even if they form the majority in their own swarm.yaml."""
-    swarm = Swarm(3, open_membership=True, replace_ns=3600 * SECOND)
+    swarm = VirtualSwarm(3, open_membership=True, replace_ns=3600 * SECOND)
     swarm.elect()
     swarm.run(6.0)
     newer = (*GUESTS, 'g4', *swarm.robots)

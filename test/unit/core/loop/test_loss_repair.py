@@ -6,7 +6,7 @@ from dataclasses import replace
 from random import Random
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm, policy
+from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.loop.roaming import Roaming
@@ -14,13 +14,14 @@ from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.core.runtime_types.events import StatusReport
 from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.core.transport.links import Links
+from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 LEVELS = (Level.FUSED, Level.AGREED, Level.COMMITTED)
 
 
 def started(level=Level.COMMITTED, robots=5, seed=1, loss=0.0, **changes):
-    swarm = Swarm(robots, seed, policies=[policy(robots, level=level)], **changes)
+    swarm = VirtualSwarm(robots, seed, policies=[policy(robots, level=level)], **changes)
     swarm.elect()
     swarm.run(1)
     set_radio(swarm, loss=loss)
@@ -135,7 +136,7 @@ def test_a_learners_proposal_is_repaired_in_a_large_swarm():
     for number in range(15):
         key = swarm.change(learner, Put(f'key{number}', b''))
         swarm.run(0.05)
-        assert swarm.changed(key).status is Status.DECIDED
+        assert swarm.response(key, KeyValueResponse).status is Status.DECIDED
         swarm.run(0.1)
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.messages import VoterChangeResponse
@@ -11,30 +11,30 @@ from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Notice
 
 
-def members(swarm: Swarm, robot: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
+def members(swarm: VirtualSwarm, robot: str) -> tuple[tuple[str, ...], tuple[str, ...]]:
     """Return the sorted voters and learners that a robot reports."""
     status = swarm.status(robot).status
     return tuple(sorted(status.voters)), tuple(sorted(status.learners))
 
 
 def change(
-    swarm: Swarm, robot: str, voters: str, learners: str, timeout: float = 5.0
+    swarm: VirtualSwarm, robot: str, voters: str, learners: str, timeout: float = 5.0
 ) -> VoterChangeResponse:
     """Request a membership change and wait for the response."""
     key = swarm.change_members(robot, voters.split(), learners.split(), timeout)
     swarm.run(timeout + 0.5)
-    answer = swarm.was_changed(key)
+    answer = swarm.response(key, VoterChangeResponse)
     assert answer is not None
     return answer
 
 
 def test_first_robots_become_voters_and_the_rest_learners() -> None:
     """Five of seven robots vote; all replicate the log, and learners accept requests."""
-    swarm = Swarm(7, replace_ns=3600 * SECOND)
+    swarm = VirtualSwarm(7, replace_ns=3600 * SECOND)
     swarm.elect()
     key = swarm.propose('r7', 'here')
     swarm.run(1.5)
-    assert swarm.proposed(key).status is Status.DECIDED
+    assert swarm.decision_for(key).status is Status.DECIDED
     assert members(swarm, 'r7') == (('r1', 'r2', 'r3', 'r4', 'r5'), ('r6', 'r7'))
     assert swarm.status('r1').status.quorum_size == 3
     assert len(set(swarm.digests().values())) == 1
@@ -43,7 +43,7 @@ def test_first_robots_become_voters_and_the_rest_learners() -> None:
 
 def test_any_robot_can_request_voter_change() -> None:
     """A learner can itself request to replace a voter."""
-    swarm = Swarm(4, voters_max=3, replace_ns=3600 * SECOND)
+    swarm = VirtualSwarm(4, voters_max=3, replace_ns=3600 * SECOND)
     swarm.elect()
     answer = change(swarm, 'r4', 'r1 r2 r4', 'r3')
     assert (answer.status, answer.voters, answer.learners) == (
@@ -69,7 +69,7 @@ def test_invalid_membership_change_is_refused_with_reason(
     voters: str, learners: str, reason: str
 ) -> None:
     """An invalid change is refused and leaves the current membership intact."""
-    swarm = Swarm(4, voters_max=3, replace_ns=3600 * SECOND)
+    swarm = VirtualSwarm(4, voters_max=3, replace_ns=3600 * SECOND)
     swarm.elect()
     answer = change(swarm, 'r1', voters, learners, timeout=1.0)
     assert answer.status is Status.REFUSED
@@ -79,7 +79,7 @@ def test_invalid_membership_change_is_refused_with_reason(
 
 def test_membership_change_times_out_without_quorum() -> None:
     """Without a quorum, the request times out and the membership is unchanged."""
-    swarm = Swarm(4, voters_max=3, replace_ns=3600 * SECOND)
+    swarm = VirtualSwarm(4, voters_max=3, replace_ns=3600 * SECOND)
     swarm.elect()
     swarm.world.network.split([['r1'], ['r2'], ['r3'], ['r4']])
     swarm.run(3.0)
@@ -92,7 +92,7 @@ def test_membership_change_times_out_without_quorum() -> None:
 
 def test_absent_voter_is_replaced_and_returns_as_learner() -> None:
     """After an absent voter is replaced, the swarm tolerates the loss of a second one."""
-    swarm = Swarm(4, voters_max=3, replace_ns=3 * SECOND)
+    swarm = VirtualSwarm(4, voters_max=3, replace_ns=3 * SECOND)
     swarm.elect()
     swarm.world.crash('r2')
     swarm.run(10.0)
@@ -102,7 +102,7 @@ def test_absent_voter_is_replaced_and_returns_as_learner() -> None:
     swarm.run(4.0)
     key = swarm.propose('r4', 'still here')
     swarm.run(1.0)
-    assert swarm.proposed(key).status is Status.DECIDED
+    assert swarm.decision_for(key).status is Status.DECIDED
     swarm.world.start('r2')
     swarm.run(10.0)
     assert swarm.status('r2').status.applied_index == swarm.status('r1').status.applied_index
@@ -111,7 +111,7 @@ def test_absent_voter_is_replaced_and_returns_as_learner() -> None:
 
 def test_committed_membership_survives_reboot_and_changed_swarm_file() -> None:
     """The committed membership takes precedence over a later swarm.yaml."""
-    swarm = Swarm(4, voters_max=3, replace_ns=3600 * SECOND)
+    swarm = VirtualSwarm(4, voters_max=3, replace_ns=3600 * SECOND)
     swarm.elect()
     assert change(swarm, 'r1', 'r1 r2 r4', 'r3').status is Status.DECIDED
     for robot in swarm.robots:
@@ -126,7 +126,7 @@ def test_committed_membership_survives_reboot_and_changed_swarm_file() -> None:
 
 def test_initial_membership_persists_without_any_commit() -> None:
     """A robot keeps its initial membership even if it never reached a peer."""
-    swarm = Swarm(3, replace_ns=3600 * SECOND)
+    swarm = VirtualSwarm(3, replace_ns=3600 * SECOND)
     for robot in swarm.robots:
         swarm.world.crash(robot)
         swarm.reconfigure(robot, voters_max=1)

@@ -6,7 +6,7 @@ import random
 from types import SimpleNamespace
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.membership.peer_tracker import Presence
 from swarm_consensus.core.runtime.wire import MESSAGES
@@ -28,7 +28,7 @@ def presence() -> bytes:
 
 
 def test_noise_frames_with_own_name_are_counted_and_ignored() -> None:
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     noise = random.Random(1)
     for sequence in range(1, 200):
@@ -38,7 +38,7 @@ def test_noise_frames_with_own_name_are_counted_and_ignored() -> None:
     assert swarm.status('r1').status.frames.impostor == 199
     key = swarm.propose('r1', 'north')
     swarm.run(1.0)
-    answer = swarm.proposed(key)
+    answer = swarm.decision_for(key)
     assert answer is not None and answer.status.answered
 
 
@@ -47,7 +47,7 @@ def test_frames_for_other_robots_are_counted_and_do_not_step_features(
     due_in_ns: int, steps: int
 ) -> None:
     """Frames for other robots, the majority in a large swarm, do not step the features."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     runtime = swarm.world.runtime('r1')
     before = swarm.status('r1').status.frames.not_for_us
@@ -68,7 +68,7 @@ def test_frames_for_other_robots_are_counted_and_do_not_step_features(
 
 
 def test_valid_frames_with_own_name_report_name_conflict() -> None:
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     for sequence in (1, 2):
         swarm.world.put('r1', frame('r1', sequence, presence()))
@@ -78,7 +78,7 @@ def test_valid_frames_with_own_name_report_name_conflict() -> None:
 
 def test_maximum_header_values_cause_no_crash() -> None:
     """Maximum header values from an untrusted prober or name duplicate cause no crash."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     largest = 2**64 - 1
     for number in range(1, 20):
@@ -90,7 +90,7 @@ def test_maximum_header_values_cause_no_crash() -> None:
 
 
 def test_malformed_messages_are_counted() -> None:
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     for _ in range(7):
         swarm.world.put('r1', FrameUnreadable(11))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm, policy
+from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.membership.protocol.messages import Ping
@@ -12,7 +12,7 @@ from swarm_consensus.core.runtime_types.events import Notice
 from swarm_consensus.core.subjects.messages import BeliefsRefused
 
 
-def warnings(swarm: Swarm, robot: str) -> list[str]:
+def warnings(swarm: VirtualSwarm, robot: str) -> list[str]:
     return [notice.text for notice in swarm.outputs(robot, Notice) if notice.warning]
 
 
@@ -30,17 +30,17 @@ def test_a_proposal_too_large_is_refused_with_the_limit(
     level: Level, asked: dict[str, object], reason: str
 ) -> None:
     target = policy(3, name='target', labels=(), labels_hash=0, level=level, fusion='plurality')
-    swarm = Swarm(3, policies=[target], value_bytes_max=3_000)
+    swarm = VirtualSwarm(3, policies=[target], value_bytes_max=3_000)
     swarm.elect()
     given = {'choice': 'x', **asked}
     key = swarm.propose('r1', **given)  # type: ignore[arg-type]
-    answer = swarm.proposed(key)
+    answer = swarm.decision_for(key)
     assert answer is not None and answer.status is Status.REFUSED
     assert reason in answer.reason
 
 
 def test_a_message_out_of_bounds_is_dropped_with_a_warning() -> None:
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     assert not swarm.world.runtime('r1')._sender.offer(Ping(2**63)).taken
     swarm.run(2.0)
@@ -57,7 +57,7 @@ def test_maximum_label_count_fits_in_frame() -> None:
     """The maximum number of labels fits a frame, even with the longest names and numbers."""
     labels = tuple(str(n) for n in range(1_088))
     subject = 'animal/' + 'ß' * 249
-    swarm = Swarm(3, policies=[policy(3, labels=labels, quorum=4)], frame_bytes_max=12_000,
+    swarm = VirtualSwarm(3, policies=[policy(3, labels=labels, quorum=4)], frame_bytes_max=12_000,
                   value_bytes_max=2_000)  # fmt: skip
     swarm.elect()
     swarm.believe('r1', *(1 / (n + 3) for n in range(1_088)), subject=subject)
@@ -65,12 +65,12 @@ def test_maximum_label_count_fits_in_frame() -> None:
     assert warnings(swarm, 'r1') == [] and not swarm.status('r1').status.frames.refused_to_send
     assert swarm.status('r1').status.traffic[3].sent
     with pytest.raises(ValueError, match='1088 fits into a frame of frame_bytes_max 12000'):
-        Swarm(3, policies=[policy(3, labels=(*labels, 'x'))], frame_bytes_max=12_000,
+        VirtualSwarm(3, policies=[policy(3, labels=(*labels, 'x'))], frame_bytes_max=12_000,
               value_bytes_max=2_000)  # fmt: skip
 
 
 def test_oversized_and_excess_beliefs_are_dropped_with_warning() -> None:
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     for _ in range(3):
         swarm.believe('r1', 0.9, 0.05, 0.05, subject='animal/' + 's' * 250)

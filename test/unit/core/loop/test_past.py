@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.entry import Entry, EntryKind, HardState, Restored
@@ -14,22 +14,22 @@ from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Notice
 
 
-def swarm_of(robots: int) -> tuple[Swarm, str]:
+def swarm_of(robots: int) -> tuple[VirtualSwarm, str]:
     """Return a swarm with name probing enabled, and one of its followers."""
-    swarm = Swarm(robots, name_probe_ns=SECOND)
+    swarm = VirtualSwarm(robots, name_probe_ns=SECOND)
     swarm.run(2.0)
     leader = swarm.elect()
     return swarm, next(robot for robot in swarm.robots if robot != leader)
 
 
-def decided(swarm: Swarm, robot: str, value: str) -> bool:
+def decided(swarm: VirtualSwarm, robot: str, value: str) -> bool:
     key = swarm.propose(robot, value)
     swarm.run(0.5)
-    answer = swarm.proposed(key)
+    answer = swarm.decision_for(key)
     return answer is not None and answer.status is Status.DECIDED
 
 
-def errors(swarm: Swarm, robot: str) -> list[str]:
+def errors(swarm: VirtualSwarm, robot: str) -> list[str]:
     return [notice.text for notice in swarm.outputs(robot, Notice) if notice.error]
 
 
@@ -61,7 +61,9 @@ def test_diverged_logs_are_kept_and_reported(snapshot_entries: int) -> None:
     """
     r1 is restored from an old copy while r2 is off and r3 is outdated; no data is overwritten.
     """
-    swarm = Swarm(3, name_probe_ns=SECOND, snapshot_entries=snapshot_entries, trailing_entries=0)
+    swarm = VirtualSwarm(
+        3, name_probe_ns=SECOND, snapshot_entries=snapshot_entries, trailing_entries=0
+    )
     world = swarm.world
     swarm.run(2.0)
     swarm.elect()
@@ -92,7 +94,7 @@ def test_diverged_logs_are_kept_and_reported(snapshot_entries: int) -> None:
 
 def test_later_snapshot_does_not_overwrite_diverged_log() -> None:
     """A diverged log is not overwritten by a later snapshot from the other two robots."""
-    swarm = Swarm(3, name_probe_ns=SECOND, snapshot_entries=5, trailing_entries=0)
+    swarm = VirtualSwarm(3, name_probe_ns=SECOND, snapshot_entries=5, trailing_entries=0)
     world = swarm.world
     swarm.run(2.0)
     swarm.elect()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarm_testing.archives import backed_up, boot_from, write_swarm_file
 from swarm_testing.commands import swarm as run_swarm
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.subjects.messages import DecisionsRestored
 from swarm_consensus.features.keyvalue.protocol.operations import Put
@@ -29,7 +29,7 @@ def restored(swarm, robot):
 
 
 def test_restart_republishes_snapshot_decisions_once_as_restored():
-    swarm = Swarm(snapshot_entries=20, trailing_entries=5)
+    swarm = VirtualSwarm(snapshot_entries=20, trailing_entries=5)
     decide_and_compact(swarm)
     for _ in range(2):
         swarm.world.crash('r2')
@@ -41,7 +41,7 @@ def test_restart_republishes_snapshot_decisions_once_as_restored():
 
 
 def test_a_restored_swarm_announces_the_decisions_of_the_archive(tmp_path):
-    old, new = Swarm(), Swarm()
+    old, new = VirtualSwarm(), VirtualSwarm()
     decide_and_compact(old)
     archive, file = backed_up(old, tmp_path), write_swarm_file(tmp_path, new.robots)
     assert run_swarm('restore', str(archive), '--swarm-file', str(file))[0] == 0
@@ -51,7 +51,7 @@ def test_a_restored_swarm_announces_the_decisions_of_the_archive(tmp_path):
 
 
 def test_the_decisions_of_a_snapshot_from_the_leader_are_published_in_log_order():
-    swarm = Swarm(snapshot_entries=20, trailing_entries=5)
+    swarm = VirtualSwarm(snapshot_entries=20, trailing_entries=5)
     swarm.world.crash('r3')
     swarm.run(3)
     swarm.elect()

@@ -6,20 +6,19 @@ from random import Random
 
 import pytest
 from swarm_testing.seeds import seeds
-from swarm_testing.virtual_swarm import Swarm, names, policy
+from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.core.runtime_types.events import NameTaken, Notice
-from swarm_consensus.core.subjects.messages import BeliefSeen, DecideProgress
+from swarm_consensus.core.subjects.messages import BeliefSeen, DecideProgress, DecisionReadResponse
 from swarm_consensus.simulation.network import Faults
-from swarm_consensus.simulation.world import World
 
 
 @pytest.mark.parametrize('robots', [1, 3, 5])
 def test_beliefs_become_one_committed_decision_on_all_robots(robots: int) -> None:
     """Every robot publishes the same decision once, with all voters behind it."""
-    swarm = Swarm(robots)
+    swarm = VirtualSwarm(robots)
     swarm.elect()
     for robot in swarm.robots:
         swarm.believe(robot, 0.85, 0.1, 0.05)
@@ -37,11 +36,11 @@ def test_beliefs_become_one_committed_decision_on_all_robots(robots: int) -> Non
 
 def test_swarm_of_100_robots_decides() -> None:
     """The largest supported swarm decides without exceeding any wire limit."""
-    swarm = Swarm(100, crowd=True)
+    swarm = VirtualSwarm(100, crowd=True)
     swarm.elect()
     key = swarm.propose('r100', 'all of us')
     swarm.run(1.0)
-    decision = swarm.proposed(key)
+    decision = swarm.decision_for(key)
     assert decision is not None
     assert decision.status is Status.DECIDED
     assert {d.choice for robot in swarm.robots for d in swarm.decisions(robot)} == {'all of us'}
@@ -49,7 +48,7 @@ def test_swarm_of_100_robots_decides() -> None:
 
 def test_combined_weak_evidence_reaches_decision() -> None:
     """Robots that are each too uncertain decide together, and two outvote the third."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     swarm.believe('r1', 0.62, 0.19, 0.19)
     swarm.believe('r2', 0.75, 0.15, 0.10)
@@ -63,7 +62,7 @@ def test_combined_weak_evidence_reaches_decision() -> None:
 
 
 def test_leader_without_evidence_decides_from_peer_evidence() -> None:
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     leader = swarm.elect()
     others = [robot for robot in swarm.robots if robot != leader]
     for robot in others:
@@ -74,7 +73,7 @@ def test_leader_without_evidence_decides_from_peer_evidence() -> None:
 
 def test_followers_propose_decision_if_leader_does_not(monkeypatch) -> None:
     """Followers propose a decision if the leader does not evaluate the evidence."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     leader = swarm.elect()
     runtime = swarm.world.runtime(leader)
     monkeypatch.setattr(runtime._deciding, 'evaluate', lambda *_: ([], []))
@@ -91,37 +90,37 @@ def test_followers_propose_decision_if_leader_does_not(monkeypatch) -> None:
 
 def test_read_sees_acknowledged_proposal_from_any_robot() -> None:
     """A read at any robot sees a proposal that was acknowledged before it."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     for number, robot in enumerate(swarm.robots, start=1):
         key = swarm.propose(robot, f'choice {number}', value=bytes([number]))
         swarm.run(0.5)
-        answer = swarm.proposed(key)
+        answer = swarm.decision_for(key)
         assert answer is not None
         assert (answer.status, answer.revision) == (Status.DECIDED, number)
         for reader in swarm.robots:
             read = swarm.read(reader, 'target')
             swarm.run(0.3)
-            found = swarm.was_read(read)
+            found = swarm.response(read, DecisionReadResponse)
             assert found is not None
             assert [d.choice for d in found.decisions] == [f'choice {number}']
     log = swarm.read('r1')
     swarm.run(0.3)
-    result = swarm.was_read(log)
+    result = swarm.response(log, DecisionReadResponse)
     assert result is not None
     assert [d.value for d in result.decisions] == [b'\1', b'\2', b'\3']
 
 
 def test_proposal_honors_expected_revision_and_request_id() -> None:
     """A failed compare-and-set returns the current decision; a duplicate is applied once."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     one = swarm.propose('r1', 'x', expected=0, request_id='same')
     swarm.run(0.5)
     two = swarm.propose('r2', 'y', expected=0)
     again = swarm.propose('r3', 'x', expected=0, request_id='same')
     swarm.run(0.5)
-    first, refused, repeated = (swarm.proposed(key) for key in (one, two, again))
+    first, refused, repeated = (swarm.decision_for(key) for key in (one, two, again))
     assert first is not None and refused is not None and repeated is not None
     assert refused.status is Status.REFUSED
     assert (refused.choice, refused.revision) == ('x', 1)
@@ -133,13 +132,13 @@ def test_proposal_honors_expected_revision_and_request_id() -> None:
 @pytest.mark.parametrize('choice', ['x', 'y'])
 def test_duplicate_request_gets_first_outcome(robot: str, choice: str) -> None:
     """Any robot answers a duplicate request with the first outcome, even if its choice differs."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     one = swarm.propose(robot, 'x', request_id='same')
     swarm.run(0.5)
     again = swarm.propose(robot, choice, request_id='same')
     swarm.run(0.1)
-    first, repeated = swarm.proposed(one), swarm.proposed(again)
+    first, repeated = swarm.decision_for(one), swarm.decision_for(again)
     assert first is not None and repeated is not None
     assert (repeated.status, repeated.choice) == (Status.DECIDED, 'x')
     assert (repeated.index, repeated.revision) == (first.index, 1)
@@ -160,9 +159,9 @@ def test_invalid_proposals_are_refused_with_reason(
 ) -> None:
     """The robot that receives an invalid proposal refuses it immediately."""
     fused = policy(3, name='mood', level=Level.FUSED)
-    swarm = Swarm(3, policies=[policy(3), fused])
+    swarm = VirtualSwarm(3, policies=[policy(3), fused])
     swarm.elect()
-    answer = swarm.proposed(swarm.propose('r1', choice, subject, value=value))
+    answer = swarm.decision_for(swarm.propose('r1', choice, subject, value=value))
     assert answer is not None
     assert answer.status is Status.REFUSED
     assert reason in answer.reason
@@ -170,7 +169,7 @@ def test_invalid_proposals_are_refused_with_reason(
 
 def test_minority_reports_no_quorum_and_recovers() -> None:
     """An isolated minority reports NO_QUORUM, and catches up when the partition heals."""
-    swarm = Swarm(5, policies=[policy(5, quorum=1)])
+    swarm = VirtualSwarm(5, policies=[policy(5, quorum=1)])
     swarm.elect()
     majority, minority = swarm.robots[:3], swarm.robots[3:]
     swarm.world.network.split([majority, minority])
@@ -184,13 +183,17 @@ def test_minority_reports_no_quorum_and_recovers() -> None:
     swarm.believe('r5', 0.9, 0.05, 0.05)
     kept = swarm.propose('r1', 'together')
     swarm.run(2.0)
-    refused, unread, waited = swarm.proposed(proposal), swarm.was_read(read), swarm.decided(wait)
+    refused, unread, waited = (
+        swarm.decision_for(proposal),
+        swarm.response(read, DecisionReadResponse),
+        swarm.decision_for(wait),
+    )
     assert refused is not None and refused.status is Status.NO_QUORUM
     assert unread is not None and unread.status is Status.NO_QUORUM
-    assert swarm.was_read(stale) is not None
+    assert swarm.response(stale, DecisionReadResponse) is not None
     assert waited is not None and waited.status is Status.NO_QUORUM
     assert [d.status for d in swarm.decisions('r5')] == [Status.NO_QUORUM]
-    done = swarm.proposed(kept)
+    done = swarm.decision_for(kept)
     assert done is not None and done.status is Status.DECIDED
     swarm.world.network.heal()
     swarm.run(4.0)
@@ -201,27 +204,27 @@ def test_minority_reports_no_quorum_and_recovers() -> None:
 
 def test_leader_crash_loses_no_acknowledged_proposal() -> None:
     """Acknowledged proposals reach every robot, including the restarted leader."""
-    swarm = Swarm(5)
+    swarm = VirtualSwarm(5)
     leader = swarm.elect()
     keys = [swarm.propose(robot, f'before {robot}') for robot in swarm.robots]
     swarm.run(0.5)
     swarm.world.crash(leader)
     after = [swarm.propose(r, f'after {r}', timeout=5.0) for r in swarm.robots if r != leader]
     swarm.run(5.0)
-    assert all((d := swarm.proposed(k)) and d.status is Status.DECIDED for k in keys + after)
+    assert all((d := swarm.decision_for(k)) and d.status is Status.DECIDED for k in keys + after)
     swarm.world.start(leader)
     swarm.run(2.0)
     assert len(set(swarm.digests().values())) == 1
     read = swarm.read(leader)
     swarm.run(0.5)
-    result = swarm.was_read(read)
+    result = swarm.response(read, DecisionReadResponse)
     assert result is not None
     assert len(result.decisions) == 9
 
 
 def test_fused_level_decides_in_every_partition() -> None:
     """Each partition decides on its own and reports which robots contributed."""
-    swarm = Swarm(4, policies=[policy(4, level=Level.FUSED, quorum=1, settle_ns=0)])
+    swarm = VirtualSwarm(4, policies=[policy(4, level=Level.FUSED, quorum=1, settle_ns=0)])
     swarm.run(1.0)
     swarm.world.network.split([('r1', 'r2'), ('r3', 'r4')])
     for robot in ('r1', 'r2'):
@@ -238,7 +241,7 @@ def test_fused_level_decides_in_every_partition() -> None:
 def test_revise_policy_controls_whether_new_evidence_changes_decision() -> None:
     """Only evidence for a different label causes a new decision."""
     revised = policy(3, name='weather', revise=True)
-    swarm = Swarm(3, policies=[policy(3), revised])
+    swarm = VirtualSwarm(3, policies=[policy(3), revised])
     swarm.elect()
     for probabilities in ((0.9, 0.05, 0.05), (0.8, 0.1, 0.1), (0.05, 0.9, 0.05)):
         for robot in swarm.robots:
@@ -261,7 +264,7 @@ def test_confident_evidence_replaces_low_confidence_decision(
     level: Level, revise: bool, sure: str
 ) -> None:
     """Confident evidence replaces a low-confidence decision, even for the same label."""
-    swarm = Swarm(3, policies=[policy(3, level=level, revise=revise)])
+    swarm = VirtualSwarm(3, policies=[policy(3, level=level, revise=revise)])
     swarm.elect()
     chances = (0.9, 0.05, 0.05) if sure == 'cat' else (0.05, 0.9, 0.05)
     for beliefs in ((0.36, 0.32, 0.32),) * 6 + (chances,) * 2:
@@ -276,7 +279,7 @@ def test_confident_evidence_replaces_low_confidence_decision(
 
 
 def test_revise_never_keeps_first_low_confidence_decision() -> None:
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     for beliefs in ((0.4, 0.3, 0.3), (0.3, 0.4, 0.3)):
         for robot in swarm.robots:
@@ -287,7 +290,7 @@ def test_revise_never_keeps_first_low_confidence_decision() -> None:
 
 def test_too_little_evidence_is_undecided_with_the_reason() -> None:
     """With evidence from only one of three robots, UNDECIDED is reported once at the deadline."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     swarm.believe('r1', 0.9, 0.05, 0.05)
     wait = swarm.decide('r2', timeout=3.0)
@@ -295,7 +298,7 @@ def test_too_little_evidence_is_undecided_with_the_reason() -> None:
     (told,) = swarm.decisions('r1')
     assert told.status is Status.UNDECIDED
     assert 'evidence of 1 robot;' in told.reason
-    answer = swarm.decided(wait)
+    answer = swarm.decision_for(wait)
     assert answer is not None
     assert answer.status is Status.UNDECIDED
     assert any(o.view.robots == ('r1',) for o in swarm.outputs('r2', DecideProgress))
@@ -303,15 +306,15 @@ def test_too_little_evidence_is_undecided_with_the_reason() -> None:
 
 def test_full_disk_stops_the_log_and_loses_nothing() -> None:
     """A robot with a full disk warns and refuses until there is space; the others continue."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     leader = swarm.elect()
     victim = next(robot for robot in swarm.robots if robot != leader)
     swarm.world.disk(victim).full = True
     first = swarm.propose(leader, 'while full')
     swarm.run(1.0)
-    done = swarm.proposed(first)
+    done = swarm.decision_for(first)
     assert done is not None and done.status is Status.DECIDED
-    refused = swarm.proposed(swarm.propose(victim, 'no'))
+    refused = swarm.decision_for(swarm.propose(victim, 'no'))
     assert refused is not None
     assert (refused.status, refused.reason) == (Status.REFUSED, 'the disk of this robot is full')
     assert sum('the log has stopped' in n.text for n in swarm.outputs(victim, Notice)) == 1
@@ -330,7 +333,9 @@ def twins(pause_ns: int, probe_ns: int = SECOND) -> list[tuple[int, str, str]]:
             refused.append((time_ns, place, output.reason))
 
     config = RuntimeConfig('zoo', 'r1', names(1), (), name_probe_ns=probe_ns)
-    world = World(3, [config], listener=listen)
+    swarm = VirtualSwarm([config], seed=3)
+    swarm.listen(listen)
+    world = swarm.world
     world.at(pause_ns, lambda: world.add(config, 'second r1'))
     world.run(pause_ns + 5 * SECOND)
     return refused
@@ -349,7 +354,7 @@ def test_one_of_two_robots_with_same_name_is_refused(pause_ms: int) -> None:
 
 def test_refused_duplicate_name_does_not_evict_original_robot() -> None:
     """Peers keep accepting the original robot, although the duplicate booted later."""
-    swarm = Swarm(3, name_probe_ns=SECOND)
+    swarm = VirtualSwarm(3, name_probe_ns=SECOND)
     leader = swarm.elect()
     config = RuntimeConfig('zoo', leader, names(3), ())
     swarm.world.add(config, 'namesake')
@@ -363,13 +368,13 @@ def test_refused_duplicate_name_does_not_evict_original_robot() -> None:
     for robot in swarm.robots:
         key = swarm.propose(robot, robot)
         swarm.run(0.5)
-        answer = swarm.proposed(key)
+        answer = swarm.decision_for(key)
         assert answer is not None and answer.status is Status.DECIDED
 
 
 def test_peers_report_name_conflict_to_newcomer() -> None:
     """Discovery can be slow, so a peer that hears both robots reports the duplicate name."""
-    swarm = Swarm(3, name_probe_ns=SECOND)
+    swarm = VirtualSwarm(3, name_probe_ns=SECOND)
     leader = swarm.elect()
     swarm.world.network.cut_one_way(leader, 'namesake')
     swarm.world.network.cut_one_way('namesake', leader)
@@ -382,13 +387,13 @@ def test_peers_report_name_conflict_to_newcomer() -> None:
 
 def test_isolated_robot_probes_its_name_longer_before_serving() -> None:
     """An isolated robot probes longer in case its peers are late, then serves requests."""
-    swarm = Swarm(3, name_probe_ns=SECOND)
+    swarm = VirtualSwarm(3, name_probe_ns=SECOND)
     swarm.world.network.split([['r1'], ['r2', 'r3']])
     swarm.run(3.0)
     early = swarm.propose('r1', 'a', timeout=0.5)
-    assert swarm.proposed(early) is None
+    assert swarm.decision_for(early) is None
     swarm.run(3.0)
-    answer = swarm.proposed(early)
+    answer = swarm.decision_for(early)
     assert answer is not None and answer.status is Status.NO_QUORUM
 
 
@@ -396,7 +401,7 @@ def test_fast_reboot_causes_no_name_conflict() -> None:
     """In-flight frames of the previous boot are not mistaken for a duplicate name."""
     faults = Faults(delay_max_ns=200 * MILLISECOND)
     for seed in range(20):
-        swarm = Swarm(3, seed, faults, name_probe_ns=SECOND)
+        swarm = VirtualSwarm(3, seed, faults, name_probe_ns=SECOND)
         victim = swarm.elect()
         swarm.world.crash(victim)
         swarm.world.start(victim)
@@ -408,7 +413,7 @@ def test_fast_reboot_causes_no_name_conflict() -> None:
 def test_delayed_frames_of_previous_boot_cause_no_name_conflict(lots_ms: tuple[int, ...]) -> None:
     """Frames of the last boot that a congested link delivers during name probing are ignored."""
     for seed in range(10):
-        swarm = Swarm(3, seed, name_probe_ns=SECOND)
+        swarm = VirtualSwarm(3, seed, name_probe_ns=SECOND)
         victim = swarm.elect()
         for delay_ms in lots_ms:
             delay_ns = delay_ms * MILLISECOND
@@ -428,7 +433,7 @@ def test_name_conflict_between_active_robots_stops_exactly_one() -> None:
 
 def test_beliefs_before_the_election_are_decided_after_it() -> None:
     """Evidence that arrives before a leader is elected is not lost."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     for robot in swarm.robots:
         swarm.believe(robot, 0.9, 0.05, 0.05)
     swarm.run(4.0)
@@ -437,7 +442,7 @@ def test_beliefs_before_the_election_are_decided_after_it() -> None:
 
 def test_overlong_subject_is_dropped_and_counted() -> None:
     """An overlong subject name is dropped and counted, and the robot keeps running."""
-    swarm = Swarm(1)
+    swarm = VirtualSwarm(1)
     swarm.elect()
     swarm.believe('r1', 0.9, 0.05, 0.05, subject='animal/' + 'x' * 300)
     swarm.believe('r1', 0.9, 0.05, 0.05)
@@ -451,7 +456,7 @@ def test_same_seed_produces_same_outputs() -> None:
 
     def told(seed: int) -> list[str]:
         faults = Faults(loss=0.2, duplication=0.2, delay_max_ns=30 * MILLISECOND)
-        swarm = Swarm(4, seed=seed, faults=faults)
+        swarm = VirtualSwarm(4, seed=seed, faults=faults)
         for n in range(20):
             swarm.world.put(
                 swarm.robots[n % 4], BeliefSeen(f'animal/{n // 4}', 0, (-0.1, -2.0, -3.0), 0)
@@ -478,7 +483,7 @@ def test_random_faults_neither_lose_nor_duplicate_proposals(seed: int) -> None:
         duplication=draw.choice([0.0, 0.2]),
         delay_max_ns=draw.choice([1, 20, 80]) * MILLISECOND,
     )
-    swarm = Swarm(draw.choice([3, 5]), seed=seed, faults=faults)
+    swarm = VirtualSwarm(draw.choice([3, 5]), seed=seed, faults=faults)
     keys = []
     for n in range(30):
         event = draw.random()
@@ -509,11 +514,11 @@ def test_random_faults_neither_lose_nor_duplicate_proposals(seed: int) -> None:
     assert len(set(digests.values())) == 1, f'seed {seed}: {digests}'
     read = swarm.read('r1')
     swarm.run(1.0)
-    result = swarm.was_read(read)
+    result = swarm.response(read, DecisionReadResponse)
     assert result is not None and result.status is Status.DECIDED, f'seed {seed}'
     in_log = {d.index: d for d in result.decisions}
     for n, key in keys:
-        answer = swarm.proposed(key)
+        answer = swarm.decision_for(key)
         if answer is not None and answer.status is Status.DECIDED:
             assert in_log[answer.index].choice == f'choice {n}', f'seed {seed}'
             copies = [d for d in in_log.values() if d.subject == f'target {n}']

@@ -6,7 +6,7 @@ from random import Random
 
 import numpy as np
 import pytest
-from swarm_testing.virtual_swarm import Swarm, names, policy
+from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Gossip, Level, Status
@@ -33,7 +33,7 @@ def robust(robots: int, liars: int = 1, **changes: object) -> Policy:
     return policy(robots, **{**settings, **changes})
 
 
-def newest(swarm: Swarm, robot: str) -> Decision:
+def newest(swarm: VirtualSwarm, robot: str) -> Decision:
     """Return the latest decision of a robot."""
     return swarm.decisions(robot)[-1]
 
@@ -55,7 +55,7 @@ def test_faulty_robot_is_outvoted_in_full_mesh(loss: float, signed: bool) -> Non
     keys: dict[str, Keys] | None = None
     if signed:
         keys = dict(deal('zoo', names(6), 0, Random(1).randbytes))
-    swarm = Swarm(6, 1, Faults(loss=loss), [robust(6)], keys=keys)
+    swarm = VirtualSwarm(6, 1, Faults(loss=loss), [robust(6)], keys=keys)
     swarm.run(2.0)
     for robot, row in zip(swarm.robots, [*HONEST, LIE], strict=True):
         swarm.believe(robot, *row)
@@ -72,7 +72,7 @@ def test_faulty_robot_is_outvoted_in_full_mesh(loss: float, signed: bool) -> Non
 
 def test_sparse_topology_reports_not_robust() -> None:
     """A chain topology yields NOT_ROBUST; the decision is republished once all are connected."""
-    swarm = Swarm(6, policies=[robust(6)])
+    swarm = VirtualSwarm(6, policies=[robust(6)])
     for here, one in enumerate(swarm.robots):
         for there, other in enumerate(swarm.robots):
             if abs(here - there) > 1:
@@ -94,7 +94,7 @@ def test_sparse_topology_reports_not_robust() -> None:
 
 def test_robust_estimate_follows_evidence_of_live_robots() -> None:
     """The estimate follows the current evidence of the live robots."""
-    swarm = Swarm(6, policies=[robust(6)])
+    swarm = VirtualSwarm(6, policies=[robust(6)])
     swarm.run(2.0)
     for robot in swarm.robots:
         swarm.believe(robot, 0.8, 0.1, 0.1)
@@ -113,14 +113,14 @@ def test_robust_estimate_follows_evidence_of_live_robots() -> None:
 
 def test_not_robust_decision_does_not_complete_request() -> None:
     """A decision that liars may have influenced does not complete a pending request."""
-    swarm = Swarm(3, policies=[robust(3)])
+    swarm = VirtualSwarm(3, policies=[robust(3)])
     swarm.run(2.0)
     key = swarm.decide('r1', timeout=20.0)
     for robot in swarm.robots:
         swarm.believe(robot, 0.8, 0.1, 0.1)
     swarm.run(15.0)
     assert newest(swarm, 'r1').status is Status.NOT_ROBUST
-    assert swarm.decided(key) is None
+    assert swarm.decision_for(key) is None
     swarm.run(10.0)
-    answer = swarm.decided(key)
+    answer = swarm.decision_for(key)
     assert answer is not None and answer.status is Status.UNDECIDED

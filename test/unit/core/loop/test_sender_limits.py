@@ -8,7 +8,7 @@ from random import Random
 
 import pytest
 from swarm_testing.keyed_swarm import swarm_keys
-from swarm_testing.virtual_swarm import Swarm, names
+from swarm_testing.virtual_swarm import VirtualSwarm, names
 import zstandard
 
 from swarm_consensus.core.decisions.types import Status
@@ -28,6 +28,7 @@ from swarm_consensus.core.transport.frame import (
 )
 from swarm_consensus.core.transport.framer import Framer
 from swarm_consensus.core.transport.hashes import swarm_hash
+from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.observer import Observer
@@ -47,17 +48,17 @@ class LogFrames(Observer):
                 self.counts[robot, direct_receiver(header), len(signature) == MAC_BYTES] += 1
 
 
-def commits(swarm: Swarm, robot: str) -> bool:
+def commits(swarm: VirtualSwarm, robot: str) -> bool:
     key = swarm.propose(robot, 'north')
     swarm.run(0.3)
-    answer = swarm.proposed(key)
+    answer = swarm.decision_for(key)
     return answer is not None and answer.status is Status.DECIDED
 
 
 @pytest.mark.parametrize('seed', range(2))
 def test_flooding_robot_is_rate_limited_and_reported_while_others_commit(seed: int) -> None:
     keys = swarm_keys(names(3))
-    swarm, random = Swarm(3, seed, keys=keys), Random(seed)
+    swarm, random = VirtualSwarm(3, seed, keys=keys), Random(seed)
     swarm.world.crash('r3')
     leader = swarm.elect()
     signer, _, macs = keys['r3'].authentication(keys['r3'].keyring())
@@ -85,7 +86,9 @@ def test_flooding_robot_is_rate_limited_and_reported_while_others_commit(seed: i
 
 def test_honest_robots_are_never_rate_limited_under_load_and_faults() -> None:
     faults, random = Faults(loss=0.02), Random(3)
-    swarm = Swarm(3, 3, faults, keys=swarm_keys(names(3)), crowd=True, snapshot_entries=2_000)
+    swarm = VirtualSwarm(
+        3, 3, faults, keys=swarm_keys(names(3)), crowd=True, snapshot_entries=2_000
+    )
     leader = swarm.elect()
     stalled, late = (robot for robot in swarm.robots if robot != leader)
     swarm.world.crash(late)
@@ -96,7 +99,7 @@ def test_honest_robots_are_never_rate_limited_under_load_and_faults() -> None:
     swarm.run(2.0)
     swarm.world.start(late)
     swarm.run(4.0)
-    assert swarm.changed(keys[-1]).status is Status.DECIDED
+    assert swarm.response(keys[-1], KeyValueResponse).status is Status.DECIDED
     assert len(set(swarm.digests().values())) == 1 and swarm.status(late).status.first_index > 1
     assert not any(swarm.status(robot).status.limited for robot in swarm.robots)
 
@@ -104,7 +107,7 @@ def test_honest_robots_are_never_rate_limited_under_load_and_faults() -> None:
 def test_large_swarm_reaches_newest_format_and_uses_macs() -> None:
     """The leader must learn the format of robots that are not its neighbours."""
     seen = LogFrames()
-    swarm = Swarm(9, keys=swarm_keys(names(9)), crowd=True, observer=seen)
+    swarm = VirtualSwarm(9, keys=swarm_keys(names(9)), crowd=True, observer=seen)
     leader = swarm.elect()
     swarm.run(6.0)
     assert swarm.status(leader).status.format == NEWEST_FORMAT
@@ -115,7 +118,7 @@ def test_large_swarm_reaches_newest_format_and_uses_macs() -> None:
 
 def test_macs_are_used_only_if_receiver_format_supports_them() -> None:
     seen, older = LogFrames(), {'format_max': MAC_FORMAT - 1}
-    swarm = Swarm(3, keys=swarm_keys(names(3)), observer=seen, own={'r3': older})
+    swarm = VirtualSwarm(3, keys=swarm_keys(names(3)), observer=seen, own={'r3': older})
     swarm.elect()
     assert commits(swarm, 'r3') and not any(has_mac for _, _, has_mac in seen.counts)
     for format_max, expected in ((0, True), (MAC_FORMAT - 1, False)):

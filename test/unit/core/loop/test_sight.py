@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 import pytest
-from swarm_testing.virtual_swarm import LABELS, Swarm, policy
+from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Level, Status
@@ -18,14 +18,14 @@ REVERSED = tuple(reversed(LABELS))
 DAY_MS = 86_400_000.0
 
 
-def warnings(swarm: Swarm, robot: str) -> list[str]:
+def warnings(swarm: VirtualSwarm, robot: str) -> list[str]:
     """Return the warnings about evidence that a robot has logged."""
     told = [notice.text for notice in swarm.outputs(robot, Notice) if notice.warning]
     return [text for text in told if 'not heard' not in text and 'quorum' not in text]
 
 
 def believe(
-    swarm: Swarm, robots: Sequence[str], seconds: float, age_ms: float = 0.0, **own_ms: float
+    swarm: VirtualSwarm, robots: Sequence[str], seconds: float, age_ms: float = 0.0, **own_ms: float
 ) -> None:
     """Publish the same belief on `robots` at 5 Hz; `own_ms` overrides the age per robot."""
     for _ in range(int(5 * seconds)):
@@ -41,7 +41,7 @@ def revised(robots: int = 3, **changes: object) -> Policy:
 
 @pytest.mark.parametrize('level', list(Level))
 def test_stale_stamps_warning_gives_age_and_limit(level: Level) -> None:
-    swarm = Swarm(policies=[revised(level=level)])
+    swarm = VirtualSwarm(policies=[revised(level=level)])
     swarm.elect()
     believe(swarm, swarm.robots, 6.0, r3=10_000.0)
     limit = '5.0 s (evidence_age_max)' if level is Level.AGREED else '1.0 s (deadline)'
@@ -56,7 +56,7 @@ def test_stale_stamps_warning_gives_age_and_limit(level: Level) -> None:
 
 
 def test_day_old_stamps_warn_even_if_no_robot_has_valid_evidence() -> None:
-    swarm = Swarm(policies=[revised(evidence_age_max_ns=0)])
+    swarm = VirtualSwarm(policies=[revised(evidence_age_max_ns=0)])
     swarm.elect()
     believe(swarm, swarm.robots, 3.0, age_ms=DAY_MS)
     for robot in swarm.robots:
@@ -65,7 +65,7 @@ def test_day_old_stamps_warn_even_if_no_robot_has_valid_evidence() -> None:
 
 
 def test_single_late_belief_causes_no_warning() -> None:
-    swarm = Swarm(policies=[revised()])
+    swarm = VirtualSwarm(policies=[revised()])
     swarm.elect()
     for _ in range(3):
         believe(swarm, ['r1'], 1.0)
@@ -87,7 +87,7 @@ def test_single_late_belief_causes_no_warning() -> None:
 def test_rejected_belief_causes_one_warning(
     belief: BeliefSeen | BeliefUnreadable, words: str
 ) -> None:
-    swarm = Swarm(1)
+    swarm = VirtualSwarm(1)
     for _ in range(20):
         swarm.world.put('r1', belief)
         swarm.run(0.2)
@@ -96,7 +96,7 @@ def test_rejected_belief_causes_one_warning(
 
 
 def test_robot_without_beliefs_warns_if_peers_have_some() -> None:
-    swarm = Swarm(policies=[revised()])
+    swarm = VirtualSwarm(policies=[revised()])
     swarm.elect()
     swarm.run(10.0)
     assert not any(warnings(swarm, robot) for robot in swarm.robots)
@@ -107,7 +107,7 @@ def test_robot_without_beliefs_warns_if_peers_have_some() -> None:
 
 
 def test_inference_node_problem_and_silence_are_reported() -> None:
-    swarm = Swarm(policies=[revised()])
+    swarm = VirtualSwarm(policies=[revised()])
     swarm.elect()
     for _ in range(10):
         swarm.world.put('r3', InferenceUpdate('animal', 'no frame on /r3/image for 9 s: why'))
@@ -124,7 +124,7 @@ def test_inference_node_problem_and_silence_are_reported() -> None:
 
 def test_label_order_mismatch_is_reported_on_both_sides() -> None:
     other = revised(labels=REVERSED, labels_hash=labels_hash(REVERSED))
-    swarm = Swarm(policies=[revised()], own={'r3': {'policies': (other,)}})
+    swarm = VirtualSwarm(policies=[revised()], own={'r3': {'policies': (other,)}})
     swarm.elect()
     believe(swarm, swarm.robots, 4.0)
     assert warnings(swarm, 'r1')[-1].startswith("labels of 'animal' differ from those of r3:")
@@ -136,7 +136,7 @@ def test_label_order_mismatch_is_reported_on_both_sides() -> None:
 
 def test_undecided_reason_names_robots_without_evidence() -> None:
     """The reason names the robots without evidence, and the cause if it is known locally."""
-    swarm = Swarm(4, policies=[revised(4)])
+    swarm = VirtualSwarm(4, policies=[revised(4)])
     swarm.elect()
     swarm.world.crash('r4')
     swarm.run(3.0)
@@ -146,14 +146,14 @@ def test_undecided_reason_names_robots_without_evidence() -> None:
     assert said.status is Status.UNDECIDED
     assert said.reason.endswith('with evidence of 1 robot; none of r2, r3, r4 (not heard)')
     assert "; none of r2 (no beliefs about 'animal'), r3" in swarm.decisions('r2')[-1].reason
-    answer = swarm.decided(waits)
+    answer = swarm.decision_for(waits)
     assert answer is not None and 'none of' in answer.reason
 
 
 @pytest.mark.parametrize('level', list(Level))
 def test_peers_report_why_robot_has_no_evidence_until_it_recovers(level: Level) -> None:
     """Peers learn why a robot has no evidence, once all robots support that message type."""
-    swarm = Swarm(policies=[revised(level=level, quorum=2, support=2)])
+    swarm = VirtualSwarm(policies=[revised(level=level, quorum=2, support=2)])
     swarm.elect()
     for _ in range(8):
         for robot in ('r2', 'r3'):
@@ -171,7 +171,7 @@ def test_peers_report_why_robot_has_no_evidence_until_it_recovers(level: Level) 
 
 @pytest.mark.parametrize('level', [Level.FUSED, Level.COMMITTED])
 def test_low_confidence_reason_names_robots_without_evidence(level: Level) -> None:
-    swarm = Swarm(policies=[revised(level=level)])
+    swarm = VirtualSwarm(policies=[revised(level=level)])
     swarm.elect()
     for _ in range(3):
         swarm.believe('r1', 0.4, 0.3, 0.3)
@@ -183,7 +183,7 @@ def test_low_confidence_reason_names_robots_without_evidence(level: Level) -> No
 
 @pytest.mark.parametrize('level', list(Level))
 def test_repeating_a_belief_adds_no_evidence(level: Level) -> None:
-    swarm = Swarm(policies=[policy(3, level=level, quorum=1, support=1, revise=True)])
+    swarm = VirtualSwarm(policies=[policy(3, level=level, quorum=1, support=1, revise=True)])
     swarm.elect()
     for _ in range(100):
         for robot in swarm.robots:

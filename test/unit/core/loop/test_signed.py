@@ -7,7 +7,7 @@ from dataclasses import replace
 from random import Random
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm, names
+from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.peer_tracker import NameInUse, Presence
@@ -41,12 +41,12 @@ class Recorder:
         world.broadcast = record  # type: ignore[method-assign]
 
 
-def decides(swarm: Swarm) -> None:
+def decides(swarm: VirtualSwarm) -> None:
     """Assert that each robot can commit a value."""
     for robot in swarm.robots:
         key = swarm.propose(robot, robot)
         swarm.run(0.5)
-        answer = swarm.proposed(key)
+        answer = swarm.decision_for(key)
         assert answer is not None and answer.status is Status.DECIDED, (robot, answer)
 
 
@@ -61,7 +61,7 @@ def forged(sender: str, number: int, signature: bytes = b'', to: str = '') -> Fr
 
 
 def test_signed_swarm_decides_and_all_frames_are_authenticated() -> None:
-    swarm = Swarm(3, keys=KEYS, name_probe_ns=SECOND)
+    swarm = VirtualSwarm(3, keys=KEYS, name_probe_ns=SECOND)
     recorder = Recorder(swarm.world)
     swarm.elect()
     decides(swarm)
@@ -80,23 +80,23 @@ def test_robot_without_swarm_keys_is_isolated(keys: object) -> None:
     mixed = {**KEYS, 'r3': STRANGE['r3']}
     if keys is None:
         del mixed['r3']
-    swarm = Swarm(3, keys=mixed)
+    swarm = VirtualSwarm(3, keys=mixed)
     swarm.elect()
     decides_alone = swarm.propose('r3', 'x', timeout=1.0)
     swarm.run(2.0)
-    answer = swarm.proposed(decides_alone)
+    answer = swarm.decision_for(decides_alone)
     assert answer is None or answer.status is not Status.DECIDED
     for robot in ('r1', 'r2'):
         key = swarm.propose(robot, robot)
         swarm.run(0.5)
-        committed = swarm.proposed(key)
+        committed = swarm.decision_for(key)
         assert committed is not None and committed.status is Status.DECIDED
         assert 'r3' not in swarm.status(robot).status.alive
         assert swarm.status(robot).status.frames.forged > 0
 
 
 def test_forged_frames_are_only_counted() -> None:
-    swarm = Swarm(3, keys=KEYS)
+    swarm = VirtualSwarm(3, keys=KEYS)
     swarm.elect()
     before = {robot: swarm.status(robot).status for robot in ROBOTS}
     for number in range(40):
@@ -120,7 +120,7 @@ def test_forged_frames_are_only_counted() -> None:
 
 def test_forged_frames_do_not_block_name_probing() -> None:
     """Forged name claims and presence messages during name probing are ignored."""
-    swarm = Swarm(3, keys=KEYS, name_probe_ns=SECOND)
+    swarm = VirtualSwarm(3, keys=KEYS, name_probe_ns=SECOND)
     for number in range(30):
         for victim in ROBOTS:
             for sender in ROBOTS:
@@ -134,22 +134,22 @@ def test_forged_frames_do_not_block_name_probing() -> None:
 
 def test_unsigned_frames_do_not_shorten_name_probing() -> None:
     """Unsigned frames for other robots do not shorten an isolated robot's name probing."""
-    swarm = Swarm(3, keys=KEYS, name_probe_ns=SECOND)
+    swarm = VirtualSwarm(3, keys=KEYS, name_probe_ns=SECOND)
     swarm.world.network.split([['r1'], ['r2', 'r3']])
     for number in range(20):
         swarm.world.put('r1', forged('r3', number, to='r2'))
         swarm.run(0.15)
     early = swarm.propose('r1', 'a', timeout=0.5)
     swarm.run(0.8)
-    assert swarm.proposed(early) is None
+    assert swarm.decision_for(early) is None
     swarm.run(2.0)
-    answer = swarm.proposed(early)
+    answer = swarm.decision_for(early)
     assert answer is not None and answer.status is Status.NO_QUORUM
 
 
 def test_replayed_frames_of_earlier_boots_cause_no_name_conflict() -> None:
     """Replayed frames have valid signatures, so only a newer boot or a reply to us counts."""
-    swarm = Swarm(3, keys=KEYS, name_probe_ns=SECOND)
+    swarm = VirtualSwarm(3, keys=KEYS, name_probe_ns=SECOND)
     recorder = Recorder(swarm.world)
     victim = swarm.elect()
     decides(swarm)
@@ -171,7 +171,7 @@ def test_replayed_frames_of_earlier_boots_cause_no_name_conflict() -> None:
 def test_faulty_robot_cannot_fake_name_conflict(tellers: list[str], refused: bool) -> None:
     """A name conflict is accepted only if more robots report it than are allowed to lie."""
     keys = deal('zoo', names(4), 1, Random(1).randbytes)
-    swarm = Swarm(4, keys=keys)
+    swarm = VirtualSwarm(4, keys=keys)
     swarm.elect()
     recorder = Recorder(swarm.world)
     swarm.world.crash('r1')
@@ -205,7 +205,9 @@ def namesakes(pause_ns: int, probe_ns: int = SECOND) -> list[tuple[str, str]]:
             refused.append((place, output.reason))
 
     config = RuntimeConfig('zoo', 'r1', names(1), (), name_probe_ns=probe_ns)
-    world = World(3, [config], listener=listen, keys=KEYS)
+    swarm = VirtualSwarm([config], seed=3, keys=KEYS)
+    swarm.listen(listen)
+    world = swarm.world
 
     def second() -> None:
         world.add(config, 'second r1')
@@ -234,7 +236,7 @@ def test_key_conflict_between_active_robots_stops_exactly_one() -> None:
 
 
 def test_refused_duplicate_name_does_not_evict_original_robot() -> None:
-    swarm = Swarm(3, keys=KEYS, name_probe_ns=SECOND)
+    swarm = VirtualSwarm(3, keys=KEYS, name_probe_ns=SECOND)
     leader = swarm.elect()
     swarm.world.add(RuntimeConfig('zoo', leader, ROBOTS, ()), 'namesake')
     swarm.run(2.0)
@@ -249,7 +251,7 @@ def test_refused_duplicate_name_does_not_evict_original_robot() -> None:
 def test_fast_reboot_causes_no_name_conflict() -> None:
     faults = Faults(delay_max_ns=200 * MILLISECOND)
     for seed in range(5):
-        swarm = Swarm(3, seed, faults, keys=KEYS, name_probe_ns=SECOND)
+        swarm = VirtualSwarm(3, seed, faults, keys=KEYS, name_probe_ns=SECOND)
         victim = swarm.elect()
         swarm.world.crash(victim)
         swarm.world.start(victim)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from diagnostic_msgs.msg import DiagnosticStatus
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.node.consensus_diagnostics import ADMISSION, diagnosis, sighted
 from swarm_consensus.core.runtime_types.events import PeerLink, RadioStatus
@@ -13,7 +13,7 @@ from swarm_consensus.views.picture import Picture
 
 
 def test_stalled_replication_warns_and_legacy_robots_are_listed() -> None:
-    swarm = Swarm(1)
+    swarm = VirtualSwarm(1)
     swarm.elect()
     link = PeerLink('r2', 0.25, None, None, 0)
 
@@ -31,7 +31,7 @@ def test_stalled_replication_warns_and_legacy_robots_are_listed() -> None:
 
 def test_diagnostics_carry_belief_health_and_admission_problem() -> None:
     """This also works for a robot of an earlier release, which reports fewer fields."""
-    swarm = Swarm(1)
+    swarm = VirtualSwarm(1)
     swarm.elect()
     status = replace(
         swarm.status('r1').status,

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any, cast
 
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.node.simulated_radio import SimulatedRadio
 from swarm_consensus.core.runtime_types.events import FramesOutOfReach
@@ -70,7 +70,7 @@ def test_robot_unknown_to_simulation_receives_all_and_warns_once() -> None:
 
 
 def test_out_of_range_frames_are_counted_as_dropped() -> None:
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     swarm.run(2)
     swarm.world.put('r1', FramesOutOfReach(7))

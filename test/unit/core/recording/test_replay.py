@@ -18,10 +18,10 @@ from mcap.writer import Writer
 import msgspec
 import pytest
 from swarm_testing.keyed_swarm import OPERATOR, swarm_keys
-from swarm_testing.mission_swarm import MissionSwarm
-from swarm_testing.simulations.search import SearchWorld, scripted
-from swarm_testing.virtual_stations import StationSwarm
-from swarm_testing.virtual_swarm import Swarm, names, policy
+from swarm_testing.mission_driver import MissionDriver
+from swarm_testing.simulations.search import Searchers, scripted
+from swarm_testing.virtual_stations import StationDriver
+from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.composition.swarm_file import parse_swarm
@@ -77,7 +77,6 @@ from swarm_consensus.missions import Mission, Registry
 from swarm_consensus.runtime import events
 from swarm_consensus.simulation import world as world_module
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
-from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.robot_settings import settings_of
 
@@ -89,7 +88,7 @@ class Studio:
         self,
         folder: Path,
         patch: pytest.MonkeyPatch,
-        kind: Callable[..., Swarm] = Swarm,
+        kind: Callable[..., VirtualSwarm] = VirtualSwarm,
         **changes: Any,
     ) -> None:
         self.folder = folder
@@ -218,9 +217,9 @@ def test_routes_are_replayed_without_searching(
     floor = Path(__file__).parents[4] / 'worlds/two_rooms/map.yaml'
     text = f'{{swarm: a, robots: 1, site: {{map: {floor}, right_of_way: true}}}}'
     (robot,) = settings_of(parse_swarm(text, 'a'))
-    swarm: Any = Studio(tmp_path, monkeypatch, InProcessSwarm, robots=[robot]).swarm  # type: ignore[arg-type]
+    swarm = Studio(tmp_path, monkeypatch, VirtualSwarm.of_settings, robots=[robot]).swarm
     site = robot.config.features['site'].site
-    fleet = KinematicFleet(swarm, site.roadmap, {'robot_1': (6.2, 4.0, 0.0)})
+    fleet = KinematicFleet(swarm.simulation, site.roadmap, {'robot_1': (6.2, 4.0, 0.0)})
     swarm.run(8.0)
     swarm.world.leave('robot_1')
     assert fleet.robots['robot_1'].body.driven_m > 0.3
@@ -232,11 +231,9 @@ def test_routes_are_replayed_without_searching(
 def test_schedules_are_replayed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     text = "{swarm: a, robots: 1, schedules: {a: {every: 1 s, at: '1, 2'}}}"
     (robot,) = settings_of(parse_swarm(text, 'a'))
-    swarm: Any = Studio(tmp_path, monkeypatch, InProcessSwarm, robots=[robot]).swarm  # type: ignore[arg-type]
-    outputs: list[object] = []
-    swarm.listen(lambda _, __, output: outputs.append(output))
+    swarm = Studio(tmp_path, monkeypatch, VirtualSwarm.of_settings, robots=[robot]).swarm
     swarm.run(8.0)
-    assert 'a@2026-01-05T06:00' in repr(outputs)
+    assert 'a@2026-01-05T06:00' in repr(swarm.told)
     swarm.world.leave('robot_1')
     found = replay(file_of(tmp_path, 'robot_1', 1), maker(robot.config, None, robot.missions))
     assert found.divergence is None and found.whole
@@ -246,10 +243,11 @@ def test_searches_and_questions_are_replayed(tmp_path, monkeypatch):
     (site := tmp_path / 'site').mkdir()
     detector = scripted((3, 3, lambda _: {'crate': 0.4}))
     more = 'second_look: true, second_look_views: 1'
-    world = partial(SearchWorld, site, detector, 1, more, side=6.0, walls=())
-    swarm = Studio(tmp_path, monkeypatch, world).swarm
-    swarm.start()
-    swarm.until(lambda: any(each.pictured for each in swarm.listing().questions))
+    searchers = partial(Searchers, site, detector, 1, more, side=6.0, walls=())
+    driver: Any = Studio(tmp_path, monkeypatch, searchers).swarm
+    swarm = driver.swarm
+    driver.start()
+    driver.until(lambda: any(each.pictured for each in driver.listing().questions))
     swarm.world.leave('robot_1')
     found = replay(file_of(tmp_path, 'robot_1', 1), maker(swarm.world.config('robot_1'), None))
     assert found.divergence is None and found.whole
@@ -257,15 +255,15 @@ def test_searches_and_questions_are_replayed(tmp_path, monkeypatch):
 
 def test_station_calls_are_replayed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     keys = swarm_keys(names(1))
-    studio = Studio(tmp_path, monkeypatch, StationSwarm, robots=1, keys=keys, faults=Faults(0.1))
+    studio = Studio(tmp_path, monkeypatch, robots=1, keys=keys, faults=Faults(0.1), stations=True)
     swarm = studio.swarm
-    assert isinstance(swarm, StationSwarm)
-    swarm.add_station(OPERATOR, keys[OPERATOR])
+    stations = StationDriver(swarm)
+    stations.add_station(OPERATOR, keys[OPERATOR])
     swarm.run(1.0)
-    call = swarm.call(OPERATOR, 'r1', bytes(30_000))
+    call = stations.call(OPERATOR, 'r1', bytes(30_000))
     swarm.run(2.0)
     swarm.world.leave('r1')
-    assert swarm.items(call) == [bytes(30_000)]
+    assert stations.items(call) == [bytes(30_000)]
     ((path, config),) = studio.configs.items()
     found = replay(path, maker(config, keys['r1'], stations=True))
     assert found.divergence is None and found.whole
@@ -340,34 +338,31 @@ def test_replay_reruns_missions_but_not_activities(
     def code(_: str = '', function: Any = steps) -> Registry:
         return Registry({'steps': function}, {'step': not_run})
 
-    studio = Studio(
-        tmp_path,
-        monkeypatch,
-        kind=lambda **changes: MissionSwarm(code, 3, 5, takes_ms=100, **changes),
-        faults=Faults(loss=0.05),
-    )
+    studio = Studio(tmp_path, monkeypatch, seed=5, missions=code, faults=Faults(loss=0.05))
     swarm = studio.swarm
-    assert isinstance(swarm, MissionSwarm)
+    missions = MissionDriver(swarm, takes_ms=100)
     swarm.elect()
-    swarm.begin('r2', 'm', 'steps', 4)
-    swarm.run_until(lambda: len(swarm.jobs) == 2)
-    row = swarm.row('m')
+    missions.begin('r2', 'm', 'steps', 4)
+    swarm.run_until(lambda: len(missions.jobs) == 2)
+    row = missions.row('m')
     assert row is not None
     worker = row.worker
     swarm.world.crash(worker)
-    swarm.run_until(lambda: (row := swarm.row('m')) is not None and row.worker not in ('', worker))
+    swarm.run_until(
+        lambda: (row := missions.row('m')) is not None and row.worker not in ('', worker)
+    )
     swarm.world.start(worker)
     other = next(robot for robot in swarm.robots if robot != worker)
     swarm.run(4.0)
-    swarm.signal(other, 'm', 'word', 'over')
-    assert swarm.finish('m') is MissionStatus.COMPLETED
-    begun = len(swarm.jobs)
+    missions.signal(other, 'm', 'word', 'over')
+    assert missions.finish('m') is MissionStatus.COMPLETED
+    begun = len(missions.jobs)
     assert len(studio.configs) == 4
     for path, config in studio.configs.items():
         found = replay(path, maker(config, missions=code()))
         assert found.divergence is None, (path.name, found.divergence)
         assert found.calls > 100
-    assert len(swarm.jobs) == begun
+    assert len(missions.jobs) == begun
     # Changed mission code diverges only on robots that ran the mission.
     others = {
         path.name.partition('-')[0]

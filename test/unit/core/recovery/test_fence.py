@@ -6,13 +6,14 @@ from contextlib import closing, suppress
 from random import Random
 
 import pytest
-from swarm_testing.agreed_swarm import policies
+from swarm_testing.agreed_subjects import policies
 from swarm_testing.keyed_swarm import OPERATOR, swarm_keys
 from swarm_testing.seeds import seeds
-from swarm_testing.virtual_stations import StationSwarm
-from swarm_testing.virtual_swarm import Swarm, names
+from swarm_testing.virtual_stations import StationDriver
+from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.membership.messages import VoterChangeResponse
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.recovery.founding import INDEX_GAP, found_generation
 from swarm_consensus.core.recovery.generation import (
@@ -31,6 +32,7 @@ from swarm_consensus.core.transport.frame import DIRECT_BIT, FrameCounters
 from swarm_consensus.core.transport.framer import Framer
 from swarm_consensus.core.transport.hashes import recovery_hash, swarm_hash
 from swarm_consensus.core.transport.signing import Signer
+from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.shared_state.messages import (
     SharedReadRequest,
@@ -81,8 +83,8 @@ def put(swarm, robot, name):
     """Write a key, and retry until that is acknowledged; return its log index."""
     for _ in range(30):
         key = swarm.change(robot, Put(name, b'x'))
-        until(swarm, lambda key=key: swarm.changed(key))
-        if (response := swarm.changed(key)).status is Status.DECIDED:
+        until(swarm, lambda key=key: swarm.response(key, KeyValueResponse))
+        if (response := swarm.response(key, KeyValueResponse)).status is Status.DECIDED:
             return response.result.index
     raise AssertionError(f'{robot} cannot write: {response}')
 
@@ -118,9 +120,9 @@ def start(swarm, *robots):
         swarm.world.start(robot)
 
 
-def recovered(kind=Swarm, robots=3, **settings):
+def recovered(robots=3, **settings):
     """Return a swarm in which only r1 runs, after its recovery."""
-    swarm = kind(robots, **settings)
+    swarm = VirtualSwarm(robots, **settings)
     put(swarm, 'r1', 'before')
     swarm.run(1)
     crash(swarm, *swarm.robots)
@@ -147,7 +149,7 @@ def fenced(swarm, *robots):
 def test_old_majority_cannot_commit_after_recovery(seed, robots, surviving):
     random = Random(seed)
     faults = Faults(random.choice((0, 0.05, 0.2)), 0.05, delay_max_ns=20 * MILLISECOND)
-    swarm = Swarm(
+    swarm = VirtualSwarm(
         robots,
         seed,
         faults,
@@ -226,7 +228,7 @@ def test_old_majority_cannot_commit_after_recovery(seed, robots, surviving):
     refused = swarm.change(old[0], Put('fenced', b'x'))
     swarm.run(4)
     assert fenced(swarm, *old)
-    assert swarm.changed(refused).status is not Status.DECIDED
+    assert swarm.response(refused, KeyValueResponse).status is not Status.DECIDED
     world.network.heal()
 
     for robot in old:
@@ -251,14 +253,16 @@ def test_old_majority_cannot_commit_after_recovery(seed, robots, surviving):
 
 
 def test_a_swarm_that_was_never_recovered_stores_and_sends_no_generation():
-    swarm = StationSwarm(3)
+    swarm = VirtualSwarm(3, stations=True)
+    swarm.record_frames()
     put(swarm, 'r1', 'key')
     assert {frame.header.swarm for _, _, frame in swarm.frames} == {swarm_hash('zoo')}
     assert all('generation' not in swarm.world.disk(r).record_keys for r in swarm.robots)
 
 
 def test_recovery_compares_running_survivors_and_they_follow():
-    swarm = StationSwarm(5)
+    swarm = VirtualSwarm(5, stations=True)
+    swarm.record_frames()
     put(swarm, 'r1', 'first')
     swarm.run(1)
     crash(swarm, 'r1')
@@ -289,7 +293,7 @@ def test_recovery_compares_running_survivors_and_they_follow():
 
 
 def test_survivor_with_longer_log_is_fenced_and_keeps_its_log():
-    swarm = Swarm(5)
+    swarm = VirtualSwarm(5)
     put(swarm, 'r1', 'first')
     crash(swarm, 'r1')
     put(swarm, 'r2', 'second')
@@ -329,8 +333,10 @@ def test_joined_robot_is_promoted_manually_without_automatic_voters():
     for voters, learners in ((['r1'], []), (['r1'], ['r2', 'r3']), (swarm.robots, [])):
         swarm.run(3)
         key = swarm.change_members('r1', voters, learners)
-        until(swarm, lambda key=key: swarm.was_changed(key))
-        assert swarm.was_changed(key).status is Status.DECIDED, swarm.was_changed(key)
+        until(swarm, lambda key=key: swarm.response(key, VoterChangeResponse))
+        assert swarm.response(key, VoterChangeResponse).status is Status.DECIDED, swarm.response(
+            key, VoterChangeResponse
+        )
     until(swarm, lambda: all_vote(swarm))
     crash(swarm, 'r1')
     put(swarm, 'r2', 'key')
@@ -343,7 +349,7 @@ def test_later_recovery_fences_earlier_one():
     until(swarm, lambda: fenced(swarm, 'r1'))
     refused = swarm.change('r1', Put('late', b'x'))
     swarm.run(3)
-    assert swarm.changed(refused).status is not Status.DECIDED
+    assert swarm.response(refused, KeyValueResponse).status is not Status.DECIDED
     assert put(swarm, 'r2', 'late')
 
 
@@ -364,7 +370,7 @@ def test_fenced_robot_propagates_fence_and_recovers_only_by_force():
 
 
 def test_a_restored_swarm_and_the_old_one_ignore_each_other():
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     put(swarm, 'r1', 'old')
     crash(swarm, 'r3')
     swarm.world.replace_disk('r3')
@@ -381,14 +387,15 @@ def test_a_restored_swarm_and_the_old_one_ignore_each_other():
 @pytest.mark.parametrize('with_keys', [False, True])
 def test_a_station_reaches_recovered_and_fenced_robots(with_keys):
     keys = swarm_keys(names(3)) if with_keys else {}
-    swarm = recovered(StationSwarm, keys=keys)
+    swarm = recovered(keys=keys, stations=True)
+    stations = StationDriver(swarm)
     start(swarm, 'r2')
-    swarm.add_station(OPERATOR, keys.get(OPERATOR))
+    stations.add_station(OPERATOR, keys.get(OPERATOR))
     swarm.run(12)
     for robot in ('r1', 'r2'):
-        call = swarm.call(OPERATOR, robot, b'hello')
+        call = stations.call(OPERATOR, robot, b'hello')
         swarm.run(1)
-        assert swarm.items(call) == [b'hello']
+        assert stations.items(call) == [b'hello']
     assert fenced(swarm, 'r2') and codes(swarm, 'r1') == []
 
 
@@ -405,7 +412,8 @@ def announce(swarm, sender, signer, to='r1', nonce_offset=0):
 def test_signed_swarm_accepts_only_fresh_signed_recovery_announcements():
     keys = swarm_keys(names(3))
     signers = {name: Signer(each.signing_key) for name, each in keys.items()}
-    swarm = StationSwarm(3, keys=keys)
+    swarm = VirtualSwarm(3, keys=keys, stations=True)
+    swarm.record_frames()
     put(swarm, 'r1', 'key')
     assert not announce(swarm, 'r2', None)
     assert not announce(swarm, 'r2', signers[OPERATOR])
@@ -416,7 +424,8 @@ def test_signed_swarm_accepts_only_fresh_signed_recovery_announcements():
 
 def test_one_faulty_robot_cannot_fence_swarm_at_agreed_level():
     keys = swarm_keys(names(4), dealt_for='zoo')
-    swarm = StationSwarm(4, keys=keys, **BYZANTINE)
+    swarm = VirtualSwarm(4, keys=keys, **BYZANTINE, stations=True)
+    swarm.record_frames()
     put(swarm, 'r1', 'key')
     assert not announce(swarm, 'r2', Signer(keys['r2'].signing_key))
     assert codes(swarm, 'r1') == ['recovery-unconfirmed']
@@ -433,5 +442,5 @@ def test_agreed_level_resumes_once_enough_robots_have_joined(new_disks):
         start(swarm, robot)
     swarm.run(5)
     key = swarm.propose('r1', 'north', 'goal', timeout=10)
-    until(swarm, lambda: swarm.proposed(key))
-    assert swarm.proposed(key).status is Status.DECIDED
+    until(swarm, lambda: swarm.decision_for(key))
+    assert swarm.decision_for(key).status is Status.DECIDED

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import ClassVar
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.manifest import Manifest, MessageKind
@@ -27,21 +27,25 @@ from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.core.transport.frame import Frame, FrameCounters
 from swarm_consensus.core.transport.guard import FrameVerdict, Guard
 from swarm_consensus.core.transport.hashes import swarm_hash
-from swarm_consensus.features.keyvalue.messages import KeyValueRequest
+from swarm_consensus.features.keyvalue.messages import (
+    KeyValueRequest,
+    KeyValueResponse,
+    RangeResponse,
+)
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.keyvalue.runtime import FORMAT_PROPOSAL
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.observer import Observer
 
 
-def formats(swarm: Swarm) -> set[int]:
+def formats(swarm: VirtualSwarm) -> set[int]:
     """Return the active formats that the robots report."""
     return {swarm.status(robot).status.format for robot in swarm.robots}
 
 
 def test_swarm_negotiates_newest_common_format() -> None:
     """The format is negotiated despite 30 % loss, and its key is hidden from users."""
-    swarm = Swarm(3, faults=Faults(loss=0.3))
+    swarm = VirtualSwarm(3, faults=Faults(loss=0.3))
     swarm.elect()
     watch = swarm.watch('r1')
     swarm.run(12.0)
@@ -51,7 +55,10 @@ def test_swarm_negotiates_newest_common_format() -> None:
     swarm.run(2.0)
     everything, own = swarm.range('r2'), swarm.range('r2', 'swarm_consensus/')
     swarm.run(2.0)
-    answer, asked_for = swarm.ranged(everything), swarm.ranged(own)
+    answer, asked_for = (
+        swarm.response(everything, RangeResponse),
+        swarm.response(own, RangeResponse),
+    )
     assert answer is not None and asked_for is not None
     assert [item.key for item in answer.items] == ['swarm', 'tail']
     assert asked_for.items[0].key == FORMAT_KEY
@@ -60,7 +67,7 @@ def test_swarm_negotiates_newest_common_format() -> None:
 
 def test_format_max_on_one_member_blocks_format_upgrade() -> None:
     """The swarm keeps the old format until the last robot restarts without `format_max`."""
-    swarm = Swarm(3, own={'r3': {'format_max': 1}})
+    swarm = VirtualSwarm(3, own={'r3': {'format_max': 1}})
     swarm.elect()
     swarm.run(10.0)
     assert formats(swarm) == {1}
@@ -74,7 +81,7 @@ def test_format_max_on_one_member_blocks_format_upgrade() -> None:
 
 def test_absent_member_blocks_format_upgrade() -> None:
     """An absent member blocks the upgrade, because it may return with any release."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.world.crash('r3')
     swarm.elect()
     swarm.run(10.0)
@@ -82,7 +89,7 @@ def test_absent_member_blocks_format_upgrade() -> None:
 
 
 def test_downgraded_robot_is_reported_as_lagging() -> None:
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     swarm.run(5.0)
     swarm.reconfigure('r3', format_max=1)
@@ -95,7 +102,7 @@ def test_downgraded_robot_is_reported_as_lagging() -> None:
 
 def test_robot_stops_before_applying_unknown_format() -> None:
     """An outdated robot stops with its log intact, so that a newer release can resume."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     leader = swarm.elect()
     swarm.run(5.0)
     newer = str(NEWEST_FORMAT + 1).encode()
@@ -104,15 +111,15 @@ def test_robot_stops_before_applying_unknown_format() -> None:
     swarm.run(2.0)
     [told] = swarm.outputs(leader, Outdated)
     assert f'uses format {newer.decode()}' in told.reason
-    assert swarm.changed(late) is None
+    assert swarm.response(late, KeyValueResponse) is None
 
 
 def test_writes_to_reserved_keys_are_refused() -> None:
-    swarm = Swarm(1)
+    swarm = VirtualSwarm(1)
     swarm.elect()
     asked = swarm.change('r1', Put(FORMAT_KEY, b'99'))
     swarm.run(0.5)
-    answer = swarm.changed(asked)
+    answer = swarm.response(asked, KeyValueResponse)
     assert answer is not None and answer.status is Status.REFUSED
     assert "begin with 'swarm_consensus/'" in answer.reason
 
@@ -124,7 +131,7 @@ def test_first_release_drops_frames_of_new_formats_unread() -> None:
         def sent(self, now_ns: int, robot: str, frames: Sequence[Frame]) -> None:
             self.frames.extend(frames)
 
-    swarm = Swarm(3, observer=Radio())
+    swarm = VirtualSwarm(3, observer=Radio())
     swarm.elect()
     swarm.run(3.0)
     expand = Expander(60_000).expand

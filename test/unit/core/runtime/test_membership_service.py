@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 import pytest
-from swarm_testing.virtual_swarm import LABELS, Swarm, policy
+from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.decisions.types import Gossip, Level, Status
 from swarm_consensus.core.membership.messages import MemberChanged
@@ -23,6 +23,7 @@ from swarm_consensus.core.runtime.membership_service import swim_config
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Notice, StatusReport
+from swarm_consensus.core.subjects.messages import DecisionReadResponse
 from swarm_consensus.core.transport.frame import Frame
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.observer import Observer
@@ -30,20 +31,20 @@ from swarm_consensus.simulation.observer import Observer
 GUEST = 'scout'
 
 
-def told(swarm: Swarm, robot: str, news: News) -> list[str]:
+def told(swarm: VirtualSwarm, robot: str, news: News) -> list[str]:
     return [each.robot for each in swarm.outputs(robot, MemberChanged) if each.news is news]
 
 
-def states(swarm: Swarm, robot: str) -> dict[str, MemberState | None]:
+def states(swarm: VirtualSwarm, robot: str) -> dict[str, MemberState | None]:
     return {peer.robot: peer.state for peer in swarm.status(robot).status.peers}
 
 
-def open_swarm(**changes: object) -> Swarm:
+def open_swarm(**changes: object) -> VirtualSwarm:
     policies = [policy(3, name='weather', level=Level.FUSED, quorum=1), policy(3)]
-    return Swarm(3, policies=policies, open_membership=True, **changes)
+    return VirtualSwarm(3, policies=policies, open_membership=True, **changes)
 
 
-def join(swarm: Swarm, **changes: object) -> None:
+def join(swarm: VirtualSwarm, **changes: object) -> None:
     config = RuntimeConfig(
         swarm='zoo',
         robot=GUEST,
@@ -56,7 +57,7 @@ def join(swarm: Swarm, **changes: object) -> None:
 
 
 def test_crashed_robot_is_suspected_then_declared_dead() -> None:
-    swarm = Swarm(5)
+    swarm = VirtualSwarm(5)
     swarm.elect()
     swarm.run(2.0)
     assert all(swarm.status(r).status.alive == swarm.robots for r in swarm.robots)
@@ -74,7 +75,7 @@ def test_crashed_robot_is_suspected_then_declared_dead() -> None:
 
 
 def test_leaving_robot_is_marked_left_and_never_dead() -> None:
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     swarm.run(1.0)
     swarm.world.leave('r3')
@@ -102,7 +103,7 @@ class SwarmObserver(Observer):
 def test_an_idle_swarm_sends_no_probes() -> None:
     """No probes are needed while all robots receive the presence messages."""
     ears = SwarmObserver()
-    swarm = Swarm(5, observer=ears)
+    swarm = VirtualSwarm(5, observer=ears)
     swarm.elect()
     swarm.run(5.0)
     ears.kinds.clear()
@@ -115,7 +116,7 @@ def test_an_idle_swarm_sends_no_probes() -> None:
 
 
 def test_isolated_robot_detects_isolation_without_declaring_peers_dead() -> None:
-    swarm = Swarm(5)
+    swarm = VirtualSwarm(5)
     swarm.elect()
     swarm.run(2.0)
     swarm.world.network.split([['r1'], ['r2', 'r3', 'r4', 'r5']])
@@ -132,7 +133,7 @@ def test_isolated_robot_detects_isolation_without_declaring_peers_dead() -> None
 
 
 def test_indirectly_reachable_robot_stays_alive() -> None:
-    swarm = Swarm(4)
+    swarm = VirtualSwarm(4)
     swarm.elect()
     swarm.run(2.0)
     swarm.world.network.cut_one_way('r4', 'r1')
@@ -144,14 +145,14 @@ def test_indirectly_reachable_robot_stays_alive() -> None:
 
 @pytest.mark.parametrize('loss', [0.1, 0.3])
 def test_lossy_radio_marks_no_robot_dead(loss: float) -> None:
-    swarm = Swarm(5, faults=Faults(loss=loss))
+    swarm = VirtualSwarm(5, faults=Faults(loss=loss))
     swarm.elect()
     swarm.run(60.0)
     assert not any(told(swarm, r, News.DIED) for r in swarm.robots)
 
 
 def test_stalled_robot_suspects_no_peer_after_resuming() -> None:
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     swarm.run(2.0)
     swarm.world.stall('r1')
@@ -201,7 +202,11 @@ def test_guest_refuses_committed_and_agreed_requests() -> None:
     waiting = swarm.decide(GUEST, 'animal/2')
     reading = swarm.read(GUEST, 'animal/1')
     swarm.run(0.1)
-    for answer in (swarm.proposed(key), swarm.decided(waiting), swarm.was_read(reading)):
+    for answer in (
+        swarm.decision_for(key),
+        swarm.decision_for(waiting),
+        swarm.response(reading, DecisionReadResponse),
+    ):
         assert answer is not None and answer.status is Status.REFUSED
         assert 'is a guest' in answer.reason
     # The guest receives no log entries.
@@ -228,7 +233,7 @@ def test_departed_guest_is_forgotten_and_frees_its_slot() -> None:
 
 
 def test_closed_swarm_ignores_guests_and_claims_about_them() -> None:
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     join(swarm)
     swarm.run(3.0)
@@ -238,7 +243,7 @@ def test_closed_swarm_ignores_guests_and_claims_about_them() -> None:
 
 
 def test_member_change_triggers_status_report() -> None:
-    swarm = Swarm(3, status_period_ns=60 * SECOND)
+    swarm = VirtualSwarm(3, status_period_ns=60 * SECOND)
     swarm.elect()
     swarm.run(2.0)
     before = len(swarm.outputs('r1', StatusReport))
@@ -288,7 +293,7 @@ def test_guest_evidence_is_relayed_to_distant_robots() -> None:
 @pytest.mark.parametrize('gossip', [Gossip.AVERAGING, Gossip.ROBUST])
 def test_guest_is_excluded_from_averaged_and_robust_subjects(gossip: Gossip) -> None:
     subject = policy(5, name='weather', level=Level.FUSED, quorum=1, gossip=gossip, liars=1)
-    swarm = Swarm(5, policies=[subject], open_membership=True)
+    swarm = VirtualSwarm(5, policies=[subject], open_membership=True)
     swarm.elect()
     join(swarm, robots=swarm.robots, policies=(subject,))
     swarm.run(2.0)

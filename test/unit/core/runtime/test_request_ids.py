@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from random import Random
 
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.core.runtime_types.request_ids import RequestIds
 from swarm_consensus.core.state.sessions import parse_request_id
+from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.simulation.network import Faults
 
@@ -57,7 +58,7 @@ def test_proposals_committed_out_of_order_are_each_applied_once() -> None:
     reordered = 0
     for seed in range(6):
         faults = Faults(loss=0.3, duplication=0.3, delay_max_ns=80 * MILLISECOND)
-        swarm = Swarm(3, seed=seed, faults=faults)
+        swarm = VirtualSwarm(3, seed=seed, faults=faults)
         leader = swarm.elect()
         other = next(robot for robot in swarm.robots if robot != leader)
         keys = []
@@ -65,14 +66,14 @@ def test_proposals_committed_out_of_order_are_each_applied_once() -> None:
             keys.append(swarm.change(other, Put(f'{n % 7}', b''), timeout=20.0))
             swarm.run(0.01)
         swarm.run(20.0)
-        answers = [swarm.changed(key) for key in keys]
+        answers = [swarm.response(key, KeyValueResponse) for key in keys]
         assert {a.status for a in answers if a is not None} == {Status.DECIDED}, f'seed {seed}'
         indexes = [a.result.index for a in answers if a is not None and a.result is not None]
         assert len(set(indexes)) == 60
         reordered += indexes != sorted(indexes)
         read = swarm.range(leader)
         swarm.run(2.0)
-        answer = swarm.ranged(read)
+        answer = swarm.response(read, RangeResponse)
         assert answer is not None and sum(item.version for item in answer.items) == 60
     # Whether one seed reorders any depends on all other traffic of the swarm.
     assert reordered >= 4, 'too few runs have a proposal that was overtaken'

@@ -7,9 +7,9 @@ from pathlib import Path
 import re
 
 import pytest
-from swarm_testing.agreed_swarm import policies
+from swarm_testing.agreed_subjects import policies
 from swarm_testing.keyed_swarm import holder, stranger_keys, swarm_keys
-from swarm_testing.virtual_swarm import Swarm, names
+from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.runtime_types.config import MILLISECOND
@@ -195,7 +195,7 @@ def test_robots_with_their_own_keys_agree(dealt, monkeypatch):
         ThresholdCoin, 'value', lambda coin, *given: tossed.add(coin._robot) or value(coin, *given)
     )
     faults = Faults(delay_max_ns=5 * MILLISECOND)
-    swarm = Swarm(4, 1, faults, policies(4), keys=keys, agreed_lies=True, agreed_faults=1)
+    swarm = VirtualSwarm(4, 1, faults, policies(4), keys=keys, agreed_lies=True, agreed_faults=1)
     swarm.run(0.5)
     swarm.world.crash('r4')
     swarm.propose('r1', 'north', 'goal', timeout=5.0)

@@ -7,7 +7,16 @@ from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
-from swarm_testing.access_swarm import SWARM, AccessSwarm, key_change
+from swarm_testing.key_changes import (
+    SWARM,
+    admit,
+    await_change,
+    key_change,
+    key_report,
+    keyring_of,
+    start_with_keys,
+    submit_change,
+)
 from swarm_testing.keyed_swarm import (
     OBSERVER,
     OPERATOR,
@@ -31,34 +40,37 @@ REPLACE_OLGA = KeyOrder(OPERATOR, NEW_OLGA.key, revokes=True)
 REVOKE_OTTO = KeyOrder(OBSERVER, revokes=True)
 
 
-class Fleet(AccessSwarm):
+class KeysCommand:
     """Three simulated robots, which the command reaches through a stand-in for the client."""
 
     def __init__(self, directory):
-        super().__init__()
+        self.swarm = start_with_keys()
         text = f'swarm: {SWARM}\nrobots: [r1, r2, r3]\n'
-        text += write_keys_section(directory, SWARM, self.robots)
+        text += write_keys_section(directory, SWARM, self.swarm.robots)
         self.file = parse_swarm(text, directory / 'swarm.yaml')
         self.off = set()
 
     def listing(self, name, *stations, number=0):
         """Return the keys of a member whose swarm.yaml lists the robots and `stations`."""
-        keys = stranger_keys(name, self.keys['r1'], number)
-        return replace(keys, members=(*map(holder, self.robots), *stations))
+        keys = stranger_keys(name, self.swarm.keys['r1'], number)
+        return replace(keys, members=(*map(holder, self.swarm.robots), *stations))
 
     def restart(self, robot, *stations, new_disk=False):
-        self.world.crash(robot)
+        self.swarm.world.crash(robot)
         if new_disk:
-            self.world.replace_disk(robot)
-        self.world._hosts[robot].keys = self.listing(robot, *stations)
-        self.world.start(robot)
-        self.run(3.0)
+            self.swarm.world.replace_disk(robot)
+        self.swarm.world._hosts[robot].keys = self.listing(robot, *stations)
+        self.swarm.world.start(robot)
+        self.swarm.run(3.0)
+
+    def report(self, robot):
+        return key_report(self.swarm, robot)
 
     def attest(self, robot, number):
         if robot in self.off:
             return b''
-        self.world.put(robot, KeyAttestationRequest(0, number))
-        return self.outputs(robot, KeyAttestationResponse)[-1].signature
+        key = self.swarm.request(robot, KeyAttestationRequest, number)
+        return self.swarm.wait_for(key, KeyAttestationResponse, 0).signature
 
     def command(self, keys, order, robot='r1'):
         fleet = self
@@ -66,7 +78,7 @@ class Fleet(AccessSwarm):
         class Client:
             def __init__(self, namespace, **_):
                 self.robot = namespace.strip('/')
-                self.keys = self._bridge = self
+                self.swarm.keys = self._bridge = self
 
             async def __aenter__(self):
                 return self
@@ -75,12 +87,12 @@ class Fleet(AccessSwarm):
                 pass
 
             async def read(self, after, timeout):
-                fleet.run(0.3)
+                fleet.swarm.run(0.3)
                 report = fleet.report(self.robot)
                 return SimpleNamespace(report=with_fields(report, changes=report.changes[after:]))
 
             async def commit(self, change, timeout):
-                return fleet.answer(self.robot, fleet.submit(self.robot, change))
+                return await_change(fleet.swarm, submit_change(fleet.swarm, self.robot, change))
 
             async def ask(self, start):
                 namespace, number, _ = start.args
@@ -89,16 +101,16 @@ class Fleet(AccessSwarm):
         return asyncio.run(change_keys(Client(robot), self.file, keys, order, 5.0))
 
     def counts(self):
-        return [self.report(robot).count for robot in self.robots]
+        return [self.report(robot).count for robot in self.swarm.robots]
 
 
 @pytest.fixture
 def fleet(tmp_path):
-    return Fleet(tmp_path)
+    return KeysCommand(tmp_path)
 
 
 def test_an_operator_replaces_her_key_twice_and_then_revokes_it(fleet):
-    assert fleet.command(fleet.keys[OPERATOR], REVOKE_OTTO) == 0
+    assert fleet.command(fleet.swarm.keys[OPERATOR], REVOKE_OTTO) == 0
     for number in (0, 1):
         old, new = (holder(OPERATOR, 'operator', each) for each in (number, number + 1))
         order = KeyOrder(OPERATOR, new.key, revokes=True)
@@ -108,37 +120,40 @@ def test_an_operator_replaces_her_key_twice_and_then_revokes_it(fleet):
     assert fleet.command(olga, ADMIT_BOB) == 0
     assert fleet.command(olga, KeyOrder(OPERATOR, revokes=True)) == 0
     assert fleet.counts() == [5, 5, 5]
-    for former in (fleet.keys[OPERATOR], olga):
+    for former in (fleet.swarm.keys[OPERATOR], olga):
         with pytest.raises(ValueError, match='REFUSED: the key of "olga" was revoked'):
             fleet.command(former, KeyOrder('x', holder('x').key, 'operator'))
 
 
 @pytest.mark.parametrize('listed', [(), (holder(OPERATOR, 'observer'),), (NEW_OLGA,)])
 def test_operator_extends_key_history_signed_by_an_unlisted_operator(fleet, listed):
-    fleet.admit('r1', 'bob', 'operator')
-    fleet.admit('r1', 'scout')
+    admit(fleet.swarm, 'r1', 'bob', 'operator')
+    admit(fleet.swarm, 'r1', 'scout')
     assert fleet.command(fleet.listing('bob', BOB, *listed), REVOKE_OTTO) == 0
     assert fleet.counts() == [3, 3, 3]
 
 
 def test_new_robot_catches_up_when_key_command_is_repeated_with_new_key(fleet):
-    fleet.command(fleet.keys[OPERATOR], REVOKE_OTTO)
-    fleet.command(fleet.keys[OPERATOR], REPLACE_OLGA)
+    fleet.command(fleet.swarm.keys[OPERATOR], REVOKE_OTTO)
+    fleet.command(fleet.swarm.keys[OPERATOR], REPLACE_OLGA)
     fleet.restart('r1', NEW_OLGA, holder(OBSERVER, 'observer'), new_disk=True)
     assert fleet.counts() == [0, 2, 2] and fleet.report('r1').problems
     assert fleet.command(fleet.listing(OPERATOR, NEW_OLGA, number=1), REPLACE_OLGA) == 0
     assert fleet.counts() == [3, 3, 3] and not fleet.report('r1').problems
-    assert fleet.keyring('r1').is_revoked(OBSERVER)
+    assert keyring_of(fleet.swarm, 'r1').is_revoked(OBSERVER)
 
 
 def test_robot_with_unverified_key_changes_refuses_conflicting_change(fleet):
-    fleet.command(fleet.keys[OPERATOR], REPLACE_OLGA)
+    fleet.command(fleet.swarm.keys[OPERATOR], REPLACE_OLGA)
     fleet.restart('r1', NEW_OLGA, new_disk=True)
     rival = signed(SWARM, key_change(None, 'scout', role='robot'), secret_of(OPERATOR, 1))
-    answer = fleet.answer('r1', fleet.submit('r1', rival))
+    answer = await_change(fleet.swarm, submit_change(fleet.swarm, 'r1', rival))
     assert answer.status is Status.REFUSED and 'lacks changes of keys' in answer.reason
     committed = fleet.report('r2').changes[0]
-    assert fleet.answer('r1', fleet.submit('r1', committed)).status is Status.UNKNOWN
+    assert (
+        await_change(fleet.swarm, submit_change(fleet.swarm, 'r1', committed)).status
+        is Status.UNKNOWN
+    )
     assert fleet.counts() == [0, 1, 1]
 
 
@@ -151,11 +166,11 @@ def test_keys_command_refuses_history_confirmed_by_only_one_robot(fleet, monkeyp
     monkeypatch.setattr(fleet, 'report', lambda _: report)
     monkeypatch.setattr(fleet, 'attest', lambda *_: signature)
     with pytest.raises(ValueError, match='1 of its robots confirm them, and it takes 2'):
-        fleet.command(fleet.keys[OPERATOR], with_fields(REVOKE_OTTO, force=True))
+        fleet.command(fleet.swarm.keys[OPERATOR], with_fields(REVOKE_OTTO, force=True))
 
 
 def test_without_a_majority_of_witnesses_the_operator_can_trust_a_digest(fleet):
-    fleet.command(fleet.keys[OPERATOR], REPLACE_OLGA)
+    fleet.command(fleet.swarm.keys[OPERATOR], REPLACE_OLGA)
     fleet.off = {'r2', 'r3'}
     olga = fleet.listing(OPERATOR, NEW_OLGA, number=1)
     with pytest.raises(ValueError, match=NEW_OLGA.key.hex()) as error:
@@ -165,12 +180,12 @@ def test_without_a_majority_of_witnesses_the_operator_can_trust_a_digest(fleet):
 
 @pytest.mark.parametrize('order', [ADMIT_BOB, REPLACE_OLGA, REVOKE_OTTO])
 def test_repeated_key_command_is_idempotent(fleet, order, capsys):
-    assert [fleet.command(fleet.keys[OPERATOR], order) for _ in range(2)] == [0, 0]
+    assert [fleet.command(fleet.swarm.keys[OPERATOR], order) for _ in range(2)] == [0, 0]
     assert 'change 1 is committed already' in capsys.readouterr().out
     assert fleet.counts() == [1, 1, 1]
 
 
 def test_role_change_is_not_treated_as_a_duplicate_command(fleet):
     for role in ('operator', 'observer', 'operator'):
-        assert fleet.command(fleet.keys[OPERATOR], with_fields(ADMIT_BOB, role=role)) == 0
-        assert fleet.keyring('r2').role('bob') == role
+        assert fleet.command(fleet.swarm.keys[OPERATOR], with_fields(ADMIT_BOB, role=role)) == 0
+        assert keyring_of(fleet.swarm, 'r2').role('bob') == role

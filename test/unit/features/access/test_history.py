@@ -6,7 +6,7 @@ from dataclasses import fields
 from random import Random
 
 import pytest
-from swarm_testing.access_swarm import SWARM, key_change
+from swarm_testing.key_changes import SWARM, key_change
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, secret_of, swarm_keys
 
 from swarm_consensus.core.base.values import replace

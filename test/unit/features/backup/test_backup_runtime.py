@@ -1,22 +1,23 @@
 """The replicated state of a backup follows a linearizable read."""
 
 from swarm_testing.archives import backup_response
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import restore_state
+from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 
 
 def test_lagging_robot_catches_up_before_backup():
-    swarm = Swarm()
+    swarm = VirtualSwarm()
     leader = swarm.elect()
     behind = min(set(swarm.robots) - {leader})
     swarm.world.crash(behind)
     key = swarm.change(leader, Put('goal', b'dock'))
     swarm.run(0.5)
-    assert swarm.changed(key).status is Status.DECIDED
+    assert swarm.response(key, KeyValueResponse).status is Status.DECIDED
     swarm.world.start(behind)
     response, state = backup_response(swarm, behind, with_state=True), ReplicatedState()
     restore_state(state, response.state)
@@ -26,7 +27,7 @@ def test_lagging_robot_catches_up_before_backup():
 
 
 def test_backup_without_quorum_omits_replicated_state():
-    swarm = Swarm()
+    swarm = VirtualSwarm()
     leader = swarm.elect()
     for robot in set(swarm.robots) - {leader}:
         swarm.world.crash(robot)

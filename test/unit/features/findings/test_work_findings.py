@@ -1,7 +1,8 @@
 """Each finding about work is read alone from a swarm on virtual time; healthy work gives none."""
 
 import pytest
-from swarm_testing.mission_swarm import MissionSwarm
+from swarm_testing.mission_driver import MissionDriver
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.health.finding import Finding, findings_from_text, findings_to_text
@@ -37,50 +38,52 @@ def code(_robot):
     return Registry({x.__name__: x for x in (fail, step, patient)}, {'jam': lambda *_: None})
 
 
-class Fleet(MissionSwarm):
+class Fleet:
     """Workers that finish a task in 2 s; `states` holds 'broken', 'silent' or a pause's code."""
 
     def __init__(self, robots=2):
-        super().__init__(code, robots, act=jam)
-        self.states, self.seen, self._read = {}, set(), 0
-        self.run(7)
+        self.swarm = VirtualSwarm(robots, missions=code)
+        self.missions = MissionDriver(self.swarm, act=jam)
+        self.states = {}
+        self.seen = set()
+        self._orders = self.swarm.inbox(tasks.TaskGo)
+        self.swarm.run(7)
         self.work(2)
 
     def add(self, name, attempts_max=3, **fields):
         operation = AddTask(Task(name, 1.0, 0.0, **fields), attempts_max)
-        self.world.put('r1', tasks.TaskRequest(0, operation, '', 2 * SECOND))
+        self.swarm.world.put('r1', tasks.TaskRequest(0, operation, '', 2 * SECOND))
 
     def work(self, seconds):
-        for _ in range(seconds // 2):
-            told, self._read = self.told[self._read :], len(self.told)
-            for _, robot, output in told:
-                if type(output) in (tasks.TaskGo, tasks.TaskStop):
-                    self._report(robot, output)
-            for place, robot in enumerate(self.robots):
-                state = self.states.get(robot, '')
-                if state in ('', 'broken'):
-                    self.world.put(robot, tasks.WorkerConditionUpdate(1.0, '', ''))
-                    self.world.put(robot, tasks.WorkerUpdate(Worker(robot, 5.0 * place, 0.0)))
-                elif state != 'silent':
-                    self.world.put(robot, tasks.WorkerConditionUpdate(1.0, state, f'<{state}>'))
-                    self.world.put(robot, tasks.WorkerPause())
-            self.run(2)
-            self.seen |= {each.code for each in self.findings()}
+        self.swarm.run_in_steps(seconds - seconds % 2, 2, self._report, self._note_findings)
 
-    def _report(self, robot, order):
-        if isinstance(order, tasks.TaskGo):
-            kind = ReportKind.FAILED if self.states.get(robot) == 'broken' else ReportKind.DONE
-            self.world.put(robot, tasks.TaskEnded(order.record.name, order.record.award, kind, ''))
+    def _report(self):
+        put = self.swarm.world.put
+        for _, robot, order in self._orders.take():
+            if type(order) is tasks.TaskGo:
+                kind = ReportKind.FAILED if self.states.get(robot) == 'broken' else ReportKind.DONE
+                put(robot, tasks.TaskEnded(order.record.name, order.record.award, kind, ''))
+        for place, robot in enumerate(self.swarm.robots):
+            state = self.states.get(robot, '')
+            if state in ('', 'broken'):
+                put(robot, tasks.WorkerConditionUpdate(1.0, '', ''))
+                put(robot, tasks.WorkerUpdate(Worker(robot, 5.0 * place, 0.0)))
+            elif state != 'silent':
+                put(robot, tasks.WorkerConditionUpdate(1.0, state, f'<{state}>'))
+                put(robot, tasks.WorkerPause())
+
+    def _note_findings(self):
+        self.seen |= {each.code for each in self.findings()}
 
     def findings(self):
-        statuses = {robot: self.status(robot).status for robot in self.robots}
+        statuses = {robot: self.swarm.status(robot).status for robot in self.swarm.robots}
         sent = {x: findings_from_text(findings_to_text(y.findings)) for x, y in statuses.items()}
         return swarm_findings(statuses, sent, {}, ())
 
     def acknowledge(self, finding, event=0, request_id=''):
-        self.world.put('r2', AcknowledgeRequest(7, finding, event, request_id, 2 * SECOND))
+        key = self.swarm.request('r2', AcknowledgeRequest, finding, event, request_id, 2 * SECOND)
         self.work(4)
-        return self.outputs('r2', KeyValueResponse)[-1]
+        return self.swarm.response(key, KeyValueResponse)
 
 
 def only(fleet, finding, text, robots=()):
@@ -95,10 +98,20 @@ def only(fleet, finding, text, robots=()):
     [
         ('task-impossible', 'termal', 14, lambda x: x.add('t', capabilities=('termal',))),
         ('tasks-failed', "'t' expired", 6, lambda x: x.add('t', closes_ms=500, payload_kg=9.0)),
-        ('mission-failed', 'no shelf', 4, lambda x: x.begin('r1', 'm', 'fail')),
-        ('mission-stalled', "its code 'typo'", 36, lambda x: x.begin('r1', 'm', 'typo')),
-        ('mission-stalled', 'r9 does not start', 36, lambda x: x.begin('r1', 'm', 'step', 'r9')),
-        ('mission-stalled', 'keeps failing', 56, lambda x: x.begin('r1', 'm', 'step', 'r1')),
+        ('mission-failed', 'no shelf', 4, lambda x: x.missions.begin('r1', 'm', 'fail')),
+        ('mission-stalled', "its code 'typo'", 36, lambda x: x.missions.begin('r1', 'm', 'typo')),
+        (
+            'mission-stalled',
+            'r9 does not start',
+            36,
+            lambda x: x.missions.begin('r1', 'm', 'step', 'r9'),
+        ),
+        (
+            'mission-stalled',
+            'keeps failing',
+            56,
+            lambda x: x.missions.begin('r1', 'm', 'step', 'r1'),
+        ),
     ],
 )
 def test_all_robots_report_one_finding(finding, text, seconds, cause):
@@ -106,12 +119,12 @@ def test_all_robots_report_one_finding(finding, text, seconds, cause):
     cause(fleet)
     fleet.work(seconds)
     only(fleet, finding, text)
-    assert all(fleet.status(robot).status.findings for robot in fleet.robots)
+    assert all(fleet.swarm.status(robot).status.findings for robot in fleet.swarm.robots)
 
 
 def test_tasks_stall_while_all_robots_charge():
     fleet = Fleet()
-    fleet.states = dict.fromkeys(fleet.robots, 'charging')
+    fleet.states = dict.fromkeys(fleet.swarm.robots, 'charging')
     fleet.work(2)
     fleet.add('t')
     fleet.work(66)
@@ -168,12 +181,12 @@ def test_a_worker_with_one_problem_has_one_finding(cause, symptom, reason):
 
 def test_a_robot_without_a_quorum_does_not_report_its_stale_state():
     fleet = Fleet()
-    fleet.begin('r1', 'm', 'fail')
-    fleet.run(4)
-    assert any(each.shared for each in fleet.status('r1').status.findings)
-    fleet.world.crash('r2')
-    fleet.run(10)
-    assert not any(each.shared for each in fleet.status('r1').status.findings)
+    fleet.missions.begin('r1', 'm', 'fail')
+    fleet.swarm.run(4)
+    assert any(each.shared for each in fleet.swarm.status('r1').status.findings)
+    fleet.swarm.world.crash('r2')
+    fleet.swarm.run(10)
+    assert not any(each.shared for each in fleet.swarm.status('r1').status.findings)
 
 
 def test_a_long_queue_a_late_task_a_patient_mission_and_a_stop_give_no_finding():
@@ -181,13 +194,13 @@ def test_a_long_queue_a_late_task_a_patient_mission_and_a_stop_give_no_finding()
     for number in range(100):
         fleet.add(f't{number}')
     fleet.add('later', opens_ms=3_600_000, capabilities=('night_shift',))
-    fleet.begin('r1', 'm', 'patient')
+    fleet.missions.begin('r1', 'm', 'patient')
     fleet.work(70)
-    fleet.world.put('r1', StopRequest(1, True, 0))
-    fleet.states = dict.fromkeys(fleet.robots, 'stop')
-    fleet.begin('r1', 'held', 'step', 'r1')
+    fleet.swarm.world.put('r1', StopRequest(1, True, 0))
+    fleet.states = dict.fromkeys(fleet.swarm.robots, 'stop')
+    fleet.missions.begin('r1', 'held', 'step', 'r1')
     fleet.work(70)
-    assert 20 < len(fleet.world.runtime('r1')._state.tasks.live) < 80
+    assert 20 < len(fleet.swarm.world.runtime('r1')._state.tasks.live) < 80
     assert not fleet.seen
 
 
@@ -197,7 +210,7 @@ def test_acknowledgement_holds_over_restarts_until_the_next_failure(finding):
 
     def failure(name):
         if finding == 'mission-failed':
-            fleet.begin('r1', name, 'fail')
+            fleet.missions.begin('r1', name, 'fail')
         else:
             fleet.add(name, closes_ms=500, payload_kg=9.0)
         fleet.work(6)
@@ -210,9 +223,9 @@ def test_acknowledgement_holds_over_restarts_until_the_next_failure(finding):
     assert 'more' not in only(fleet, finding, "'b'").text
     for _ in range(2):
         assert fleet.acknowledge(finding, request_id='once#1').status is Status.DECIDED
-    for robot in fleet.robots:
-        fleet.world.crash(robot)
-        fleet.world.start(robot)
+    for robot in fleet.swarm.robots:
+        fleet.swarm.world.crash(robot)
+        fleet.swarm.world.start(robot)
     fleet.work(8)
     assert not fleet.findings()
     fleet.seen.clear()

@@ -7,7 +7,7 @@ import re
 
 import pytest
 from swarm_testing.monitoring import dashboard_queries, needs_prometheus, promtool, samples
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.health.finding import Finding
@@ -37,7 +37,7 @@ class Watched:
 @pytest.fixture(scope='module')
 def status() -> RobotStatus:
     """The status of a healthy leader."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     swarm.run(5.0)
     return swarm.status(swarm.leader).status
@@ -144,7 +144,7 @@ def test_waits_for_right_of_way_are_measured_and_end_with_the_node(robot):
 
 
 def test_quorum_loss_counter_counts_crash_but_not_leadership_transfer():
-    swarm, robot = Swarm(3), Watched()
+    swarm, robot = VirtualSwarm(3), Watched()
     first = swarm.elect()
     second, third = (each for each in swarm.robots if each != first)
     swarm.run(2.0)

@@ -5,7 +5,7 @@ import math
 import numpy as np
 from PIL import Image
 import pytest
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.decisions.types import Status
@@ -42,34 +42,39 @@ def settings(tmp_path, monkeypatch):
     return SiteSettings(map=path, robot_radius=0.25, locations=door, right_of_way=True).loaded()
 
 
-class Fleet(Swarm):
+class Fleet:
     """The robots in `poses` report them, and drive 0.1 m along their held path in each step."""
 
     def __init__(self, settings, poses, **changes):
-        super().__init__(3, site=settings, **changes)
-        self.site, self.poses, self.seen, self._read = settings.site, poses, set(), 0
+        self.swarm = VirtualSwarm(3, site=settings, **changes)
+        self.site = settings.site
+        self.poses = poses
+        self.seen = set()
+        self._inbox = self.swarm.inbox(messages.RouteSearch, messages.HeldPath)
         self._paths = {}
-        self.run(7)
+        self.swarm.run(7)
 
     def work(self, seconds):
-        for _ in range(seconds * 5):
-            told, self._read = self.told[self._read :], len(self.told)
-            for _, robot, output in told:
-                if isinstance(output, messages.RouteSearch):
-                    self.world.put(robot, search(self.site, output))
-                elif isinstance(output, messages.HeldPath):
-                    self._paths[robot] = list(output.points[1:])
-            for robot, at in self.poses.items():
-                if path := self._paths.get(robot):
-                    share = 0.1 / max(0.1, math.dist(at, path[0]))
-                    at = tuple(a + (b - a) * share for a, b in zip(at, path[0], strict=True))
-                    self.poses[robot] = path.pop(0) if share == 1 else at
-                self.world.put(robot, messages.RoutePose(self.poses[robot]))
-            self.run(0.2)
-            self.seen |= {each.code for each in self.findings()}
+        self.swarm.run_in_steps(seconds, 0.2, self._drive, self._note_findings)
+
+    def _drive(self):
+        for _, robot, output in self._inbox.take():
+            if isinstance(output, messages.RouteSearch):
+                self.swarm.world.put(robot, search(self.site, output))
+            else:
+                self._paths[robot] = list(output.points[1:])
+        for robot, at in self.poses.items():
+            if path := self._paths.get(robot):
+                share = 0.1 / max(0.1, math.dist(at, path[0]))
+                at = tuple(a + (b - a) * share for a, b in zip(at, path[0], strict=True))
+                self.poses[robot] = path.pop(0) if share == 1 else at
+            self.swarm.world.put(robot, messages.RoutePose(self.poses[robot]))
+
+    def _note_findings(self):
+        self.seen |= {each.code for each in self.findings()}
 
     def findings(self):
-        statuses = {robot: self.status(robot).status for robot in self.robots}
+        statuses = {robot: self.swarm.status(robot).status for robot in self.swarm.robots}
         return swarm_findings(statuses, {x: y.findings for x, y in statuses.items()}, {}, ())
 
     def only(self, code):
@@ -78,17 +83,17 @@ class Fleet(Swarm):
         return found
 
     def go(self, robot, point):
-        self.world.put(robot, messages.RouteGoal(1, point, 0.0, 0.5))
+        self.swarm.world.put(robot, messages.RouteGoal(1, point, 0.0, 0.5))
 
     def operate(self, operation, request_id=''):
-        self.world.put('r3', messages.RouteRequest(1, operation, request_id, 2 * SECOND))
+        key = self.swarm.request('r3', messages.RouteRequest, operation, request_id, 2 * SECOND)
         self.work(1)
-        return self.outputs('r3', messages.RouteResponse)[-1]
+        return self.swarm.response(key, messages.RouteResponse)
 
     def listing(self):
-        self.world.put('r3', RouteListRequest(1))
-        self.run(0.01)
-        return self.outputs('r3', RouteListResponse)[-1]
+        key = self.swarm.request('r3', RouteListRequest)
+        self.swarm.run(0.01)
+        return self.swarm.response(key, RouteListResponse)
 
 
 def test_lost_robot_names_its_passage_and_queue_until_it_is_cleared(settings):
@@ -154,9 +159,9 @@ def test_right_of_way_that_is_not_in_force_is_a_finding(settings):
 def test_listing_without_a_quorum_says_that_it_may_be_stale(settings):
     fleet = Fleet(settings, {'r1': (0.6, 0.6)})
     fleet.work(4)
-    fleet.world.crash('r1')
-    fleet.world.crash('r2')
-    fleet.run(10)
+    fleet.swarm.world.crash('r1')
+    fleet.swarm.world.crash('r2')
+    fleet.swarm.run(10)
     assert (fleet.listing().status, len(fleet.listing().routes)) == (Status.NO_QUORUM, 1)
 
 
@@ -208,7 +213,7 @@ def test_invalid_goal_is_refused(work, speed):
 
 def test_goal_with_very_long_work_is_reached(settings):
     fleet = Fleet(settings, {'r1': (3.0, 2.0)})
-    fleet.world.put('r1', messages.RouteGoal(1, (4.0, 2.0), 1e9, 0.5))
+    fleet.swarm.world.put('r1', messages.RouteGoal(1, (4.0, 2.0), 1e9, 0.5))
     fleet.work(8)
     assert fleet.listing().routes[0].state == 'at_goal'
 
@@ -226,7 +231,7 @@ def test_pose_that_does_not_fit_the_site_is_a_finding(settings, point, uncertain
 
     def report(pose, seconds):
         for _ in range(seconds):
-            fleet.world.put('r1', pose)
+            fleet.swarm.world.put('r1', pose)
             fleet.work(1)
 
     good = messages.RoutePose((2.0, 2.0), uncertainty=settings.margin / 4)

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, swarm_keys
 from swarm_testing.seeds import seeds
-from swarm_testing.virtual_stations import ECHO, STREAM, StationSwarm
-from swarm_testing.virtual_swarm import names
+from swarm_testing.virtual_stations import ECHO, STREAM, StationDriver
+from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.base.calls import ITEM_BYTES_MAX
 from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
@@ -36,15 +36,16 @@ KEYS = swarm_keys(names(3))
 OK, REFUSED, UNAVAILABLE, INTERRUPTED = CallStatus
 
 
-def started(robots: int = 1, **settings: Any) -> StationSwarm:
+def started(robots: int = 1, **settings: Any) -> StationDriver:
     """Return a swarm without keys that the station OPERATOR has heard."""
-    swarm = StationSwarm(robots, **settings)
-    swarm.add_station(OPERATOR)
+    swarm = VirtualSwarm(robots, stations=True, **settings)
+    stations = StationDriver(swarm)
+    stations.add_station(OPERATOR)
     swarm.run(1.0)
-    return swarm
+    return stations
 
 
-def time_of(swarm: StationSwarm, kind: type, **fields: object) -> int:
+def time_of(swarm: VirtualSwarm, kind: type, **fields: object) -> int:
     """Return when the first matching output appeared."""
     return next(
         at_ns
@@ -55,20 +56,24 @@ def time_of(swarm: StationSwarm, kind: type, **fields: object) -> int:
 
 @pytest.mark.parametrize('keyed', [False, True])
 def test_call_works_without_quorum_or_negotiated_format(keyed: bool) -> None:
-    swarm = StationSwarm(3, keys=KEYS if keyed else None)
+    swarm = VirtualSwarm(3, stations=True, keys=KEYS if keyed else None)
+    stations = StationDriver(swarm)
     swarm.world.crash('r2')
     swarm.world.crash('r3')
-    swarm.add_station(OPERATOR, KEYS[OPERATOR] if keyed else None)
+    stations.add_station(OPERATOR, KEYS[OPERATOR] if keyed else None)
     swarm.run(0.3)
-    calls = [swarm.call(OPERATOR, robot, b'hi') for robot in ('r1', 'r2', 'r9')]
+    calls = [stations.call(OPERATOR, robot, b'hi') for robot in ('r1', 'r2', 'r9')]
     swarm.run(5)
-    assert (swarm.items(calls[0]), swarm.ended(calls[0])) == ([b'hi'], CallEnded(calls[0], OK))
-    assert [swarm.ended(call) for call in calls[1:]] == [
+    assert (stations.items(calls[0]), stations.ended(calls[0])) == (
+        [b'hi'],
+        CallEnded(calls[0], OK),
+    )
+    assert [stations.ended(call) for call in calls[1:]] == [
         CallEnded(calls[1], UNAVAILABLE, 'r2 is unavailable: it does not answer'),
         CallEnded(calls[2], UNAVAILABLE, 'r9 is unavailable: it is not in the swarm'),
     ]
     assert [(o.station, o.endpoint) for o in swarm.outputs('r1', CallOpened)] == [(OPERATOR, ECHO)]
-    assert swarm.contacts(OPERATOR) == {
+    assert stations.contacts(OPERATOR) == {
         'r1': '',
         **dict.fromkeys(names(3)[1:], 'it does not answer'),
     }
@@ -80,10 +85,13 @@ def test_call_works_without_quorum_or_negotiated_format(keyed: bool) -> None:
 def test_under_faults_a_call_runs_at_most_once_and_streams_have_no_gap(seed: int) -> None:
     random = Random(seed)
     faults = Faults(random.choice((0.0, 0.1, 0.3)), 0.2, MILLISECOND, 40 * MILLISECOND)
-    swarm = StationSwarm(2, seed, faults, bytes_per_second=random.choice((0, 100_000)))
+    swarm = VirtualSwarm(
+        2, seed, faults, stations=True, bytes_per_second=random.choice((0, 100_000))
+    )
+    stations = StationDriver(swarm)
     world, places = swarm.world, ('a', 'b')
     for place in places:
-        swarm.add_station(OPERATOR, place=place)
+        stations.add_station(OPERATOR, place=place)
     payloads: dict[int, bytes] = {}
     cancelled: set[int] = set()
     streamed: Counter[int] = Counter()
@@ -99,7 +107,7 @@ def test_under_faults_a_call_runs_at_most_once_and_streams_have_no_gap(seed: int
             world.network.clog(place, robot, world.now_ns + random.randrange(8 * SECOND))
         payload = b'%d/' % number + random.randbytes(random.choice((0, 10, 1000, 9000)))
         endpoint = STREAM if random.random() < 0.05 else ECHO
-        call = swarm.call(place, robot, payload, endpoint, urgent=random.random() < 0.2)
+        call = stations.call(place, robot, payload, endpoint, urgent=random.random() < 0.2)
         payloads[call] = payload
         if endpoint == ECHO and random.random() < 0.1:
             cancelled.add(call)
@@ -124,7 +132,7 @@ def test_under_faults_a_call_runs_at_most_once_and_streams_have_no_gap(seed: int
     assert opened_by_payload.keys() <= set(payloads.values())
     statuses: Counter[CallStatus] = Counter()
     for call, payload in payloads.items():
-        ended, items = swarm.ended(call), swarm.items(call)
+        ended, items = stations.ended(call), stations.items(call)
         assert ended is not None or call in cancelled
         if payload not in opened_by_payload:
             assert not items and (ended is None or ended.status is not OK)
@@ -137,93 +145,103 @@ def test_under_faults_a_call_runs_at_most_once_and_streams_have_no_gap(seed: int
             statuses[ended.status] += 1
             assert ended.status is INTERRUPTED or (ended.status, items) == (OK, expected)
     assert statuses[OK] >= 10
-    assert [swarm.contacts(place) for place in places] == [{'r1': '', 'r2': ''}] * 2
+    assert [stations.contacts(place) for place in places] == [{'r1': '', 'r2': ''}] * 2
 
 
 def test_large_call_over_lossy_link_does_not_block_small_calls() -> None:
-    swarm = started(faults=Faults(0.03, 0.01, MILLISECOND, 2 * MILLISECOND))
+    stations = started(faults=Faults(0.03, 0.01, MILLISECOND, 2 * MILLISECOND))
+    swarm = stations.swarm
     payload = Random(1).randbytes(2 << 20)
-    large = swarm.call(OPERATOR, 'r1', payload)
+    large = stations.call(OPERATOR, 'r1', payload)
     for number in range(40):
-        small = swarm.call(OPERATOR, 'r1', b'?', urgent=bool(number % 2))
+        small = stations.call(OPERATOR, 'r1', b'?', urgent=bool(number % 2))
         swarm.run(0.25)
-        assert swarm.ended(small) == CallEnded(small, OK)
-        assert number > 4 or swarm.ended(large) is None
-    assert (swarm.items(large), swarm.ended(large)) == ([payload], CallEnded(large, OK))
+        assert stations.ended(small) == CallEnded(small, OK)
+        assert number > 4 or stations.ended(large) is None
+    assert (stations.items(large), stations.ended(large)) == ([payload], CallEnded(large, OK))
 
 
 @pytest.mark.parametrize('budget', ['bytes_per_second', 'radio_bytes_per_second'])
 def test_images_use_spare_bandwidth_and_delay_no_stop_or_commit(budget: str) -> None:
-    swarm = started(3, **{budget: 60_000})
+    stations = started(3, **{budget: 60_000})
+    swarm = stations.swarm
     leader = swarm.elect()
-    call, local = swarm.stream(OPERATOR, leader)
+    call, local = stations.stream(OPERATOR, leader)
     first, image = len(swarm.frames), Random(1).randbytes(100_000)
     for number in range(100):
         swarm.world.put(leader, CallItem(local, bytes((number,)) + image, 'image'))
         swarm.run(0.1)
         if number % 10 == 9:
             now_ns = swarm.world.now_ns
-            stop, key = swarm.call(OPERATOR, leader, urgent=True), swarm.propose(leader, 'x')
+            stop, key = stations.call(OPERATOR, leader, urgent=True), swarm.propose(leader, 'x')
             swarm.run(0.05)
             assert time_of(swarm, CallEnded, call=stop, status=OK) - now_ns < 5 * MILLISECOND
             assert time_of(swarm, ProposeResponse, key=key) - now_ns < 5 * MILLISECOND
     sent = [frame for _, place, frame in swarm.frames[first:] if place == leader]
     assert 300_000 < sum(wire_bytes(2, 2, len(frame.batch), 0) for frame in sent) < 60_000 * 11.5
     swarm.run(8)
-    numbers = [item[0] for item in swarm.items(call)]
+    numbers = [item[0] for item in stations.items(call)]
     assert numbers == sorted(numbers) and numbers[-1] == 99 and len(numbers) < 12
-    assert all(item[1:] == image for item in swarm.items(call))
+    assert all(item[1:] == image for item in stations.items(call))
 
 
 def test_stream_over_backlog_limit_is_closed_without_affecting_others() -> None:
-    swarm = started()
-    (call, local), (other, other_local) = swarm.stream(OPERATOR, 'r1'), swarm.stream(OPERATOR, 'r1')
+    stations = started()
+    swarm = stations.swarm
+    (call, local), (other, other_local) = (
+        stations.stream(OPERATOR, 'r1'),
+        stations.stream(OPERATOR, 'r1'),
+    )
     swarm.world.put('r1', CallItem(local, b'first'))
     for _ in range(39):
         swarm.world.put('r1', CallItem(local, bytes(1 << 20)))
     swarm.world.put('r1', CallItem(other_local, bytes(1 << 20)))
     swarm.run(2)
     reason = f'more than {40 << 20} bytes of items wait for this station'
-    assert (swarm.items(call), swarm.ended(call)) == (
+    assert (stations.items(call), stations.ended(call)) == (
         [b'first'],
         CallEnded(call, INTERRUPTED, reason),
     )
     assert swarm.outputs('r1', CallClosed) == [CallClosed(local, reason)]
-    assert (swarm.items(other), swarm.ended(other)) == ([bytes(1 << 20)], None)
+    assert (stations.items(other), stations.ended(other)) == ([bytes(1 << 20)], None)
     swarm.world.put('r1', CallItem(other_local, bytes(ITEM_BYTES_MAX + 1)))
     swarm.run(2)
-    ended = swarm.ended(other)
+    ended = stations.ended(other)
     assert ended is not None and ended.status is INTERRUPTED and 'at most' in ended.reason
-    assert swarm.refusals('r1') == {'BACKLOG': 1, 'OVERSIZE': 1}
+    assert stations.refusals('r1') == {'BACKLOG': 1, 'OVERSIZE': 1}
 
 
 def test_calls_over_limit_are_refused_but_urgent_call_is_accepted() -> None:
-    swarm, bounds = started(), CALL_BOUNDS[False]
-    swarm.add_station(OBSERVER)
-    calls = [swarm.call(OPERATOR, 'r1', endpoint=STREAM) for _ in range(500)]
-    stop = swarm.call(OPERATOR, 'r1', urgent=True)
-    large = swarm.call(OPERATOR, 'r1', bytes(1 << 17), urgent=True)
+    stations = started()
+    swarm = stations.swarm
+    bounds = CALL_BOUNDS[False]
+    stations.add_station(OBSERVER)
+    calls = [stations.call(OPERATOR, 'r1', endpoint=STREAM) for _ in range(500)]
+    stop = stations.call(OPERATOR, 'r1', urgent=True)
+    large = stations.call(OPERATOR, 'r1', bytes(1 << 17), urgent=True)
     swarm.run(0.1)
-    other = swarm.call(OBSERVER, 'r1')
+    other = stations.call(OBSERVER, 'r1')
     swarm.run(2)
     assert len(swarm.outputs('r1', CallOpened)) == bounds.calls_max + 2
-    ends = Counter((e.status, e.reason) for e in map(swarm.ended, calls) if e is not None)
-    counters = swarm.refusals('r1')
+    ends = Counter((e.status, e.reason) for e in map(stations.ended, calls) if e is not None)
+    counters = stations.refusals('r1')
     assert ends == {
         (REFUSED, 'a station may have 256 open calls'): counters['TOO_MANY_CALLS'],
         (REFUSED, 'a station may open 200 calls a second'): counters['CALL_RATE'],
     }
     assert ends.total() == 500 - bounds.calls_max
-    assert [e and e.status for e in map(swarm.ended, (stop, other, large))] == [OK, OK, REFUSED]
+    assert [e and e.status for e in map(stations.ended, (stop, other, large))] == [OK, OK, REFUSED]
 
 
 def test_urgent_call_evicts_oldest_unanswered_call() -> None:
-    swarm, calls = started(), []
+    stations = started()
+    swarm = stations.swarm
+    calls = []
     for _ in range(CALL_BOUNDS[True].calls_max):
-        calls.append(swarm.call(OPERATOR, 'r1', endpoint=STREAM, urgent=True))
+        calls.append(stations.call(OPERATOR, 'r1', endpoint=STREAM, urgent=True))
         swarm.run(0.1)
     swarm.world.put('r1', CallItem(swarm.outputs('r1', CallOpened)[0].call, b'state'))
-    stop = swarm.call(OPERATOR, 'r1', urgent=True)
+    stop = stations.call(OPERATOR, 'r1', urgent=True)
     swarm.run(0.1)
     assert swarm.outputs(OPERATOR, CallEnded) == [
         CallEnded(calls[1], INTERRUPTED, 'a station may have 32 open urgent calls'),
@@ -232,12 +250,13 @@ def test_urgent_call_evicts_oldest_unanswered_call() -> None:
 
 
 def test_station_and_process_counts_are_bounded() -> None:
-    swarm = StationSwarm(1)
+    swarm = VirtualSwarm(1, stations=True)
+    stations = StationDriver(swarm)
     places = [(OPERATOR, f'p{n}') for n in range(9)] + [(f's{n}', f's{n}') for n in range(16)]
     for name, place in places:
-        swarm.add_station(name, place=place)
+        stations.add_station(name, place=place)
         swarm.run(0.3)
-    contacts = {place: swarm.contacts(place)['r1'] for _, place in places}
+    contacts = {place: stations.contacts(place)['r1'] for _, place in places}
     assert {place: reason for place, reason in contacts.items() if reason} == {
         'p8': 'the robot already serves 8 processes with the name "olga"',
         's15': 'the robot already serves 16 other stations',
@@ -245,27 +264,29 @@ def test_station_and_process_counts_are_bounded() -> None:
     swarm.world.leave('p0')
     swarm.world.leave('s0')
     swarm.run(5)
-    assert swarm.contacts('p8') == swarm.contacts('s15') == {'r1': ''}
+    assert stations.contacts('p8') == stations.contacts('s15') == {'r1': ''}
 
 
 @pytest.mark.parametrize(('how', 'seconds'), [('leave', 0.01), ('crash', 6.0)])
 def test_station_loss_closes_its_streams_and_stops_traffic(how: str, seconds: float) -> None:
-    swarm = started()
-    _, local = swarm.stream(OPERATOR, 'r1')
+    stations = started()
+    swarm = stations.swarm
+    _, local = stations.stream(OPERATOR, 'r1')
     swarm.run(20)
     assert not swarm.outputs('r1', CallClosed)
     getattr(swarm.world, how)(OPERATOR)
     swarm.run(seconds)
     assert [closed.call for closed in swarm.outputs('r1', CallClosed)] == [local]
-    before = len(swarm.sent('r1', OPERATOR))
+    before = len(stations.sent('r1', OPERATOR))
     swarm.world.put('r1', CallItem(local, b'late'))
     swarm.run(10)
-    assert len(swarm.sent('r1', OPERATOR)) == before
+    assert len(stations.sent('r1', OPERATOR)) == before
 
 
 def test_cancel_closes_call_on_robot_and_stops_delivery_to_station() -> None:
-    swarm = started()
-    call, local = swarm.stream(OPERATOR, 'r1')
+    stations = started()
+    swarm = stations.swarm
+    call, local = stations.stream(OPERATOR, 'r1')
     swarm.world.put('r1', CallItem(local, bytes(1 << 20)))
     swarm.run(0.05)
     swarm.world.put(OPERATOR, AbandonCall(call))
@@ -273,12 +294,13 @@ def test_cancel_closes_call_on_robot_and_stops_delivery_to_station() -> None:
     assert swarm.outputs('r1', CallClosed) == [
         CallClosed(local, 'the station has cancelled the call')
     ]
-    assert not swarm.outputs(OPERATOR, ItemArrived) and swarm.ended(call) is None
+    assert not swarm.outputs(OPERATOR, ItemArrived) and stations.ended(call) is None
 
 
 def test_robot_restart_interrupts_calls_and_reports_loss_and_reconnect() -> None:
-    swarm = started()
-    call, local = swarm.stream(OPERATOR, 'r1')
+    stations = started()
+    swarm = stations.swarm
+    call, local = stations.stream(OPERATOR, 'r1')
     swarm.world.crash('r1')
     swarm.world.start('r1')
     swarm.run(1.5)
@@ -288,21 +310,23 @@ def test_robot_restart_interrupts_calls_and_reports_loss_and_reconnect() -> None
         RobotLost('r1', 'the robot has restarted'),
         RobotHeard('r1', 2),
     ]
-    assert swarm.stream(OPERATOR, 'r1')[1] != local
+    assert stations.stream(OPERATOR, 'r1')[1] != local
 
 
 def test_loss_of_all_large_frames_ends_call_with_mtu_hint() -> None:
-    swarm = started()
+    stations = started()
+    swarm = stations.swarm
     swarm.world.network.mtus['r1'] = 600
-    call = swarm.call(OPERATOR, 'r1', bytes(5000))
+    call = stations.call(OPERATOR, 'r1', bytes(5000))
     swarm.run(20)
-    ended = swarm.ended(call)
+    ended = stations.ended(call)
     assert ended is not None and ended.status is INTERRUPTED and 'MTU' in ended.reason
 
 
 def test_station_discovers_guest_and_removes_it_after_departure() -> None:
-    swarm = StationSwarm(3, open_membership=True)
-    swarm.add_station(OPERATOR, robots=('r1',), guests_max=1)
+    swarm = VirtualSwarm(3, stations=True, open_membership=True)
+    stations = StationDriver(swarm)
+    stations.add_station(OPERATOR, robots=('r1',), guests_max=1)
     swarm.world.crash('r3')
     swarm.run(1)
     assert swarm.outputs(OPERATOR, RobotHeard) == [RobotHeard('r1', 1), RobotHeard('r2', 1, True)]
@@ -310,14 +334,15 @@ def test_station_discovers_guest_and_removes_it_after_departure() -> None:
     swarm.world.crash('r2')
     swarm.world.start('r3')
     swarm.run(22)
-    assert swarm.contacts(OPERATOR) == {'r1': '', 'r2': 'it does not answer', 'r3': ''}
+    assert stations.contacts(OPERATOR) == {'r1': '', 'r2': 'it does not answer', 'r3': ''}
 
 
 def test_idle_station_exchanges_one_small_frame_per_second() -> None:
-    swarm = started(6, crowd=True)
+    stations = started(6, crowd=True)
+    swarm = stations.swarm
     swarm.frames.clear()
     swarm.run(10)
     for robot in swarm.robots:
-        for frames in (swarm.sent(robot, OPERATOR), swarm.sent(OPERATOR, robot)):
+        for frames in (stations.sent(robot, OPERATOR), stations.sent(OPERATOR, robot)):
             assert 9 <= len(frames) <= 11 and max(len(frame.batch) for frame in frames) < 60
     assert all(frame.header.to for _, place, frame in swarm.frames if place == OPERATOR)

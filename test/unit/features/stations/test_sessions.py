@@ -8,8 +8,8 @@ from random import Random
 import pytest
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, stranger_keys, swarm_keys
 from swarm_testing.seeds import seeds
-from swarm_testing.virtual_stations import StationSwarm
-from swarm_testing.virtual_swarm import names
+from swarm_testing.virtual_stations import StationDriver
+from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.membership.peer_tracker import NameInUse, Presence
 from swarm_consensus.core.raft.messages import Heartbeat
@@ -36,15 +36,16 @@ from swarm_consensus.features.stations.protocol.messages import SessionData
 KEYS = swarm_keys(names(1))
 
 
-def started() -> StationSwarm:
+def started() -> StationDriver:
     """Return one robot with keys, after a call of OPERATOR."""
-    swarm = StationSwarm(1, keys=KEYS)
-    swarm.add_station(OPERATOR, KEYS[OPERATOR])
+    swarm = VirtualSwarm(1, stations=True, keys=KEYS)
+    stations = StationDriver(swarm)
+    stations.add_station(OPERATOR, KEYS[OPERATOR])
     swarm.run(0.5)
-    swarm.call(OPERATOR, 'r1', b'once')
+    stations.call(OPERATOR, 'r1', b'once')
     swarm.run(0.1)
     assert len(swarm.outputs('r1', CallOpened)) == 1
-    return swarm
+    return stations
 
 
 class Pair:
@@ -122,47 +123,51 @@ def test_corrupt_chunks_affect_only_their_session(seed: int) -> None:
 
 
 def test_replayed_frames_open_no_call_after_robot_restart() -> None:
-    swarm = started()
+    stations = started()
+    swarm = stations.swarm
     swarm.world.crash(OPERATOR)
     swarm.world.crash('r1')
     swarm.world.start('r1')
     swarm.run(0.1)
-    swarm.replay(swarm.sent(OPERATOR, 'r1'), 'r1')
+    stations.replay(stations.sent(OPERATOR, 'r1'), 'r1')
     swarm.run(2)
     assert len(swarm.outputs('r1', CallOpened)) == 1
-    assert swarm.refusals('r1')['OLD_SESSION'] >= 2
+    assert stations.refusals('r1')['OLD_SESSION'] >= 2
 
 
 def test_delayed_frames_keep_neither_a_robot_nor_a_lease_alive() -> None:
-    swarm = started()
-    call, local = swarm.stream(OPERATOR, 'r1')
+    stations = started()
+    swarm = stations.swarm
+    call, local = stations.stream(OPERATOR, 'r1')
     swarm.world.network.split([['r1'], [OPERATOR]])
     swarm.frames.clear()
     swarm.run(3)
-    swarm.replay(swarm.sent(OPERATOR, 'r1')[:3], 'r1', period_s=1.0)
+    stations.replay(stations.sent(OPERATOR, 'r1')[:3], 'r1', period_s=1.0)
     assert [closed.call for closed in swarm.outputs('r1', CallClosed)] == [local]
-    assert swarm.contacts(OPERATOR) == {'r1': 'it does not answer'}
-    ended = swarm.ended(call)
+    assert stations.contacts(OPERATOR) == {'r1': 'it does not answer'}
+    ended = stations.ended(call)
     assert ended is not None and ended.status is CallStatus.INTERRUPTED
 
 
 def test_new_station_ignores_replayed_robot_frames() -> None:
-    swarm = started()
+    stations = started()
+    swarm = stations.swarm
     swarm.world.crash('r1')
-    swarm.add_station(OPERATOR, KEYS[OPERATOR], place='later')
-    swarm.replay(swarm.sent('r1', OPERATOR), 'later')
+    stations.add_station(OPERATOR, KEYS[OPERATOR], place='later')
+    stations.replay(stations.sent('r1', OPERATOR), 'later')
     assert not swarm.outputs('later', RobotHeard)
 
 
 def test_concurrent_and_successive_processes_can_share_one_station_key() -> None:
-    swarm = started()
+    stations = started()
+    swarm = stations.swarm
     for number in range(30):
-        swarm.add_station(OPERATOR, KEYS[OPERATOR], place='command')
+        stations.add_station(OPERATOR, KEYS[OPERATOR], place='command')
         swarm.run(0.05)
-        calls = {p: swarm.call(p, 'r1', f'{p}{number}'.encode()) for p in ('command', OPERATOR)}
+        calls = {p: stations.call(p, 'r1', f'{p}{number}'.encode()) for p in ('command', OPERATOR)}
         swarm.run(0.05)
         for place, call in calls.items():
-            assert swarm.items(call) == [f'{place}{number}'.encode()]
+            assert stations.items(call) == [f'{place}{number}'.encode()]
         swarm.world.leave('command')
 
 
@@ -184,27 +189,30 @@ def test_concurrent_and_successive_processes_can_share_one_station_key() -> None
 def test_invalid_key_is_reported_on_robot_and_station(
     name: str, keys: Keys | None, counter: str, logged: str, reported: str
 ) -> None:
-    swarm = StationSwarm(1, keys=KEYS)
-    swarm.add_station(name, keys)
+    swarm = VirtualSwarm(1, stations=True, keys=KEYS)
+    stations = StationDriver(swarm)
+    stations.add_station(name, keys)
     swarm.run(9)
     (notice,) = (each.text for each in swarm.outputs('r1', Notice) if 'station' in each.text)
     assert logged in notice and name in notice
-    assert (reported or logged) in swarm.contacts(name)['r1']
-    assert swarm.refusals('r1').keys() == {counter}
-    assert len(swarm.sent('r1', name)) <= 2 + 2 * 9 < len(swarm.sent(name, 'r1'))
+    assert (reported or logged) in stations.contacts(name)['r1']
+    assert stations.refusals('r1').keys() == {counter}
+    assert len(stations.sent('r1', name)) <= 2 + 2 * 9 < len(stations.sent(name, 'r1'))
 
 
 def test_station_reports_swarm_name_mismatch() -> None:
-    swarm = StationSwarm(2)
-    swarm.add_station(OPERATOR, swarm='circus')
+    swarm = VirtualSwarm(2, stations=True)
+    stations = StationDriver(swarm)
+    stations.add_station(OPERATOR, swarm='circus')
     swarm.run(10)
-    assert 'not named "circus"' in swarm.contacts(OPERATOR)['r1']
+    assert 'not named "circus"' in stations.contacts(OPERATOR)['r1']
 
 
 def test_key_revocation_closes_only_that_keys_calls_immediately() -> None:
-    swarm = started()
-    swarm.add_station(OBSERVER, KEYS[OBSERVER])
-    (_, local), (other, _) = swarm.stream(OPERATOR, 'r1'), swarm.stream(OBSERVER, 'r1')
+    stations = started()
+    swarm = stations.swarm
+    stations.add_station(OBSERVER, KEYS[OBSERVER])
+    (_, local), (other, _) = stations.stream(OPERATOR, 'r1'), stations.stream(OBSERVER, 'r1')
     runtime = swarm.world.runtime('r1')
     assert runtime is not None and runtime.keyring is not None
     runtime.keyring.update(runtime.keyring.holders.values(), {holder(OPERATOR).key: OPERATOR})
@@ -212,25 +220,28 @@ def test_key_revocation_closes_only_that_keys_calls_immediately() -> None:
     reason = 'the key of "olga" was revoked'
     assert swarm.outputs('r1', CallClosed) == [CallClosed(local, reason)]
     swarm.run(15)
-    assert swarm.contacts(OPERATOR) == {'r1': reason} and swarm.ended(other) is None
-    assert not any(b'secret' in frame.batch for frame in swarm.sent('r1', OPERATOR))
+    assert stations.contacts(OPERATOR) == {'r1': reason} and stations.ended(other) is None
+    assert not any(b'secret' in frame.batch for frame in stations.sent('r1', OPERATOR))
 
 
 @pytest.mark.parametrize('keyed', [False, True])
 def test_robot_protocol_messages_from_station_are_dropped_and_counted(keyed: bool) -> None:
-    swarm = StationSwarm(1, keys=KEYS if keyed else None, open_membership=True)
+    swarm = VirtualSwarm(1, stations=True, keys=KEYS if keyed else None, open_membership=True)
+    stations = StationDriver(swarm)
     swarm.run(3)
     before = swarm.status('r1').status
     signer = KEYS[OPERATOR].signer() if keyed else None
     framer = Framer(OPERATOR, swarm_hash('zoo'), STATION_INCARNATION, 5, signer, FrameCounters())
     messages = [Presence(False), Heartbeat(99, OPERATOR, 0, 1), NameInUse('r1', 1, 0)]
-    swarm.replay([framer.frame(TrafficClass.ELECTION, '', MESSAGES.encode_batch(messages))], 'r1')
+    stations.replay(
+        [framer.frame(TrafficClass.ELECTION, '', MESSAGES.encode_batch(messages))], 'r1'
+    )
     swarm.run(2)
     after = swarm.status('r1').status
-    assert swarm.refusals('r1') == {'NOT_A_CALL': 3}
+    assert stations.refusals('r1') == {'NOT_A_CALL': 3}
     assert (after.term, after.alive, after.peers) == (before.term, ('r1',), ())
 
 
 def test_a_station_cannot_have_the_name_of_a_robot() -> None:
     with pytest.raises(ValueError, match='"r1" is a robot'):
-        StationSwarm(1).add_station('r1', place='laptop')
+        StationDriver(VirtualSwarm(1, stations=True)).add_station('r1', place='laptop')

@@ -12,7 +12,7 @@ import pytest
 from swarm_testing.archives import backed_up, write_swarm_file
 from swarm_testing.commands import swarm
 from swarm_testing.seeds import seeds
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.features.backup.part import tar_padding
 from swarm_consensus.features.keyvalue.protocol.operations import Put
@@ -35,7 +35,7 @@ def sound(tmp_path_factory) -> bytes:
     directory = tmp_path_factory.mktemp('sound')
     (directory / 'old' / 'r2' / SEGMENT).parent.mkdir(parents=True)
     (directory / 'old' / 'r2' / SEGMENT).write_bytes(Random(0).randbytes(3000))
-    robots = Swarm()
+    robots = VirtualSwarm()
     robots.change(robots.elect(), Put('goal', b'dock'))
     robots.run(0.5)
     return backed_up(robots, directory).read_bytes()

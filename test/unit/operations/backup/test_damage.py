@@ -10,7 +10,7 @@ import numpy as np
 import pytest
 from swarm_testing.archives import backup_response, write_archive, write_swarm_file
 from swarm_testing.commands import swarm
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.storage.journal import Journal
 from swarm_consensus.features.backup import files
@@ -24,7 +24,7 @@ JOURNAL = 'memories.db-pending'
 
 @pytest.fixture(scope='module')
 def response():
-    robots = Swarm(1)
+    robots = VirtualSwarm(1)
     robots.elect()
     return backup_response(robots, 'r1', with_state=True)
 

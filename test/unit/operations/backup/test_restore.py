@@ -8,7 +8,7 @@ import errno
 from random import Random
 
 import pytest
-from swarm_testing.agreed_swarm import policies
+from swarm_testing.agreed_subjects import policies
 from swarm_testing.archives import (
     asked,
     backed_up,
@@ -20,7 +20,7 @@ from swarm_testing.archives import (
 from swarm_testing.commands import swarm as command
 from swarm_testing.keyed_swarm import OPERATOR, holder, secret_of, swarm_keys
 from swarm_testing.seeds import seeds
-from swarm_testing.virtual_swarm import Swarm, names
+from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.decisions.types import Status
@@ -28,6 +28,7 @@ from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.recovery.generation import stored_generation
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.storage.sqlite import SqliteStorage
+from swarm_consensus.core.subjects.messages import DecisionReadResponse
 from swarm_consensus.features.access.history.changes import signed
 from swarm_consensus.features.access.history.messages import KeyringChange
 from swarm_consensus.features.access.messages import KeyChangeRequest
@@ -50,10 +51,10 @@ def restore(archive, directory, *words, robots=ROBOTS, **sections):
     return command('restore', str(archive), '--swarm-file', str(file), *words)
 
 
-def started_from(archive, directory, robots=3, *words, **settings) -> Swarm:
+def started_from(archive, directory, robots=3, *words, **settings) -> VirtualSwarm:
     code, _, errors = restore(archive, directory, *words, robots=names(robots))
     assert code == 0, errors
-    new = Swarm(robots, **settings)
+    new = VirtualSwarm(robots, **settings)
     boot_from(new, directory)
     new.run(1.0)
     new.elect()
@@ -80,8 +81,8 @@ def shared(swarm, robot):
     return {item.key: item.values or item.count for item in items}
 
 
-def running(robots=3, **settings) -> Swarm:
-    swarm = Swarm(robots, **settings)
+def running(robots=3, **settings) -> VirtualSwarm:
+    swarm = VirtualSwarm(robots, **settings)
     swarm.elect()
     swarm.run(1.0)
     return swarm
@@ -186,10 +187,10 @@ def test_restore_assigns_new_incarnations_and_writer_ids_and_drops_votes(tmp_pat
     assert restored(found.records)[0].standing.own[-1] not in restored(before)[0].standing.own
     key = new.read('r3', 'goal', linearizable=False)
     new.run(0.1)
-    (decision,) = new.was_read(key).decisions
+    (decision,) = new.response(key, DecisionReadResponse).decisions
     key = new.propose('r4', 'charger', subject='goal')
     new.run(2.0)
-    assert (new.proposed(key).choice, new.proposed(key).revision) == (
+    assert (new.decision_for(key).choice, new.decision_for(key).revision) == (
         'charger',
         decision.revision + 1,
     )

@@ -6,8 +6,8 @@ from contextlib import closing
 
 import pytest
 from swarm_testing.archives import backed_up, boot_from, write_swarm_file
+from swarm_testing.carriers import Carriers
 from swarm_testing.commands import swarm as command
-from swarm_testing.transport_world import TransportWorld
 
 from swarm_consensus.features.tasks.protocol.itinerary import LoadResolution, ResolveTransport
 from swarm_consensus.features.tasks.runtime.feature import TaskFeature
@@ -36,23 +36,23 @@ def recovered(site, directory, miss):
 
 @pytest.mark.parametrize('renew', [restored, recovered])
 def test_transports_wait_for_a_person(tmp_path, renew):
-    site = TransportWorld()
+    site = Carriers()
     r1, r2, r3 = site.workers.values()
     r1.frozen, r2.paused, r3.paused = 'dropoff', True, True
     site.add('loaded')
-    site.run(4)
+    site.work(4)
     site.add('moved')
     site.add('untouched', opens_ms=12_000)
     roster = site.state.roster.rows.keys()
 
     def miss():
         r2.paused = False
-        site.run(7)
+        site.work(7)
         assert site.loads.at == {'loaded': 'r1', 'moved': 'shelf', 'untouched': 'inbound'}
 
     renew(site, tmp_path, miss)
     site.workers['r1'].frozen = 'dropoff'
-    site.run(16)
+    site.work(16)
     book = site.state.tasks
     assert site.loads.at == {'loaded': 'r1', 'moved': 'shelf', 'untouched': 'inbound'}
     assert [each.holders for each in book.live.values()] == [()] * 3
@@ -65,7 +65,7 @@ def test_transports_wait_for_a_person(tmp_path, renew):
     r1.frozen = ''
     for name, said in (('loaded', 'ON_ROBOT'), ('moved', 'DELIVERED'), ('untouched', 'AT_PICKUP')):
         assert site.ask(ResolveTransport(name, LoadResolution[said])).reason == ''
-    site.run(7)
+    site.work(7)
     # The recovered swarm lacks r1, which still has its load.
     assert list(site.state.tasks.live) == ['loaded'] * (renew is recovered)
     assert site.loads.at['untouched'] == 'shelf'

@@ -13,7 +13,7 @@ from aiohttp import WSServerHandshakeError
 from aiohttp.test_utils import TestClient, TestServer
 import pytest
 from swarm_testing.patience import WAIT_S
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.client import (
     FleetMotion,
@@ -46,7 +46,7 @@ class MadeUp:
     """Fake that replaces both the listener and a robot's client."""
 
     def __init__(self) -> None:
-        swarm = Swarm(3)
+        swarm = VirtualSwarm(3)
         swarm.elect()
         swarm.run(2.0)
         self.leader = swarm.leader

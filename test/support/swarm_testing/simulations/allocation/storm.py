@@ -22,8 +22,8 @@ from swarm_consensus.features.tasks.protocol.record import TaskStatus
 from swarm_consensus.features.tasks.settings import TaskSettings
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.network import Faults
-from swarm_consensus.simulation.world import World
 from swarm_testing.simulations.allocation.crew import Crew
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 TROUBLED_NS = 60 * SECOND
 # Time allowed for a healed swarm to finish the remaining tasks.
@@ -88,7 +88,9 @@ class Storm:
             for robot in self._robots
         ]
         self._digest = hashlib.blake2b(digest_size=16)
-        self.world = World(seed, configs, faults, self._hear, overhear=False)
+        swarm = VirtualSwarm(configs, seed, faults, overhear=False, record=False)
+        swarm.listen(self._hear)
+        self.world = swarm.world
         workers = {
             robot: Worker(
                 robot,

@@ -29,8 +29,8 @@ from swarm_consensus.features.event_log.store.copies import Copies
 from swarm_consensus.features.event_log.store.errors import StreamError
 from swarm_consensus.features.event_log.store.transfers import OutgoingBatch
 from swarm_consensus.simulation.observer import Observer
-from swarm_consensus.simulation.world import World
 from swarm_testing.simulations.event_log.fragile_folder import FragileFolder
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 DISK_NS = 2 * MILLISECOND
 # Offset that keeps all timestamps after 1970.
@@ -119,7 +119,9 @@ class RobotLogs(Observer):
         self.shelves: dict[str, MemoryShelf] = {}
         self.logs: dict[str, RobotLog] = {}
         self.warnings: list[str] = []
-        self.world = World(seed, (), listener=self.hear, observer=self)
+        swarm = VirtualSwarm((), seed, observer=self, record=False)
+        swarm.listen(self.hear)
+        self.world = swarm.world
         for config in configs:
             self.world.add(config)
 

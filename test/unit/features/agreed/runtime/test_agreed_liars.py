@@ -5,8 +5,9 @@ from __future__ import annotations
 from dataclasses import replace
 
 import pytest
-from swarm_testing.agreed_swarm import AgreedSwarm
+from swarm_testing.agreed_subjects import in_force, settled_epoch, start_agreed
 from swarm_testing.liar import Liar, accusation
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.wire import MESSAGES
@@ -20,9 +21,9 @@ from swarm_consensus.simulation.network import Faults
 HONEST = ('r1', 'r2', 'r3')
 
 
-def swarm_with_liar(**changes: object) -> tuple[AgreedSwarm, Liar]:
+def swarm_with_liar(**changes: object) -> tuple[VirtualSwarm, Liar]:
     """Return a swarm of four with keys, of which r4 lies."""
-    swarm = AgreedSwarm(4, keyed=True, **changes)
+    swarm = start_agreed(4, keyed=True, **changes)
     return swarm, Liar(swarm, 'r4')
 
 
@@ -31,7 +32,7 @@ def vote(value: int, epoch: int = 1) -> Statement:
     return Statement('goal', epoch, False, votes=((StatementKind.AUX, 1, value, b'\1'),))
 
 
-def proved(swarm: AgreedSwarm, robot: str) -> list[Misbehaved]:
+def proved(swarm: VirtualSwarm, robot: str) -> list[Misbehaved]:
     """Return the misbehavior reports of a robot."""
     return swarm.outputs(robot, Misbehaved)
 
@@ -51,7 +52,7 @@ def test_double_input_is_proved_once_on_every_honest_robot() -> None:
         assert swarm.status(robot).status.accused == ('r4',)
     key = swarm.propose('r1', 'charger', 'goal')
     swarm.run(1)
-    decision = swarm.proposed(key)
+    decision = swarm.decision_for(key)
     assert decision is not None and decision.status is Status.DECIDED
     # Further lies by the same robot are not reported again.
     liar.say(liar.piece('east', 5))
@@ -102,7 +103,7 @@ def test_offline_robot_receives_proof_after_restart() -> None:
 
 def test_proof_reaches_all_robots_despite_heavy_frame_loss() -> None:
     for seed in range(1, 6):
-        swarm = AgreedSwarm(4, seed, Faults(loss=0.6), keyed=True)
+        swarm = start_agreed(4, seed, Faults(loss=0.6), keyed=True)
         liar = Liar(swarm, 'r4')
         liar.say(vote(0), to=('r1',))
         liar.say(vote(1), to=('r1',))
@@ -134,13 +135,13 @@ def test_exclude_policy_mutes_liar_and_removes_it_from_voters() -> None:
     assert swarm.runtime('r1')._agreed.agreement.dropped['MUTED'] == 1
     key = swarm.propose('r1', 'charger', 'goal')
     swarm.run(1)
-    decision = swarm.proposed(key)
+    decision = swarm.decision_for(key)
     assert decision is not None and decision.status is Status.DECIDED
 
 
 def test_a_liar_with_two_inputs_cannot_make_honest_robots_differ() -> None:
     for seed in range(1, 5):
-        swarm = AgreedSwarm(4, seed, keyed=True)
+        swarm = start_agreed(4, seed, keyed=True)
         liar = Liar(swarm, 'r4')
         for epoch in range(1, 6):
             liar.say(liar.piece('north', epoch), to=('r1',))
@@ -148,8 +149,8 @@ def test_a_liar_with_two_inputs_cannot_make_honest_robots_differ() -> None:
             swarm.propose('r1', f'place {epoch}', 'goal')
             swarm.run(0.2)
         swarm.run(3)
-        assert len({swarm.in_force(robot) for robot in HONEST}) == 1
-        assert swarm.epoch('r1') >= 5
+        assert len({in_force(swarm, robot) for robot in HONEST}) == 1
+        assert settled_epoch(swarm, 'r1') >= 5
 
 
 class Checks:
@@ -190,7 +191,7 @@ def test_invalid_accusations_are_dropped_with_bounded_verification_cost(
         'not to be decoded': accusation(garbage, garbage),
     }
     for what, each in bogus.items():
-        swarm = AgreedSwarm(4, keyed=True)
+        swarm = start_agreed(4, keyed=True)
         accuser = Liar(swarm, 'r4')
         accuser.say(each)
         checks = Checks(monkeypatch)
@@ -237,8 +238,8 @@ def test_votes_in_frames_too_large_for_a_proof_are_dropped() -> None:
 
 
 def test_contradiction_without_keys_is_counted_without_accusation() -> None:
-    swarm = AgreedSwarm(4)
-    keyed = AgreedSwarm(4, keyed=True)
+    swarm = start_agreed(4)
+    keyed = start_agreed(4, keyed=True)
     swarm.keys = keyed.keys
     liar = Liar(swarm, 'r4')
     for value in (0, 1):

@@ -7,7 +7,7 @@ import sys
 from types import ModuleType
 
 import pytest
-from swarm_testing.agreed_swarm import AgreedSwarm
+from swarm_testing.agreed_subjects import in_force, published, settled_epoch, start_agreed
 from swarm_testing.liar import Liar
 
 from swarm_consensus.core.decisions.types import Status
@@ -86,16 +86,16 @@ def test_oversized_rule_result_keeps_current_decision() -> None:
 
 
 def test_liar_cannot_get_oversized_value_decided() -> None:
-    swarm = AgreedSwarm(4, keyed=True, value_bytes_max=2000)
+    swarm = start_agreed(4, keyed=True, value_bytes_max=2000)
     liar = Liar(swarm, 'r4')
     liar.say(liar.piece('map', value=bytes(4000)))
     swarm.run(1)
     for robot in ('r1', 'r2', 'r3'):
-        assert swarm.epoch(robot) == 1
-        assert swarm.in_force(robot) == (0, '')
+        assert settled_epoch(swarm, robot) == 1
+        assert in_force(swarm, robot) == (0, '')
     liar.say(liar.piece('map', 2, value=bytes(2000)))
     swarm.run(1)
-    assert swarm.in_force('r1') == (1, 'map')
+    assert in_force(swarm, 'r1') == (1, 'map')
 
 
 @pytest.fixture
@@ -113,12 +113,12 @@ def rule() -> Iterator[Callable[[int], str]]:
 
 
 def test_oversized_rule_result_is_undecided(rule: Callable[[int], str]) -> None:
-    swarm = AgreedSwarm(4, subject={'fusion': rule(3000)}, value_bytes_max=2000)
+    swarm = start_agreed(4, subject={'fusion': rule(3000)}, value_bytes_max=2000)
     for robot in swarm.robots:
         swarm.believe(robot, *SURE_OF_CAT)
     swarm.run(3)
     for robot in swarm.robots:
-        (decision,) = swarm.published(robot, 'animal')
+        (decision,) = published(swarm, robot, 'animal')
         assert decision.status is Status.UNDECIDED
         assert decision.reason == (
             'the rule gives a value of 3000 bytes, value_bytes_max allows 2000'

@@ -6,22 +6,31 @@ from dataclasses import replace
 from random import Random
 
 import pytest
-from swarm_testing.agreed_swarm import AgreedSwarm
+from swarm_testing.agreed_subjects import (
+    agreement_frames,
+    in_force,
+    is_quiet,
+    published,
+    settled_epoch,
+    start_agreed,
+)
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decisions.types import Decision, Status
+from swarm_consensus.core.subjects.messages import DecisionReadResponse
 from swarm_consensus.features.agreed.runtime import requests
 from swarm_consensus.simulation.network import Faults
 
 
-def ended(swarm: AgreedSwarm, key: int) -> Decision:
-    decision = swarm.proposed(key)
+def ended(swarm: VirtualSwarm, key: int) -> Decision:
+    decision = swarm.decision_for(key)
     assert decision is not None, f'request {key} has no answer'
     return decision
 
 
 def test_compare_and_set_applies_only_at_expected_revision() -> None:
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     first = swarm.propose('r2', 'charger', 'goal', expected=0)
     swarm.run(0.2)
     assert (ended(swarm, first).status, ended(swarm, first).revision) == (Status.DECIDED, 1)
@@ -34,40 +43,40 @@ def test_compare_and_set_applies_only_at_expected_revision() -> None:
     third = swarm.propose('r3', 'exit', 'goal', expected=1, value=b'\0\1')
     swarm.run(0.2)
     assert ended(swarm, third).status is Status.DECIDED
-    assert {swarm.in_force(robot) for robot in swarm.robots} == {(2, 'exit')}
-    assert [d.value for d in swarm.published('r1')] == [b'', b'\0\1']
+    assert {in_force(swarm, robot) for robot in swarm.robots} == {(2, 'exit')}
+    assert [d.value for d in published(swarm, 'r1')] == [b'', b'\0\1']
 
 
 def test_one_of_two_concurrent_conflicting_proposals_is_decided() -> None:
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     keys = [swarm.propose(robot, robot, 'goal', expected=0) for robot in ('r1', 'r3')]
     swarm.run(0.5)
     ends = [ended(swarm, key) for key in keys]
     assert sorted(end.status.name for end in ends) == ['DECIDED', 'REFUSED']
     (winner,) = [end for end in ends if end.status is Status.DECIDED]
-    assert {swarm.in_force(robot) for robot in swarm.robots} == {(1, winner.choice)}
+    assert {in_force(swarm, robot) for robot in swarm.robots} == {(1, winner.choice)}
 
 
 def test_proposals_of_one_robot_are_pipelined_in_order() -> None:
     """With a window of four concurrent epochs, ten proposals take three rounds."""
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     keys = [swarm.propose('r1', f'place {n}', 'goal', expected=n) for n in range(10)]
     swarm.run(0.15)
     assert [ended(swarm, key).revision for key in keys] == list(range(1, 11))
     assert all(ended(swarm, key).status is Status.DECIDED for key in keys)
-    assert len(swarm.published('r4')) == 10
+    assert len(published(swarm, 'r4')) == 10
 
 
 def test_duplicate_of_pending_request_is_deduplicated() -> None:
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     keys = [swarm.propose('r1', 'charger', 'goal', request_id='once') for _ in range(3)]
     swarm.run(0.3)
     assert {ended(swarm, key).revision for key in keys} == {1}
-    assert swarm.epoch('r1') == 1
+    assert settled_epoch(swarm, 'r1') == 1
 
 
 def test_duplicate_of_completed_request_gets_same_response() -> None:
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     first = swarm.propose('r1', 'charger', 'goal', request_id='once')
     swarm.run(0.3)
     swarm.propose('r2', 'exit', 'goal')
@@ -77,21 +86,21 @@ def test_duplicate_of_completed_request_gets_same_response() -> None:
     assert replace(ended(swarm, again), latency_s=0.0) == replace(
         ended(swarm, first), latency_s=0.0
     )
-    assert swarm.in_force('r4') == (2, 'exit')
+    assert in_force(swarm, 'r4') == (2, 'exit')
 
 
 def test_a_duplicate_is_refused_once_its_response_is_evicted(monkeypatch) -> None:
     monkeypatch.setattr(requests, 'ANSWERS_MAX', 1)
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     for choice in ('open', 'closed', 'open'):
         key = swarm.propose('r1', choice, 'goal', request_id=choice)
         swarm.run(0.3)
     assert (ended(swarm, key).status, ended(swarm, key).reason) == (Status.REFUSED, EXPIRED)
-    assert swarm.in_force('r4') == (2, 'closed')
+    assert in_force(swarm, 'r4') == (2, 'closed')
 
 
 def test_request_id_reused_for_another_subject_is_refused() -> None:
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     swarm.propose('r1', 'charger', 'goal', request_id='once')
     pending = swarm.propose('r1', 'charger', 'goal/7', request_id='once')
     swarm.run(0.3)
@@ -100,7 +109,7 @@ def test_request_id_reused_for_another_subject_is_refused() -> None:
     for key in (pending, late):
         assert ended(swarm, key).status is Status.REFUSED
         assert 'was used for another subject' in ended(swarm, key).reason
-    assert swarm.in_force('r1', 'goal/7') == (0, '')
+    assert in_force(swarm, 'r1', 'goal/7') == (0, '')
 
 
 @pytest.mark.parametrize(
@@ -114,33 +123,33 @@ def test_request_id_reused_for_another_subject_is_refused() -> None:
     ],
 )
 def test_invalid_proposal_is_refused_immediately(request_: dict[str, object], reason: str) -> None:
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     key = swarm.propose('r1', subject='goal', **request_)  # type: ignore[arg-type]
     assert ended(swarm, key).status is Status.REFUSED
     assert reason in ended(swarm, key).reason
     swarm.run(0.3)
-    assert swarm.quiet('r1')
+    assert is_quiet(swarm, 'r1')
 
 
 def test_proposal_with_unknown_label_is_refused() -> None:
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     key = swarm.propose('r1', 'wolf', 'animal')
     assert ended(swarm, key).status is Status.REFUSED
 
 
 def test_maximum_size_value_reaches_all_robots_despite_loss() -> None:
-    swarm = AgreedSwarm(4, 2, Faults(loss=0.2))
+    swarm = start_agreed(4, 2, Faults(loss=0.2))
     value = Random(1).randbytes(32_768)
     key = swarm.propose('r1', 'map', 'goal', value=value, timeout=20)
     swarm.run(10)
     assert ended(swarm, key).status is Status.DECIDED
-    assert [d.value for d in swarm.published('r4')] == [value]
+    assert [d.value for d in published(swarm, 'r4')] == [value]
 
 
 @pytest.mark.parametrize('apart', [0.004, 0.3])
 def test_f_plus_1_matching_proposals_are_decided(apart: float) -> None:
     """Since one robot may lie, two must propose the same, though not at the same time."""
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     first = swarm.propose('r1', 'north', 'pact')
     swarm.run(apart)
     second = swarm.propose('r2', 'north', 'pact')
@@ -148,12 +157,12 @@ def test_f_plus_1_matching_proposals_are_decided(apart: float) -> None:
     for key in (first, second):
         assert ended(swarm, key).status is Status.DECIDED
         assert ended(swarm, key).voters == ('r1', 'r2')
-    assert {swarm.in_force(robot, 'pact') for robot in swarm.robots} == {(1, 'north')}
-    assert all(swarm.quiet(robot) for robot in swarm.robots)
+    assert {in_force(swarm, robot, 'pact') for robot in swarm.robots} == {(1, 'north')}
+    assert all(is_quiet(swarm, robot) for robot in swarm.robots)
 
 
 def test_proposal_without_support_is_undecided_at_deadline() -> None:
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     key = swarm.propose('r1', 'north', 'pact', timeout=1.0)
     swarm.run(1.2)
     end = ended(swarm, key)
@@ -161,13 +170,13 @@ def test_proposal_without_support_is_undecided_at_deadline() -> None:
     if end.status is Status.UNDECIDED:
         assert end.reason == '1 robot stands behind the same proposal, 2 must'
     swarm.run(1)
-    assert swarm.in_force('r1', 'pact') == (0, '')
-    assert all(swarm.quiet(robot) for robot in swarm.robots)
+    assert in_force(swarm, 'r1', 'pact') == (0, '')
+    assert all(is_quiet(swarm, robot) for robot in swarm.robots)
     # Retries are limited to one epoch every 0.2 s (belief_resend).
-    assert swarm.epoch('r1', 'pact') <= 6
+    assert settled_epoch(swarm, 'r1', 'pact') <= 6
 
 
-def cut_off(swarm: AgreedSwarm) -> None:
+def cut_off(swarm: VirtualSwarm) -> None:
     """Take two of four robots down, and wait until that is noticed."""
     swarm.world.crash('r3')
     swarm.world.crash('r4')
@@ -175,7 +184,7 @@ def cut_off(swarm: AgreedSwarm) -> None:
 
 
 def test_sent_ballot_without_a_quorum_is_unknown_and_decided_when_robots_return() -> None:
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     cut_off(swarm)
     key = swarm.propose('r1', 'charger', 'goal', request_id='once')
     swarm.run(2.5)
@@ -184,15 +193,15 @@ def test_sent_ballot_without_a_quorum_is_unknown_and_decided_when_robots_return(
     assert ended(swarm, key).reason.endswith('it may yet be decided')
     swarm.world.start('r3')
     swarm.run(5)
-    assert swarm.in_force('r1') == (1, 'charger')
+    assert in_force(swarm, 'r1') == (1, 'charger')
     again = swarm.propose('r1', 'charger', 'goal', request_id='once')
     swarm.run(0.3)
     assert ended(swarm, again).status is Status.DECIDED
-    assert swarm.in_force('r1') == (1, 'charger')
+    assert in_force(swarm, 'r1') == (1, 'charger')
 
 
 def test_epoch_started_without_quorum_completes_when_robots_return() -> None:
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     swarm.world.crash('r3')
     swarm.world.crash('r4')
     key = swarm.propose('r1', 'charger', 'goal', request_id='once', timeout=3)
@@ -201,23 +210,23 @@ def test_epoch_started_without_quorum_completes_when_robots_return() -> None:
     assert end.status is Status.UNKNOWN
     assert end.reason.startswith('2 of 4 robots are heard, 3 must be')
     assert end.reason.endswith('it may yet be decided')
-    swarm.count.take()
+    swarm.record_frames()
     swarm.run(20)
     # Each of the two robots resends at most every 3.2 s (32 times agreed_resend).
-    assert swarm.count.take() <= 2 * 2 * 20 / 3.2 + 2
+    assert len(agreement_frames(swarm)) <= 2 * 2 * 20 / 3.2 + 2
     waits = swarm.propose('r1', 'charger', 'goal', request_id='once', timeout=30)
     swarm.world.start('r3')
     swarm.run(4)
-    assert {swarm.in_force(robot) for robot in ('r1', 'r2', 'r3')} == {(1, 'charger')}
+    assert {in_force(swarm, robot) for robot in ('r1', 'r2', 'r3')} == {(1, 'charger')}
     assert ended(swarm, waits).status is Status.DECIDED
     after = swarm.propose('r1', 'charger', 'goal', request_id='once')
     assert ended(swarm, after).revision == 1
     swarm.run(3)
-    assert all(swarm.quiet(robot) for robot in ('r1', 'r2', 'r3'))
+    assert all(is_quiet(swarm, robot) for robot in ('r1', 'r2', 'r3'))
 
 
 def test_a_proposal_in_a_partition_is_decided_on_the_larger_side_only() -> None:
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     swarm.world.network.split([('r1', 'r2', 'r3'), ('r4',)])
     swarm.run(2.5)
     there = swarm.propose('r1', 'charger', 'goal')
@@ -225,45 +234,45 @@ def test_a_proposal_in_a_partition_is_decided_on_the_larger_side_only() -> None:
     swarm.run(1.5)
     assert ended(swarm, there).status is Status.DECIDED
     assert ended(swarm, here).status is Status.UNKNOWN
-    assert swarm.in_force('r4') == (0, '')
+    assert in_force(swarm, 'r4') == (0, '')
     swarm.world.network.heal()
     swarm.run(1)
-    assert {swarm.in_force(robot) for robot in swarm.robots} == {(1, 'charger')}
+    assert {in_force(swarm, robot) for robot in swarm.robots} == {(1, 'charger')}
 
 
 def test_even_partition_decides_nothing_until_healed() -> None:
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     swarm.world.network.split([('r1', 'r2'), ('r3', 'r4')])
     keys = [swarm.propose(robot, robot, 'goal', expected=0, timeout=6) for robot in swarm.robots]
     swarm.run(3)
-    assert {swarm.in_force(robot) for robot in swarm.robots} == {(0, '')}
+    assert {in_force(swarm, robot) for robot in swarm.robots} == {(0, '')}
     swarm.world.network.heal()
     swarm.run(3)
-    found = {swarm.in_force(robot) for robot in swarm.robots}
+    found = {in_force(swarm, robot) for robot in swarm.robots}
     assert len(found) == 1 and found != {(0, '')}
     assert sorted(ended(swarm, key).status.name for key in keys).count('DECIDED') == 1
 
 
 def test_robot_catches_up_after_short_partition() -> None:
     """A robot catches up even after a partition shorter than peer_timeout."""
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     swarm.world.network.split([('r1', 'r2', 'r3'), ('r4',)])
     key = swarm.propose('r1', 'charger', 'goal')
     swarm.run(0.5)
     assert ended(swarm, key).status is Status.DECIDED
     swarm.world.network.heal()
     swarm.run(3)
-    assert swarm.in_force('r4') == (1, 'charger')
+    assert in_force(swarm, 'r4') == (1, 'charger')
 
 
 @pytest.mark.parametrize('keyed', [False, True])
 def test_concurrent_proposals_converge_despite_loss(keyed: bool) -> None:
-    swarm = AgreedSwarm(4, 11, Faults(loss=0.3, duplication=0.1), keyed=keyed)
+    swarm = start_agreed(4, 11, Faults(loss=0.3, duplication=0.1), keyed=keyed)
     random = Random(5)
     keys = []
     for _ in range(20):
         robot = random.choice(swarm.robots)
-        expected = random.choice([-1, swarm.in_force(robot)[0]])
+        expected = random.choice([-1, in_force(swarm, robot)[0]])
         keys.append(swarm.propose(robot, f'place {len(keys)}', 'goal', expected, timeout=20))
         swarm.run(random.random() * 0.2)
     swarm.run(20)
@@ -273,7 +282,7 @@ def test_concurrent_proposals_converge_despite_loss(keyed: bool) -> None:
     assert sum(end.status is Status.UNKNOWN for end in ends) <= 3
     done = [end.revision for end in ends if end.status is Status.DECIDED]
     assert len(done) == len(set(done)) > 5
-    assert len({swarm.in_force(robot) for robot in swarm.robots}) == 1
+    assert len({in_force(swarm, robot) for robot in swarm.robots}) == 1
 
 
 @pytest.mark.parametrize(
@@ -283,7 +292,7 @@ def test_concurrent_proposals_converge_despite_loss(keyed: bool) -> None:
 def test_swarms_of_any_size_propose_and_read_with_f_robots_down(
     robots: int, lies: bool, bears: int
 ) -> None:
-    swarm = AgreedSwarm(robots, lies=lies, bears=bears)
+    swarm = start_agreed(robots, lies=lies, bears=bears)
     down = swarm.robots[robots - bears :]
     for robot in down:
         swarm.world.crash(robot)
@@ -291,7 +300,7 @@ def test_swarms_of_any_size_propose_and_read_with_f_robots_down(
     read = swarm.read('r1', 'goal')
     swarm.run(1.5)
     assert [ended(swarm, key).revision for key in keys] == [1, 2, 3]
-    answer = swarm.was_read(read)
+    answer = swarm.response(read, DecisionReadResponse)
     assert answer is not None and answer.status is Status.DECIDED
     for robot in swarm.robots:
         if robot not in down:
@@ -299,5 +308,5 @@ def test_swarms_of_any_size_propose_and_read_with_f_robots_down(
     for robot in swarm.robots:
         swarm.world.start(robot)
     swarm.run(3)
-    assert {swarm.in_force(robot) for robot in swarm.robots} == {(3, 'place 2')}
-    assert all(swarm.quiet(robot) for robot in swarm.robots)
+    assert {in_force(swarm, robot) for robot in swarm.robots} == {(3, 'place 2')}
+    assert all(is_quiet(swarm, robot) for robot in swarm.robots)

@@ -5,8 +5,9 @@ from __future__ import annotations
 from random import Random
 
 import pytest
-from swarm_testing.agreed_swarm import AgreedSwarm
+from swarm_testing.agreed_subjects import agreement_frames, in_force, start_agreed
 from swarm_testing.liar import Liar, accusation
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.events import Misbehaved
@@ -21,6 +22,7 @@ from swarm_consensus.features.agreed.protocol.messages import (
     StatementKind,
     Vote,
 )
+from swarm_consensus.simulation.checks.invariant_checker import InvariantChecker
 from swarm_consensus.simulation.fuse import CrashPoint, Fuse
 from swarm_consensus.simulation.network import Faults
 
@@ -30,7 +32,7 @@ SUBJECTS = ('goal', 'goal', 'goal/a', 'pact', 'animal', 'of another level')
 class Lies:
     """A generator of random messages from one liar."""
 
-    def __init__(self, swarm: AgreedSwarm, liar: Liar, random: Random) -> None:
+    def __init__(self, swarm: VirtualSwarm, liar: Liar, random: Random) -> None:
         self._swarm = swarm
         self._liar = liar
         self._random = random
@@ -41,7 +43,7 @@ class Lies:
         random = self._random
         epoch = max(1, newest + random.choice([-1, 0, 1, 1, 1, 2, 3, 5, 50]))
         subject = random.choice(SUBJECTS)
-        frames = [frame for _, frame in self._swarm.count.frames[-50:]]
+        frames = [each.frame for each in agreement_frames(self._swarm)[-50:]]
         outcome = random.randbytes(20)
         return random.choice(
             [
@@ -91,15 +93,16 @@ def test_honest_robots_agree_without_false_accusations_under_random_lies(
 ) -> None:
     random = Random(seed)
     bears = (robots - 1) // 3
-    swarm = AgreedSwarm(robots, seed, Faults(loss=0.1), bears=bears, keyed=True)
+    referee = InvariantChecker()
+    swarm = start_agreed(robots, seed, Faults(loss=0.1), bears=bears, keyed=True, referee=referee)
     honest, liars = swarm.robots[:-bears], swarm.robots[-bears:]
-    swarm.count.keep = True
+    swarm.record_frames()
     voices = [Liar(swarm, liar) for liar in liars]
     lies = [Lies(swarm, voice, random) for voice in voices]
     swarm.propose('r1', 'begin', 'goal')
     swarm.run(0.3)
     for step in range(40):
-        newest = swarm.referee.outcomes.newest('goal')
+        newest = referee.outcomes.newest('goal')
         for voice, tongue in zip(voices, lies, strict=True):
             for _ in range(random.randrange(6)):
                 message = tongue.next(newest)
@@ -119,10 +122,10 @@ def test_honest_robots_agree_without_false_accusations_under_random_lies(
             swarm.world.start(robot)
     swarm.run(10)
     for subject in ('goal', 'goal/a', 'pact', 'animal'):
-        assert len({swarm.in_force(robot, subject) for robot in honest}) == 1, f'seed {seed}'
+        assert len({in_force(swarm, robot, subject) for robot in honest}) == 1, f'seed {seed}'
     accused = {told.robot for robot in honest for told in swarm.outputs(robot, Misbehaved)}
     assert accused <= set(liars), f'seed {seed}'
     key = swarm.propose('r1', 'end', 'goal')
     swarm.run(2)
-    decision = swarm.proposed(key)
+    decision = swarm.decision_for(key)
     assert decision is not None and decision.status is Status.DECIDED, f'seed {seed}'

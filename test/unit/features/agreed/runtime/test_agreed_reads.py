@@ -5,7 +5,8 @@ from __future__ import annotations
 from random import Random
 
 import pytest
-from swarm_testing.agreed_swarm import AgreedSwarm
+from swarm_testing.agreed_subjects import in_force, published, settled_epoch, start_agreed
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.config import MILLISECOND
@@ -17,7 +18,7 @@ from swarm_consensus.core.subjects.messages import (
 from swarm_consensus.simulation.network import Faults
 
 
-def acknowledged(swarm: AgreedSwarm) -> int:
+def acknowledged(swarm: VirtualSwarm) -> int:
     """Return the newest revision of 'goal' that any robot has reported."""
     newest = 0
     for _, _, output in swarm.told:
@@ -35,7 +36,7 @@ def test_linearizable_read_is_never_stale_under_faults(
     seed: int, robots: int, lies: bool, bears: int
 ) -> None:
     """Reads are never stale despite 30 % frame loss, crashes and partitions."""
-    swarm = AgreedSwarm(robots, seed, Faults(loss=0.3, duplication=0.1), lies=lies, bears=bears)
+    swarm = start_agreed(robots, seed, Faults(loss=0.3, duplication=0.1), lies=lies, bears=bears)
     random = Random(f'{seed}/reads')
     begun: dict[int, int] = {}
     for _ in range(120):
@@ -65,7 +66,7 @@ def test_linearizable_read_is_never_stale_under_faults(
     swarm.run(10)
     confirmed = 0
     for key, before in begun.items():
-        answer = swarm.was_read(key)
+        answer = swarm.response(key, DecisionReadResponse)
         if answer is not None and answer.status is Status.DECIDED:
             confirmed += 1
             seen = answer.decisions[0].revision if answer.decisions else 0
@@ -74,56 +75,56 @@ def test_linearizable_read_is_never_stale_under_faults(
 
 
 def test_concurrent_reads_share_confirming_epochs() -> None:
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     done = swarm.propose('r1', 'charger', 'goal')
     swarm.run(0.2)
-    assert swarm.proposed(done) is not None
+    assert swarm.decision_for(done) is not None
     keys = [swarm.read('r3', 'goal') for _ in range(20)]
     swarm.run(0.2)
     for key in keys:
-        answer = swarm.was_read(key)
+        answer = swarm.response(key, DecisionReadResponse)
         assert answer is not None
         assert [d.choice for d in answer.decisions] == ['charger']
     # The reads use one full window of epochs, plus one epoch for the remaining reads.
-    assert swarm.epoch('r1') <= 1 + 4 + 1
-    assert [d.revision for d in swarm.published('r1')] == [1]
+    assert settled_epoch(swarm, 'r1') <= 1 + 4 + 1
+    assert [d.revision for d in published(swarm, 'r1')] == [1]
 
 
 def test_read_of_undecided_subject_returns_no_decisions() -> None:
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     key = swarm.read('r1', 'goal/nothing')
     swarm.run(0.3)
-    answer = swarm.was_read(key)
+    answer = swarm.response(key, DecisionReadResponse)
     assert answer is not None
     assert (answer.status, answer.decisions) == (Status.DECIDED, ())
 
 
 def test_linearizable_read_fails_without_quorum() -> None:
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     swarm.propose('r1', 'charger', 'goal')
     swarm.run(0.2)
     for robot in ('r3', 'r4'):
         swarm.world.crash(robot)
     swarm.run(2.5)
     local = swarm.read('r1', 'goal', linearizable=False)
-    found = swarm.was_read(local)
+    found = swarm.response(local, DecisionReadResponse)
     assert found is not None
     assert [d.choice for d in found.decisions] == ['charger']
     key = swarm.read('r1', 'goal', timeout=1)
     swarm.run(1.5)
-    answer = swarm.was_read(key)
+    answer = swarm.response(key, DecisionReadResponse)
     assert answer is not None
     assert (answer.status, answer.decisions) == (Status.NO_QUORUM, ())
     assert answer.reason.startswith('2 of 4 robots are heard')
 
 
 def test_unconfirmed_read_times_out_as_unknown() -> None:
-    swarm = AgreedSwarm(4)
+    swarm = start_agreed(4)
     for robot in ('r3', 'r4'):
         swarm.world.crash(robot)
     key = swarm.read('r1', 'goal', timeout=0.5)
     swarm.run(1)
-    answer = swarm.was_read(key)
+    answer = swarm.response(key, DecisionReadResponse)
     assert answer is not None
     assert answer.status is Status.UNKNOWN
 
@@ -135,18 +136,18 @@ def test_read_is_not_confirmed_by_an_older_ballot(seed: int) -> None:
 
     When r1 catches up, the epoch with its own, older ballot finishes first.
     """
-    swarm = AgreedSwarm(4, seed)
+    swarm = start_agreed(4, seed)
     swarm.propose('r1', 'charger', 'goal')
     for robot in swarm.robots[1:]:
         swarm.world.network.clog(robot, 'r1', swarm.world.now_ns + 100 * MILLISECOND)
     swarm.run(0.02)
-    assert swarm.in_force('r1') == (0, '')
+    assert in_force(swarm, 'r1') == (0, '')
     second = swarm.propose('r2', 'exit', 'goal')
     swarm.run(0.03)
-    told = swarm.proposed(second)
+    told = swarm.decision_for(second)
     assert told is not None and told.revision == 2
     key = swarm.read('r1', 'goal')
     swarm.run(1)
-    answer = swarm.was_read(key)
+    answer = swarm.response(key, DecisionReadResponse)
     assert answer is not None
     assert [decision.choice for decision in answer.decisions] == ['exit']

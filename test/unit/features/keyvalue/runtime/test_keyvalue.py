@@ -7,7 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 from swarm_testing.seeds import seeds
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions import ledger as ledger_module
 from swarm_consensus.core.decisions.types import Status
@@ -22,9 +22,11 @@ from swarm_consensus.core.runtime_types.request_ids import RequestIds
 from swarm_consensus.core.state.commands import COMMANDS, keyvalue_command
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.core.subjects.messages import DecisionReadResponse
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,
     KeyValueResponse,
+    RangeResponse,
     TransactionRequest,
     WatchAck,
     WatchBegun,
@@ -50,16 +52,16 @@ from swarm_consensus.features.keyvalue.runtime import KeyValueRequests
 from swarm_consensus.simulation.network import Faults
 
 
-def done(swarm: Swarm, key: int) -> KeyValueResponse:
+def done(swarm: VirtualSwarm, key: int) -> KeyValueResponse:
     """Return the response to a change, which must have arrived."""
-    answer = swarm.changed(key)
+    answer = swarm.response(key, KeyValueResponse)
     assert answer is not None
     return answer
 
 
 def test_put_is_readable_on_every_robot() -> None:
     """A linearizable read at any robot returns the same versions, sorted by key."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     for robot, name in zip(swarm.robots, 'bca', strict=True):
         key = swarm.change(robot, Put(f'map/{name}', name.encode()))
@@ -67,7 +69,7 @@ def test_put_is_readable_on_every_robot() -> None:
         assert done(swarm, key).status is Status.DECIDED
     reads = [swarm.range(robot, 'map/', prefix_end('map/')) for robot in swarm.robots]
     swarm.run(0.3)
-    answers = [swarm.ranged(key) for key in reads]
+    answers = [swarm.response(key, RangeResponse) for key in reads]
     for answer in answers:
         assert answer is not None and answer.status is Status.DECIDED
         assert [(i.key, i.value, i.version) for i in answer.items] == [
@@ -80,7 +82,7 @@ def test_put_is_readable_on_every_robot() -> None:
 
 def test_only_one_concurrent_compare_and_set_succeeds() -> None:
     """The requests that lose the conflict receive the current version of the key."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     keys = [
         swarm.change(robot, Put('k', robot.encode(), expected=Expected(version=0)))
@@ -99,7 +101,7 @@ def test_only_one_concurrent_compare_and_set_succeeds() -> None:
 @pytest.mark.parametrize('robot', ['r1', 'r2', 'r3'])
 def test_duplicate_request_returns_first_result_on_any_robot(robot: str) -> None:
     """A duplicate request changes nothing, even if its id was used for another request type."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     first = swarm.change('r1', Put('k', b'1'), 'mine#1')
     swarm.run(0.3)
@@ -107,22 +109,22 @@ def test_duplicate_request_returns_first_result_on_any_robot(robot: str) -> None
     other = swarm.propose(robot, 'x', request_id='mine#1')
     swarm.run(0.3)
     assert done(swarm, again).result == done(swarm, first).result
-    refused = swarm.proposed(other)
+    refused = swarm.decision_for(other)
     assert refused is not None and refused.reason == ID_USED
     read = swarm.range(robot)
     swarm.run(0.3)
-    answer = swarm.ranged(read)
+    answer = swarm.response(read, RangeResponse)
     assert answer is not None and [(i.value, i.version) for i in answer.items] == [(b'1', 1)]
 
 
 def test_concurrent_proposal_and_put_with_same_id_both_get_responses() -> None:
     """Of two requests with the same id, only the first is applied."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     proposal = swarm.propose('r2', 'x', request_id='same')
     change = swarm.change('r2', Put('k', b''), 'same')
     swarm.run(0.5)
-    decided = swarm.proposed(proposal)
+    decided = swarm.decision_for(proposal)
     assert decided is not None and decided.status is Status.DECIDED
     assert done(swarm, change).reason == ID_USED
 
@@ -141,7 +143,7 @@ def test_concurrent_proposal_and_put_with_same_id_both_get_responses() -> None:
 )
 def test_invalid_changes_are_refused_with_reason(operation: Put, reason: str) -> None:
     """Every invalid change is refused with a reason."""
-    swarm = Swarm(1)
+    swarm = VirtualSwarm(1)
     swarm.elect()
     key = swarm.change('r1', operation)
     swarm.run(0.3)
@@ -151,7 +153,7 @@ def test_invalid_changes_are_refused_with_reason(operation: Put, reason: str) ->
 
 def test_writes_and_linearizable_ranges_report_no_quorum() -> None:
     """Without a quorum, a local range read still returns this robot's data."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     swarm.change('r1', Put('k', b'1'))
     swarm.run(0.5)
@@ -163,13 +165,17 @@ def test_writes_and_linearizable_ranges_report_no_quorum() -> None:
     zero = swarm.range('r1', timeout=0)
     swarm.run(1.0)
     assert done(swarm, change).status is Status.NO_QUORUM
-    answer, stale, refused = swarm.ranged(read), swarm.ranged(local), swarm.ranged(zero)
+    answer, stale, refused = (
+        swarm.response(read, RangeResponse),
+        swarm.response(local, RangeResponse),
+        swarm.response(zero, RangeResponse),
+    )
     assert answer is not None and answer.status is Status.NO_QUORUM
     assert stale is not None and [item.value for item in stale.items] == [b'1']
     assert refused is not None and 'greater than 0' in refused.reason
 
 
-def expiry_s(swarm: Swarm, robot: str, watch: int, limit: float) -> float:
+def expiry_s(swarm: VirtualSwarm, robot: str, watch: int, limit: float) -> float:
     """Run until the watch reports an expiry and return the elapsed seconds."""
     start = swarm.world.now_ns
     while not any(event.kind is EventKind.EXPIRED for event in swarm.watched(watch)):
@@ -180,7 +186,7 @@ def expiry_s(swarm: Swarm, robot: str, watch: int, limit: float) -> float:
 
 def test_lease_expires_shortly_after_ttl() -> None:
     """A lease's keys expire at every robot, and the log is idle before and after."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     leader = swarm.elect()
     swarm.run(2.0)
     before = swarm.status(leader).status.commit_index
@@ -190,7 +196,7 @@ def test_lease_expires_shortly_after_ttl() -> None:
     granted = swarm.change('r1', Grant(2000, lease=5))
     swarm.run(0.05)
     # Two requests in flight to the leader may be reordered.
-    assert swarm.changed(granted) is not None
+    assert swarm.response(granted, KeyValueResponse) is not None
     swarm.change('r1', Put('here/r1', b'', lease=5))
     assert 1.9 <= expiry_s(swarm, 'r1', watches[0], 4.0) <= 3.5
     swarm.run(1.0)
@@ -203,7 +209,7 @@ def test_lease_expires_shortly_after_ttl() -> None:
 
 def test_lease_expires_only_after_keep_alives_stop() -> None:
     """A lease expires only after the keep-alives stop."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     swarm.change('r2', Grant(1000, lease=5))
     swarm.change('r2', Put('k', b'', lease=5))
@@ -220,7 +226,7 @@ def test_lease_expires_only_after_keep_alives_stop() -> None:
 def test_leader_changes_never_shorten_a_lease(seed: int) -> None:
     """Crashes and partitions can extend a lease, but it still expires."""
     draw = Random(seed)
-    swarm = Swarm(3, seed=seed, faults=Faults(loss=0.1, delay_max_ns=30 * MILLISECOND))
+    swarm = VirtualSwarm(3, seed=seed, faults=Faults(loss=0.1, delay_max_ns=30 * MILLISECOND))
     swarm.elect()
     asked_ns = swarm.world.now_ns
     # Send these sequentially: a robot's proposals may commit in any order.
@@ -255,7 +261,7 @@ def test_leader_changes_never_shorten_a_lease(seed: int) -> None:
 
 def test_watch_receives_each_event_once_from_start_index() -> None:
     """A watch also receives past events, and none after it is cancelled."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     for n in range(5):
         swarm.change('r1', Put('k', bytes([n])))
@@ -284,7 +290,7 @@ def test_slow_watch_is_closed_and_compacted_start_index_is_refused(
     """A watch that acknowledges its events stays open while a slow one is closed."""
     monkeypatch.setattr(watch_module, 'EVENTS_MAX', 8)
     monkeypatch.setattr(watch_module, 'UNTAKEN_MAX', 3)
-    swarm = Swarm(1)
+    swarm = VirtualSwarm(1)
     swarm.elect()
     slow, good = swarm.watch('r1'), swarm.watch('r1')
     for n in range(20):
@@ -309,7 +315,7 @@ def test_retried_changes_are_applied_once_under_faults(seed: int) -> None:
         duplication=0.2,
         delay_max_ns=draw.choice([1, 60]) * MILLISECOND,
     )
-    swarm = Swarm(3, seed=seed, faults=faults)
+    swarm = VirtualSwarm(3, seed=seed, faults=faults)
     wanted = dict.fromkeys('abc', 6)
     finished = dict.fromkeys(wanted, 0)
     for _ in range(200):
@@ -331,7 +337,7 @@ def test_retried_changes_are_applied_once_under_faults(seed: int) -> None:
                 asked[name] = swarm.change(where, Put(name, b''), request_id, timeout=0.4)
         swarm.run(draw.choice([0.2, 0.6]))
         for name, key in asked.items():
-            answer = swarm.changed(key)
+            answer = swarm.response(key, KeyValueResponse)
             if answer is not None and answer.status is Status.DECIDED:
                 finished[name] += 1
                 assert answer.result is not None
@@ -347,7 +353,7 @@ def test_retried_changes_are_applied_once_under_faults(seed: int) -> None:
     reads = [swarm.range(robot) for robot in swarm.robots]
     swarm.run(1.0)
     for key in reads:
-        answer = swarm.ranged(key)
+        answer = swarm.response(key, RangeResponse)
         assert answer is not None and answer.status is Status.DECIDED
         assert {item.key: item.version for item in answer.items} == wanted, f'seed {seed}'
     assert len(set(swarm.digests().values())) == 1
@@ -356,14 +362,17 @@ def test_retried_changes_are_applied_once_under_faults(seed: int) -> None:
 def test_log_read_reports_start_of_retained_history(monkeypatch: pytest.MonkeyPatch) -> None:
     """Older history is dropped, but each subject keeps its current decision."""
     monkeypatch.setattr(ledger_module, 'HISTORY_MAX', 3)
-    swarm = Swarm(1)
+    swarm = VirtualSwarm(1)
     swarm.elect()
     for n in range(6):
         swarm.propose('r1', f'{n}', 'first' if n == 0 else 'others')
         swarm.run(0.1)
     log, subject = swarm.read('r1'), swarm.read('r1', 'first')
     swarm.run(0.1)
-    read, first = swarm.was_read(log), swarm.was_read(subject)
+    read, first = (
+        swarm.response(log, DecisionReadResponse),
+        swarm.response(subject, DecisionReadResponse),
+    )
     assert read is not None and first is not None
     assert [d.choice for d in read.decisions] == ['3', '4', '5']
     assert read.history_from <= read.decisions[0].index
@@ -419,7 +428,7 @@ def test_snapshot_completes_included_requests_and_ends_skipped_watches() -> None
 
 def test_snapshot_install_restores_keys_sessions_and_leases() -> None:
     """After a snapshot install, watches end, duplicates are detected and leases expire."""
-    swarm = Swarm(3, snapshot_entries=20, trailing_entries=5)
+    swarm = VirtualSwarm(3, snapshot_entries=20, trailing_entries=5)
     leader = swarm.elect()
     cut = next(robot for robot in swarm.robots if robot != leader)
     watch = swarm.watch(cut)
@@ -447,7 +456,7 @@ def test_snapshot_install_restores_keys_sessions_and_leases() -> None:
 
 def test_request_included_in_snapshot_is_not_proposed_again() -> None:
     """A change with a user-supplied id that is already in the snapshot is not proposed again."""
-    swarm = Swarm(3, snapshot_entries=20, trailing_entries=5)
+    swarm = VirtualSwarm(3, snapshot_entries=20, trailing_entries=5)
     leader = swarm.elect()
     cut = next(robot for robot in swarm.robots if robot != leader)
     swarm.world.network.split([[cut], [robot for robot in swarm.robots if robot != cut]])
@@ -457,10 +466,10 @@ def test_request_included_in_snapshot_is_not_proposed_again() -> None:
     for n in range(60):
         swarm.change(leader, Put('busy', bytes([n])))
         swarm.run(0.1)
-    assert swarm.changed(mine) is None
+    assert swarm.response(mine, KeyValueResponse) is None
     swarm.world.network.heal()
     for _ in range(10_000):
-        if swarm.changed(mine) is None:
+        if swarm.response(mine, KeyValueResponse) is None:
             swarm.run(0.001)
     assert done(swarm, mine).result == done(swarm, elsewhere).result
     runtime = swarm.world._hosts[cut].runtime
@@ -470,7 +479,7 @@ def test_request_included_in_snapshot_is_not_proposed_again() -> None:
 
 def test_transaction_is_refused_until_all_robots_support_it() -> None:
     """Once all robots support it, a transaction is applied once, at a single index."""
-    swarm = Swarm(3, own={'r3': {'format_max': 2}})
+    swarm = VirtualSwarm(3, own={'r3': {'format_max': 2}})
     swarm.elect()
     swarm.run(8)
 

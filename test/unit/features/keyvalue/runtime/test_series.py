@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime import proposals
@@ -16,7 +16,7 @@ DELAY_NS = MILLISECOND // 4
 
 
 def test_commit_notification_is_delayed_only_for_leader_local_series() -> None:
-    swarm = Swarm(3, faults=Faults(delay_min_ns=DELAY_NS, delay_max_ns=DELAY_NS))
+    swarm = VirtualSwarm(3, faults=Faults(delay_min_ns=DELAY_NS, delay_max_ns=DELAY_NS))
     leader = swarm.elect()
     follower, other = (robot for robot in swarm.robots if robot != leader)
     swarm.run(1.0)
@@ -41,11 +41,11 @@ def test_commit_notification_is_delayed_only_for_leader_local_series() -> None:
 def test_overloaded_robot_accepts_retry_of_accepted_request(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     leader = swarm.elect()
     swarm.run(1.0)
     monkeypatch.setattr(proposals, 'WAITING_MAX', 1)
     keys = [swarm.change(leader, Put('k', b''), request_id) for request_id in 'aab']
     swarm.run(0.1)
-    statuses = [getattr(swarm.changed(key), 'status', None) for key in keys]
+    statuses = [getattr(swarm.response(key, KeyValueResponse), 'status', None) for key in keys]
     assert statuses == [Status.DECIDED, Status.DECIDED, Status.REFUSED]

@@ -7,8 +7,9 @@ from random import Random
 from typing import Any
 
 import pytest
-from swarm_testing.mission_swarm import MissionSwarm
+from swarm_testing.mission_driver import MissionDriver
 from swarm_testing.seeds import seeds
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.missions.engine.payload import unpack
@@ -70,59 +71,59 @@ def code(robot: str) -> Registry:
     return Registry({f.__name__: f for f in (carry, impossible, stubborn)}, {'step': step})
 
 
-class Crew(MissionSwarm):
+class Crew:
     """Robots in a row, 10 m apart, that report their position every second."""
 
-    def __init__(self, robots: int = 3, seed: int = 1, **more: Any) -> None:
-        super().__init__(code, robots, seed, **more)
+    def __init__(self, robots: int = 3, seed: int = 1, takes_ms: int = 50, **more: Any) -> None:
+        self.swarm = VirtualSwarm(robots, seed, missions=code, **more)
+        self.missions = MissionDriver(self.swarm, takes_ms=takes_ms)
         self.off_duty: set[str] = set()
         self.paused: set[str] = set()
-        self._tell()
-        self.elect()
-        self.run(2)
+        self.swarm.every(1, self._tell)
+        self.swarm.elect()
+        self.swarm.run(2)
 
     def _tell(self) -> None:
-        for place, robot in enumerate(self.robots):
-            if self.world.up(robot):
+        for place, robot in enumerate(self.swarm.robots):
+            if self.swarm.world.up(robot):
                 worker = None if robot in self.off_duty else Worker(robot, 10.0 * place, 0.0)
                 update = WorkerPause() if robot in self.paused else WorkerUpdate(worker)
-                self.world.put(robot, update)
-        self.world.at(self.world.now_ns + SECOND, self._tell)
+                self.swarm.world.put(robot, update)
 
     def result(self, mission: str) -> Any:
-        last = self.events(mission)[-1]
+        last = self.missions.events(mission)[-1]
         assert isinstance(last, MissionCompleted), last
         return unpack(last.result, 'the result')
 
     def ran(self, mission: str) -> list[str]:
         """Return the robots that ran steps of a mission, in order."""
-        jobs = [robot for _, robot, job in self.jobs if job.attempt.mission == mission]
+        jobs = [robot for _, robot, job in self.missions.jobs if job.attempt.mission == mission]
         return list(dict.fromkeys(jobs))
 
 
 @pytest.mark.parametrize('place', [0, 1, 2])
 def test_robot_block_runs_all_steps_on_nearest_robot(place: int) -> None:
     crew = Crew()
-    crew.begin('r1', 'm', 'carry', {'at': [10.0 * place + 1, 0]})
-    assert crew.finish('m') is MissionStatus.COMPLETED
+    crew.missions.begin('r1', 'm', 'carry', {'at': [10.0 * place + 1, 0]})
+    assert crew.missions.finish('m') is MissionStatus.COMPLETED
     assert crew.result('m') == [f'r{place + 1}'] == crew.ran('m')
 
 
 def test_reserved_robot_serves_one_mission_and_no_tasks() -> None:
     crew = Crew(takes_ms=300)
     for number in range(6):
-        crew.begin('r1', f'm{number}', 'carry', {'at': [0, 0]})
-    crew.world.put('r2', TaskRequest(1, AddTask(Task('t', 0.0, 0.0, worth=9.0)), 't', SECOND))
+        crew.missions.begin('r1', f'm{number}', 'carry', {'at': [0, 0]})
+    crew.swarm.world.put('r2', TaskRequest(1, AddTask(Task('t', 0.0, 0.0, worth=9.0)), 't', SECOND))
     for number in range(6):
-        assert crew.finish(f'm{number}') is MissionStatus.COMPLETED
+        assert crew.missions.finish(f'm{number}') is MissionStatus.COMPLETED
     spans: dict[str, list[tuple[int, int]]] = defaultdict(list)
     for number in range(6):
         (robot,) = crew.ran(f'm{number}')
-        times = [t for t, _, job in crew.jobs if job.attempt.mission == f'm{number}']
+        times = [t for t, _, job in crew.missions.jobs if job.attempt.mission == f'm{number}']
         spans[robot].append((min(times), max(times)))
     assert len(spans) == 3, 'all of them help'
     for robot, found in spans.items():
-        found += [(t, t) for t, r, o in crew.told if r == robot and isinstance(o, TaskGo)]
+        found += [(t, t) for t, r, o in crew.swarm.told if r == robot and isinstance(o, TaskGo)]
         found.sort()
         assert all(one[1] < two[0] for one, two in zip(found, found[1:], strict=False)), found
 
@@ -130,41 +131,41 @@ def test_reserved_robot_serves_one_mission_and_no_tasks() -> None:
 @pytest.mark.parametrize('victim', ['robot', 'leader', 'worker'])
 def test_robot_assignment_survives_restart_of_any_robot(victim: str) -> None:
     crew = Crew(seed=3, takes_ms=400)
-    crew.begin('r1', 'm', 'carry', {'at': [21, 0]})
-    crew.run_until(lambda: len(crew.jobs) == 2)
-    row = crew.row('m')
+    crew.missions.begin('r1', 'm', 'carry', {'at': [21, 0]})
+    crew.swarm.run_until(lambda: len(crew.missions.jobs) == 2)
+    row = crew.missions.row('m')
     assert row is not None and crew.ran('m') == ['r3']
-    fallen = {'robot': 'r3', 'leader': crew.leader, 'worker': row.worker}[victim]
-    crew.world.crash(fallen)
-    crew.run(2)
-    crew.world.start(fallen)
-    assert crew.finish('m') is MissionStatus.COMPLETED
+    fallen = {'robot': 'r3', 'leader': crew.swarm.leader, 'worker': row.worker}[victim]
+    crew.swarm.world.crash(fallen)
+    crew.swarm.run(2)
+    crew.swarm.world.start(fallen)
+    assert crew.missions.finish('m') is MissionStatus.COMPLETED
     assert crew.result('m') == ['r3'] == crew.ran('m')
 
 
 def test_absent_robot_is_replaced_after_timeout() -> None:
     crew = Crew(takes_ms=400)
-    crew.begin('r1', 'm', 'carry', {'at': [21, 0], 'patience': 10})
-    crew.run_until(lambda: len(crew.jobs) == 2)
-    crew.world.crash('r3')
-    assert crew.finish('m') is MissionStatus.COMPLETED
+    crew.missions.begin('r1', 'm', 'carry', {'at': [21, 0], 'patience': 10})
+    crew.swarm.run_until(lambda: len(crew.missions.jobs) == 2)
+    crew.swarm.world.crash('r3')
+    assert crew.missions.finish('m') is MissionStatus.COMPLETED
     assert crew.result('m') == ['r3', 'it has been away for 10 s', 'r2']
 
 
 def test_off_duty_robot_is_released_and_replaced() -> None:
     crew = Crew(takes_ms=400)
-    crew.begin('r1', 'm', 'carry', {'at': [21, 0]})
-    crew.run_until(lambda: len(crew.jobs) == 2)
+    crew.missions.begin('r1', 'm', 'carry', {'at': [21, 0]})
+    crew.swarm.run_until(lambda: len(crew.missions.jobs) == 2)
     crew.off_duty.add('r3')
-    assert crew.finish('m') is MissionStatus.COMPLETED
+    assert crew.missions.finish('m') is MissionStatus.COMPLETED
     assert crew.result('m') == ['r3', 'it is off duty', 'r2']
 
 
 def paused_in_a_mission(patience: float) -> Crew:
     crew = Crew(takes_ms=5000)
-    crew.run(5)
-    crew.begin('r1', 'm', 'carry', {'at': [21, 0], 'patience': patience})
-    crew.run_until(lambda: crew.jobs)
+    crew.swarm.run(5)
+    crew.missions.begin('r1', 'm', 'carry', {'at': [21, 0], 'patience': patience})
+    crew.swarm.run_until(lambda: crew.missions.jobs)
     crew.paused.add('r3')
     return crew
 
@@ -181,9 +182,9 @@ def test_mission_waits_for_paused_robot_until_patience_expires(
     pause_s: float, off_duty: set[str], result: list[str]
 ) -> None:
     crew = paused_in_a_mission(10)
-    crew.run(pause_s)
+    crew.swarm.run(pause_s)
     crew.paused, crew.off_duty = set(), off_duty
-    assert crew.finish('m') is MissionStatus.COMPLETED
+    assert crew.missions.finish('m') is MissionStatus.COMPLETED
     assert crew.result('m') == result
 
 
@@ -192,65 +193,65 @@ def test_fleet_stop_does_not_count_against_patience_timeout(
     patience: float, before_s: float
 ) -> None:
     crew = paused_in_a_mission(patience)
-    crew.run(before_s)
-    crew.world.put('r1', StopRequest(1, True, 0))
-    crew.run(20)
-    crew.world.put('r1', ReleaseRequest(2, (), '', 2 * SECOND))
-    crew.run(1)
+    crew.swarm.run(before_s)
+    crew.swarm.world.put('r1', StopRequest(1, True, 0))
+    crew.swarm.run(20)
+    crew.swarm.world.put('r1', ReleaseRequest(2, (), '', 2 * SECOND))
+    crew.swarm.run(1)
     crew.paused.clear()
-    assert crew.finish('m') is MissionStatus.COMPLETED
+    assert crew.missions.finish('m') is MissionStatus.COMPLETED
     assert crew.result('m') == ['r3']
 
 
 def test_paused_robot_keeps_task_until_it_reports_stopped() -> None:
     crew = Crew()
-    crew.world.put('r2', TaskRequest(1, AddTask(Task('t', 0.0, 0.0)), 't', SECOND))
-    crew.run_until(lambda: crew.outputs('r1', TaskGo))
+    crew.swarm.world.put('r2', TaskRequest(1, AddTask(Task('t', 0.0, 0.0)), 't', SECOND))
+    crew.swarm.run_until(lambda: crew.swarm.outputs('r1', TaskGo))
     crew.paused.add('r1')
-    crew.run(15)
-    assert not crew.outputs('r2', TaskGo)
-    (stop,) = crew.outputs('r1', TaskStop)
-    crew.world.put('r1', TaskEnded('t', stop.award, ReportKind.STOPPED))
-    crew.run(3)
-    assert crew.outputs('r2', TaskGo)
+    crew.swarm.run(15)
+    assert not crew.swarm.outputs('r2', TaskGo)
+    (stop,) = crew.swarm.outputs('r1', TaskStop)
+    crew.swarm.world.put('r1', TaskEnded('t', stop.award, ReportKind.STOPPED))
+    crew.swarm.run(3)
+    assert crew.swarm.outputs('r2', TaskGo)
 
 
 def test_robot_search_reports_waiting_and_times_out() -> None:
     """A mission reports that it is waiting for a robot, then times out."""
     crew = Crew()
-    crew.begin('r1', 'm', 'impossible')
-    crew.run(1)
-    crew.world.put('r2', MissionsRequest(1, 'm', '', 0, 10))
-    (answer,) = crew.outputs('r2', MissionsResponse)
+    crew.missions.begin('r1', 'm', 'impossible')
+    crew.swarm.run(1)
+    crew.swarm.world.put('r2', MissionsRequest(1, 'm', '', 0, 10))
+    (answer,) = crew.swarm.outputs('r2', MissionsResponse)
     assert (
         answer.missions[0].reason
         == 'the mission looks for a robot; those that take tasks: r1, r2, r3'
     )
-    assert crew.finish('m') is MissionStatus.COMPLETED
+    assert crew.missions.finish('m') is MissionStatus.COMPLETED
     assert crew.result('m') == 'no robot was found in time'
 
 
 def test_cancelled_mission_releases_its_robot() -> None:
     crew = Crew(takes_ms=400)
-    crew.begin('r1', 'm', 'carry', {'at': [21, 0]})
-    crew.run_until(lambda: len(crew.jobs) == 2)
-    crew.cancel('r2', 'm')
-    assert crew.finish('m') is MissionStatus.CANCELLED
-    crew.begin('r1', 'n', 'carry', {'at': [21, 0]})
-    assert crew.finish('n') is MissionStatus.COMPLETED
+    crew.missions.begin('r1', 'm', 'carry', {'at': [21, 0]})
+    crew.swarm.run_until(lambda: len(crew.missions.jobs) == 2)
+    crew.missions.cancel('r2', 'm')
+    assert crew.missions.finish('m') is MissionStatus.CANCELLED
+    crew.missions.begin('r1', 'n', 'carry', {'at': [21, 0]})
+    assert crew.missions.finish('n') is MissionStatus.COMPLETED
     assert crew.result('n') == ['r3']
 
 
 def test_cleanup_does_not_wait_for_lost_robot() -> None:
     crew = Crew()
-    crew.begin('r2', 'm', 'stubborn')
-    crew.run_until(lambda: len(crew.jobs) == 1)
-    crew.run(1)
-    crew.world.crash('r1')
-    crew.run(1)
-    crew.cancel('r2', 'm')
-    assert crew.finish('m') is MissionStatus.FAILED
-    crew.run(1)
+    crew.missions.begin('r2', 'm', 'stubborn')
+    crew.swarm.run_until(lambda: len(crew.missions.jobs) == 1)
+    crew.swarm.run(1)
+    crew.swarm.world.crash('r1')
+    crew.swarm.run(1)
+    crew.missions.cancel('r2', 'm')
+    assert crew.missions.finish('m') is MissionStatus.FAILED
+    crew.swarm.run(1)
 
 
 @seeds(3)
@@ -259,16 +260,18 @@ def test_robot_blocks_use_only_assigned_robots_despite_crashes(seed: int) -> Non
     crew = Crew(4, seed, takes_ms=200)
     random = Random(seed)
     for number in range(8):
-        crew.begin('r1', f'm{number}', 'carry', {'at': [10 * (number % 4), 1], 'patience': 8})
+        crew.missions.begin(
+            'r1', f'm{number}', 'carry', {'at': [10 * (number % 4), 1], 'patience': 8}
+        )
     for _ in range(12):
-        crew.run(random.uniform(0.2, 2.0))
-        victim = random.choice(crew.robots)
-        if crew.world.up(victim) and all(map(crew.world.up, crew.robots)):
-            crew.world.crash(victim)
-            crew.run(random.uniform(0.2, 6.0))
-            crew.world.start(victim)
+        crew.swarm.run(random.uniform(0.2, 2.0))
+        victim = random.choice(crew.swarm.robots)
+        if crew.swarm.world.up(victim) and all(map(crew.swarm.world.up, crew.swarm.robots)):
+            crew.swarm.world.crash(victim)
+            crew.swarm.run(random.uniform(0.2, 6.0))
+            crew.swarm.world.start(victim)
     for number in range(8):
         mission = f'm{number}'
-        assert crew.finish(mission, 200) is MissionStatus.COMPLETED, f'seed {seed}'
-        robots = [each for each in crew.result(mission) if each in crew.robots]
+        assert crew.missions.finish(mission, 200) is MissionStatus.COMPLETED, f'seed {seed}'
+        robots = [each for each in crew.result(mission) if each in crew.swarm.robots]
         assert set(crew.ran(mission)) <= set(robots), f'seed {seed}: {mission}'

@@ -13,7 +13,12 @@ from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.missions.engine.payload import pack
 from swarm_consensus.features.missions.engine.searches import read_search
-from swarm_consensus.features.missions.messages import MissionRequest, MissionsRequest
+from swarm_consensus.features.missions.messages import (
+    MissionRequest,
+    MissionResponse,
+    MissionsRequest,
+    MissionsResponse,
+)
 from swarm_consensus.features.missions.protocol import bounds
 from swarm_consensus.features.missions.protocol.operations import (
     BeginMission,
@@ -54,35 +59,38 @@ def mission_code(monkeypatch):
     monkeypatch.setattr(simulation, 'settings_of', with_code)
 
 
-class Site(simulation.SearchWorld):
+class Site:
+    """Searchers, and the mission 'm' that sends them out."""
+
     def __init__(self, folder, name, given, **settings):
         crate = simulation.scripted((6.0, 6.0, lambda _: {'crate': 0.95}))
-        super().__init__(folder, crate, side=8.0, **settings)
+        self.searchers = simulation.Searchers(folder, crate, side=8.0, **settings)
+        self.swarm = self.searchers.swarm
         self.tell(BeginMission('m', name, pack(given, 'the input')))
-        self.until(lambda: self.row.activities or self.row.status.closed)
+        self.searchers.until(lambda: self.row.activities or self.row.status.closed)
 
     def tell(self, operation):
-        self.ask(MissionRequest, operation, '', 5 * SECOND)
+        self.searchers.ask(MissionRequest, MissionResponse, operation, '', 5 * SECOND)
 
     @property
     def row(self):
-        return self.state().missions.get('m')
+        return self.searchers.state().missions.get('m')
 
     def end(self):
-        self.until(lambda: self.row.status.closed)
+        self.searchers.until(lambda: self.row.status.closed)
         seen = view(self.row)
         return json.loads(seen.result) if seen.result else seen.status.name
 
 
 def test_search_runs_once_through_a_failover_and_a_snapshot(tmp_path):
     site = Site(tmp_path, 'find', {'label': 'crate'})
-    site.until(lambda: site.table().looks)
-    site.crash(first := site.row.worker)
-    for robot in filter(site.world.up, site.robots):
-        restore_state(site.state(robot), encode_state(site.state(robot)))
-    site.until(lambda: site.leader not in ('', first))
+    site.searchers.until(lambda: site.searchers.table().looks)
+    site.swarm.simulation.crash(first := site.row.worker)
+    for robot in filter(site.swarm.world.up, site.swarm.robots):
+        restore_state(site.searchers.state(robot), encode_state(site.searchers.state(robot)))
+    site.searchers.until(lambda: site.swarm.simulation.leader not in ('', first))
     result = site.end()
-    (search,) = site.listing().searches
+    (search,) = site.searchers.listing().searches
     assert site.row.worker != first
     assert (result['name'], result['phase']) == (search.name, SearchPhase.FINISHED)
     assert result['share'] == search.share > 0.8
@@ -90,28 +98,32 @@ def test_search_runs_once_through_a_failover_and_a_snapshot(tmp_path):
     assert [(x['label'], round(x['x']), round(x['y'])) for x in result['found']] == [
         ('crate', 6, 6)
     ]
-    site.world.start(first)
-    site.until(lambda: site.state(first).missions.image() == site.state().missions.image())
+    site.swarm.world.start(first)
+    site.searchers.until(
+        lambda: (
+            site.searchers.state(first).missions.image() == site.searchers.state().missions.image()
+        )
+    )
 
 
 @pytest.mark.parametrize('status', ['CANCELLED', 'FAILED'])
 def test_search_and_its_looks_end_with_the_mission(tmp_path, monkeypatch, status):
     site = Site(tmp_path, 'find', {})
-    site.until(lambda: site.table().looks)
-    looks = list(site.table().looks)
+    site.searchers.until(lambda: site.searchers.table().looks)
+    looks = list(site.searchers.table().looks)
     if status == 'FAILED':
         monkeypatch.setattr(bounds, 'HISTORY_EVENTS_LIMIT', 1)
     site.tell(Signal('m', 'any', b'0') if status == 'FAILED' else CancelMission('m', ''))
     assert site.end() == status
-    assert [each.phase for each in site.listing().searches] == [SearchPhase.CANCELLED]
-    site.until(lambda: not site.state().tasks.live)
-    assert 'CANCELLED' in {site.state().tasks.record(each).status.name for each in looks}
+    assert [each.phase for each in site.searchers.listing().searches] == [SearchPhase.CANCELLED]
+    site.searchers.until(lambda: not site.searchers.state().tasks.live)
+    assert 'CANCELLED' in {site.searchers.state().tasks.record(each).status.name for each in looks}
 
 
 def test_each_search_returns_its_phase_or_raises_its_refusal(tmp_path):
     orders = [{}, *[{'limit': 2}] * SEARCHES_MAX, {'area': [20, 20, 30, 30]}]
     site = Site(tmp_path, 'several', orders)
-    site.change(EndSearch('search_1'))
+    site.searchers.change(EndSearch('search_1'))
     *phases, full, outside = site.end()
     assert phases == ['CANCELLED'] + ['TIMED_OUT'] * (SEARCHES_MAX - 1)
     assert 'searches are running' in full and 'the area has no floor' in outside
@@ -122,14 +134,17 @@ def test_malformed_steps_do_not_enter_the_state(tmp_path):
     wrong = (0, '\0'), (0, 'x' * 300), (1, 1), (2, -1), (5, 9.0), (6, 40), (8, 'AAAA'), (8, '?')
     inputs = [None, {}, *([*good[:at], each, *good[at + 1 :]] for at, each in wrong)]
     site = Site(tmp_path, 'raw', inputs)
-    assert site.end() == ['SearchRefused'] * len(inputs) and not site.table().count
+    assert site.end() == ['SearchRefused'] * len(inputs) and not site.searchers.table().count
 
 
 def test_step_waits_for_format_23_and_says_so(tmp_path):
     site = Site(tmp_path, 'find', {}, more='format_max: 22')
-    assert 'needs format 23' in site.ask(MissionsRequest, 'm', '', 0, 1).missions[0].reason
+    assert (
+        'needs format 23'
+        in site.searchers.ask(MissionsRequest, MissionsResponse, 'm', '', 0, 1).missions[0].reason
+    )
     site.tell(CancelMission('m', ''))
-    assert site.end() == 'CANCELLED' and not site.table().count
+    assert site.end() == 'CANCELLED' and not site.searchers.table().count
 
 
 def test_result_says_what_is_left_out_or_lost():

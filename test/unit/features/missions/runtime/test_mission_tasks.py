@@ -5,7 +5,7 @@ from __future__ import annotations
 from contextlib import closing
 
 import pytest
-from swarm_testing.transport_world import TransportWorld
+from swarm_testing.carriers import Carriers
 
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.recovery.founding import found_generation
@@ -51,27 +51,32 @@ async def raw(mission, given):
     await mission.activity('swarm_consensus.task', given, robot='*')
 
 
-class Site(TransportWorld):
+class Site:
+    """Carriers, and the mission 'm' that gives them work."""
+
     def __init__(self, given, name='job', coded=('r1', 'r2'), **settings):
         code = {'job': job, 'raw': raw}
-        super().__init__(missions=lambda x: Registry(code if x in coded else {}), **settings)
-        self.loads.at[TASK] = 'inbound'
+        self.carriers = Carriers(
+            missions=lambda x: Registry(code if x in coded else {}), **settings
+        )
+        self.swarm = self.carriers.swarm
+        self.carriers.loads.at[TASK] = 'inbound'
         self.change(BeginMission('m', name, pack(given, 'the input')))
         self.until(lambda: self.row.commands)
 
     def change(self, operation):
-        self.world.put('r3', MissionRequest(0, operation, '', 2 * SECOND))
-        self.run(0.5)
+        self.swarm.request('r3', MissionRequest, operation, '', 2 * SECOND)
+        self.carriers.work(0.5)
 
     @property
     def row(self):
-        return self.state.missions.get('m')
+        return self.carriers.state.missions.get('m')
 
     def until(self, condition):
         for _ in range(160):
             if condition():
                 return
-            self.run(0.25)
+            self.carriers.work(0.25)
         raise AssertionError(view(self.row))
 
     def end(self):
@@ -80,66 +85,68 @@ class Site(TransportWorld):
         return unpack(seen.result, 'the result') if seen.result else seen.reason
 
     def reason(self):
-        self.world.put('r3', MissionsRequest(0, 'm', '', 0, 1))
-        return self.swarm.outputs('r3', MissionsResponse)[-1].missions[0].reason
+        key = self.swarm.request('r3', MissionsRequest, 'm', '', 0, 1)
+        return self.swarm.response(key, MissionsResponse).missions[0].reason
 
 
 def test_transport_runs_once_through_a_failover_and_a_snapshot():
     site = Site({**TRANSPORT, 'priority': 7, 'data': 'pallet', 'opens_in': 10})
-    assert site.state.tasks.itineraries[TASK].priority == 7
-    assert site.state.keyvalue.get(data_key(TASK)).value == b'pallet'
-    site.power_off(first := site.row.worker)
-    site.state.restore(site.state.image())
+    assert site.carriers.state.tasks.itineraries[TASK].priority == 7
+    assert site.carriers.state.keyvalue.get(data_key(TASK)).value == b'pallet'
+    site.carriers.power_off(first := site.row.worker)
+    site.carriers.state.restore(site.carriers.state.image())
     task, robot = site.end()
     assert task == TASK and robot != first != site.row.worker
-    assert [each.name for each in site.state.tasks.records()] == [TASK]
-    assert site.loads.at[TASK] == 'shelf'
-    site.world.start(first)
-    site.run(3)
-    states = [site.world.runtime(each).state for each in site.swarm.robots]
-    assert all(each.missions.image() == site.state.missions.image() for each in states)
+    assert [each.name for each in site.carriers.state.tasks.records()] == [TASK]
+    assert site.carriers.loads.at[TASK] == 'shelf'
+    site.swarm.world.start(first)
+    site.carriers.work(3)
+    states = [site.swarm.world.runtime(each).state for each in site.swarm.robots]
+    assert all(each.missions.image() == site.carriers.state.missions.image() for each in states)
 
 
 def test_locations_keep_their_names_and_headings():
     locations = 'inbound 1 0', 'shelf 9 0 heading 1'
     site = Site({'at': 'inbound', 'to': 'shelf', 'name': TASK}, site_locations=locations)
     assert site.end()[0] == TASK
-    places = site.state.tasks.itineraries[TASK].places
+    places = site.carriers.state.tasks.itineraries[TASK].places
     found = [(each.location, each.x, each.has_heading, each.heading) for each in places]
     assert found == [('inbound', 1, False, 0), ('shelf', 9, True, 1)]
 
 
 def test_restored_mission_waits_for_the_same_transport_and_says_why():
     site = Site({**TRANSPORT, 'opens_in': 3})
-    backup, robots = encode_state(site.state), site.swarm.robots
+    backup, robots = encode_state(site.carriers.state), site.swarm.robots
     for name in robots:
-        site.power_off(name)
-        site.world.replace_disk(name, clock_ms=100_000)
+        site.carriers.power_off(name)
+        site.swarm.world.replace_disk(name, clock_ms=100_000)
         restore_state(state := ReplicatedState(), backup)
-        with closing(site.world.disk(name).open()) as storage:
+        with closing(site.swarm.world.disk(name).open()) as storage:
             found_generation(storage, state, restored_generation(b'a'), Membership(tuple(robots)))
     for name in robots:
-        site.world.start(name)
-    site.run(12)
+        site.swarm.world.start(name)
+    site.carriers.work(12)
     assert not site.row.status.closed and 'swarm tasks resolve' in site.reason()
-    site.ask(ResolveTransport(TASK, LoadResolution.AT_PICKUP))
-    assert site.end()[0] == TASK and [each.name for each in site.state.tasks.records()] == [TASK]
+    site.carriers.ask(ResolveTransport(TASK, LoadResolution.AT_PICKUP))
+    assert site.end()[0] == TASK and [
+        each.name for each in site.carriers.state.tasks.records()
+    ] == [TASK]
 
 
 def test_result_survives_retention_while_no_robot_runs_the_mission(monkeypatch):
     monkeypatch.setattr(book, 'ENDED_MAX', 0)
     site = Site({**TRANSPORT, 'opens_in': 3}, coded=['r1'])
-    site.power_off('r1')
-    site.until(lambda: site.state.tasks.record(TASK) is None)
+    site.carriers.power_off('r1')
+    site.until(lambda: site.carriers.state.tasks.record(TASK) is None)
     assert not site.row.status.closed
-    site.world.start('r1')
-    assert site.end()[0] == TASK and not site.state.tasks.records()
+    site.swarm.world.start('r1')
+    assert site.end()[0] == TASK and not site.carriers.state.tasks.records()
 
 
 def test_ends_other_than_done_raise_and_names_are_not_confused():
     site = Site({**IMPOSSIBLE, 'data': 'x'})
-    assert TASK not in site.state.tasks.itineraries
-    site.ask(CancelTask(TASK, 'not today'))
+    assert TASK not in site.carriers.state.tasks.itineraries
+    site.carriers.ask(CancelTask(TASK, 'not today'))
     assert site.end() == ['TaskCancelled', "task 'm/1.1' ended CANCELLED: not today"]
     for given, kind, text in (
         ({'closes_in': 1}, 'TaskExpired', "task 'm/1.1@"),
@@ -154,7 +161,7 @@ def test_failed_task_raises():
     site = Site({**TRANSPORT, 'attempts_max': 1, 'opens_in': 2})
 
     def fail():
-        for worker in site.workers.values():
+        for worker in site.carriers.workers.values():
             if worker.go:
                 worker.end(ReportKind.FAILED)
         return site.row.status.closed
@@ -171,36 +178,36 @@ def test_task_is_cancelled_with_its_mission(terminated, monkeypatch):
     site.change(Signal('m', 'one too many', b'0') if terminated else CancelMission('m', 'enough'))
     site.end()
     assert site.row.status.name == ('FAILED' if terminated else 'CANCELLED')
-    record = site.state.tasks.record(TASK)
+    record = site.carriers.state.tasks.record(TASK)
     assert record.status is TaskStatus.CANCELLED and "its mission 'm'" in record.reason
-    assert site.state.keyvalue.get(data_key(TASK)) is None
+    assert site.carriers.state.keyvalue.get(data_key(TASK)) is None
 
 
 def test_cancelled_mission_waits_until_the_load_is_resolved():
     site = Site(TRANSPORT)
-    for worker in site.workers.values():
+    for worker in site.carriers.workers.values():
         worker.frozen = 'dropoff'
-    site.until(lambda: site.state.tasks.step_of(TASK) == 'dropoff')
+    site.until(lambda: site.carriers.state.tasks.step_of(TASK) == 'dropoff')
     site.change(CancelMission('m', 'enough'))
-    site.run(5)
-    assert not any(each.go for each in site.workers.values())
+    site.carriers.work(5)
+    assert not any(each.go for each in site.carriers.workers.values())
     assert not site.row.status.closed and 'swarm tasks resolve' in site.reason()
-    site.ask(ResolveTransport(TASK, LoadResolution.GIVE_UP))
+    site.carriers.ask(ResolveTransport(TASK, LoadResolution.GIVE_UP))
     assert site.end() == 'enough' and site.row.status.name == 'CANCELLED'
 
 
 def test_step_waits_for_the_format_and_can_be_cancelled():
     site = Site(IMPOSSIBLE, format_max=21)
-    site.run(2)
-    assert not site.state.tasks.records() and 'update the robots' in site.reason()
+    site.carriers.work(2)
+    assert not site.carriers.state.tasks.records() and 'update the robots' in site.reason()
     # A robot that starts from a snapshot adds the task in the first entry of the new format.
     state = ReplicatedState()
-    state.restore(site.state.image())
+    state.restore(site.carriers.state.image())
     state.skip(0, 0, 22)
     state.apply(state.index + 1, state.term, b'', TimeCommand('', 0, 0))
     assert list(state.tasks.live) == [TASK]
     site.change(CancelMission('m', 'enough'))
-    assert site.end() == 'enough' and not site.state.tasks.records()
+    assert site.end() == 'enough' and not site.carriers.state.tasks.records()
 
 
 @pytest.mark.parametrize(
@@ -217,4 +224,4 @@ def test_step_waits_for_the_format_and_can_be_cancelled():
 )
 def test_invalid_task_fails_only_its_mission(name, given, text):
     site = Site(given, name)
-    assert text in site.end() and not site.state.tasks.records()
+    assert text in site.end() and not site.carriers.state.tasks.records()

@@ -6,9 +6,10 @@ from collections import Counter
 from typing import Any
 
 import pytest
+from swarm_testing.mission_driver import MissionDriver
 from swarm_testing.mission_storm import storm
-from swarm_testing.mission_swarm import MissionSwarm
 from swarm_testing.seeds import seeds
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.features.missions.protocol.events import (
     ActivityCompleted,
@@ -24,9 +25,10 @@ from swarm_consensus.missions import Mission, Registry
 
 @seeds(6)
 def test_missions_complete_under_faults_and_repeats_are_reported(seed: int) -> None:
-    swarm = storm(seed, 6)
+    driver = storm(seed, 6)
+    swarm = driver.swarm
     for number in range(6):
-        assert swarm.finish(f'm{number}', 120) is MissionStatus.COMPLETED, f'seed {seed}'
+        assert driver.finish(f'm{number}', 120) is MissionStatus.COMPLETED, f'seed {seed}'
     # Committed time advances until the last lease has expired.
     swarm.run(8)
     assert len(set(swarm.digests().values())) == 1, f'seed {seed}'
@@ -34,10 +36,10 @@ def test_missions_complete_under_faults_and_repeats_are_reported(seed: int) -> N
     names: dict[str, str] = {}
     epochs: dict[str, list[int]] = {}
     missions = [f'm{n}' for n in range(6)]
-    children = [f'{m}/1.{n}' for m in missions for n in range(1, 40) if swarm.row(f'{m}/1.{n}')]
+    children = [f'{m}/1.{n}' for m in missions for n in range(1, 40) if driver.row(f'{m}/1.{n}')]
     assert len(children) == 2
     for mission in missions + children:
-        for event in swarm.events(mission):
+        for event in driver.events(mission):
             token = f'{mission}/1.{getattr(event, "activity", 0)}'
             if isinstance(event, ActivityStarted):
                 reported[token] += 1
@@ -47,24 +49,24 @@ def test_missions_complete_under_faults_and_repeats_are_reported(seed: int) -> N
                 epochs.setdefault(mission, []).append(event.epoch)
     for mission, found in epochs.items():
         assert found == sorted(set(found)), f'seed {seed}: epochs of {mission}: {found}'
-    assert set(swarm.runs) <= set(reported), f'seed {seed}: not every run is in the history'
+    assert set(driver.runs) <= set(reported), f'seed {seed}: not every run is in the history'
     # An at-most-once activity may never run if its robot crashed just after the start was
     # committed.
-    worked = [token for token in swarm.runs if names[token] == 'work']
+    worked = [token for token in driver.runs if names[token] == 'work']
     assert len(worked) == 6 * 11 + len(children), f'seed {seed}: {len(worked)} activities have run'
-    for token, runs in swarm.runs.items():
+    for token, runs in driver.runs.items():
         allowed = 1 if names[token] == 'once' else reported[token]
         assert runs <= allowed, f'seed {seed}: {token} ran {runs} times'
 
 
 @seeds(3)
 def test_each_activity_completes_once_under_faults(seed: int) -> None:
-    swarm = storm(100 + seed, 4)
+    missions = storm(100 + seed, 4)
     for number in range(4):
-        swarm.finish(f'm{number}', 120)
+        missions.finish(f'm{number}', 120)
         ended: Counter[int] = Counter()
         started: Counter[int] = Counter()
-        for event in swarm.events(f'm{number}'):
+        for event in missions.events(f'm{number}'):
             if isinstance(event, ActivityCompleted):
                 ended[event.activity] += 1
             elif isinstance(event, ActivityLost | ActivityTimedOut) and event.final:
@@ -79,13 +81,13 @@ def test_injected_faults_affect_missions() -> None:
     """The injected faults really affect missions, so the other tests are meaningful."""
     lost, workers, twice = 0, 0, 0
     for seed in range(6):
-        swarm = storm(seed, 6)
+        missions = storm(seed, 6)
         for number in range(6):
-            swarm.finish(f'm{number}', 120)
-            events = swarm.events(f'm{number}')
+            missions.finish(f'm{number}', 120)
+            events = missions.events(f'm{number}')
             lost += sum(isinstance(event, ActivityLost) for event in events)
             workers += sum(isinstance(event, WorkerChanged) for event in events) - 1
-        twice += sum(runs > 1 for runs in swarm.runs.values())
+        twice += sum(runs > 1 for runs in missions.runs.values())
     assert lost >= 5 and workers >= 10 and twice >= 3, (lost, workers, twice)
 
 
@@ -99,24 +101,25 @@ def test_two_hundred_concurrent_missions_run_each_activity_once(parallel: int) -
     def only(robot: str) -> Registry:
         return Registry({'three': three}, {'work': lambda context, given: given})
 
-    swarm = MissionSwarm(only, takes_ms=20, mission_activities_max=parallel)
+    swarm = VirtualSwarm(missions=only, mission_activities_max=parallel)
+    missions = MissionDriver(swarm, takes_ms=20)
     swarm.elect()
     for number in range(200):
-        swarm.begin(swarm.robots[number % 3], f'n{number}', 'three', number)
+        missions.begin(swarm.robots[number % 3], f'n{number}', 'three', number)
     most = 0
 
     def ended() -> bool:
         nonlocal most
         for robot in swarm.robots:
-            most = max(most, sum(each[0] == robot for each in swarm._open))
-        return all(swarm.status_of(f'n{n}') is MissionStatus.COMPLETED for n in range(200))
+            most = max(most, sum(each[0] == robot for each in missions._open))
+        return all(missions.status_of(f'n{n}') is MissionStatus.COMPLETED for n in range(200))
 
     swarm.run_until(ended)
-    assert len(swarm.runs) == 600 and set(swarm.runs.values()) == {1}
+    assert len(missions.runs) == 600 and set(missions.runs.values()) == {1}
     assert 1 < most <= parallel
     for number in range(200):
-        kinds = Counter(type(event) for event in swarm.events(f'n{number}'))
+        kinds = Counter(type(event) for event in missions.events(f'n{number}'))
         assert kinds[ActivityStarted] == kinds[ActivityCompleted] == 3
         assert not kinds[ActivityLost] and not kinds[ActivityTimedOut]
-    workers = {row.worker for n in range(200) if (row := swarm.row(f'n{n}')) is not None}
+    workers = {row.worker for n in range(200) if (row := missions.row(f'n{n}')) is not None}
     assert workers == set(swarm.robots), 'each robot has its share'

@@ -1,7 +1,8 @@
 """Tests of missions during a fleet stop, on virtual time."""
 
 import pytest
-from swarm_testing.mission_swarm import MissionSwarm
+from swarm_testing.mission_driver import MissionDriver
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.missions.engine.registry import RegistryError
@@ -35,22 +36,23 @@ def code(_robot):
     return Registry(missions, dict.fromkeys(('move', 'say'), lambda context, given: None))
 
 
-class Fleet(MissionSwarm):
+class Fleet:
     def __init__(self, takes_ms=3000, **changes):
-        super().__init__(code, takes_ms=takes_ms, harmless_activities=('say',), **changes)
-        self.first, self.second, self.third = self.robots
-        self.run(7)
+        self.swarm = VirtualSwarm(missions=code, harmless_activities=('say',), **changes)
+        self.missions = MissionDriver(self.swarm, takes_ms=takes_ms)
+        self.first, self.second, self.third = self.swarm.robots
+        self.swarm.run(7)
 
     def start(self, name, given=None):
-        self.begin(self.first, 'm', name, given)
-        self.run_until(lambda: self.jobs)
+        self.missions.begin(self.first, 'm', name, given)
+        self.swarm.run_until(lambda: self.missions.jobs)
 
     def stop(self, seconds):
-        self.world.put(self.third, StopRequest(1, True, 0))
-        self.run(seconds)
+        self.swarm.request(self.third, StopRequest, True, 0)
+        self.swarm.run(seconds)
 
     def release(self):
-        self.world.put(self.third, ReleaseRequest(2, (), '', 2 * SECOND))
+        self.swarm.request(self.third, ReleaseRequest, (), '', 2 * SECOND)
 
 
 @pytest.mark.parametrize('limit', ['start_to_close', 'schedule_to_close', 'heartbeat', 'within'])
@@ -61,15 +63,15 @@ def test_stop_interrupts_step_without_consuming_timeout_or_retries(limit):
     )
     fleet.stop(8)
     # This robot catches up from a snapshot that contains a pause.
-    idle = next(each for each in (fleet.third, fleet.second) if each != fleet.jobs[0][1])
-    fleet.world.crash(idle)
-    fleet.run(4)
-    fleet.world.start(idle)
-    fleet.run(8)
-    assert len(fleet.jobs) == len(fleet.stops) == 1
+    idle = next(each for each in (fleet.third, fleet.second) if each != fleet.missions.jobs[0][1])
+    fleet.swarm.world.crash(idle)
+    fleet.swarm.run(4)
+    fleet.swarm.world.start(idle)
+    fleet.swarm.run(8)
+    assert len(fleet.missions.jobs) == len(fleet.missions.stops) == 1
     fleet.release()
-    assert fleet.finish('m') is MissionStatus.COMPLETED
-    before, after = (job for _, _, job in fleet.jobs)
+    assert fleet.missions.finish('m') is MissionStatus.COMPLETED
+    before, after = (job for _, _, job in fleet.missions.jobs)
     assert after.token == before.token and after.repeated and not before.repeated
 
 
@@ -78,22 +80,22 @@ def test_step_timeout_resumes_after_stop_release():
     fleet.start('step', {'start_to_close': 6})
     fleet.stop(10)
     fleet.release()
-    assert fleet.finish('m', seconds=11) is MissionStatus.FAILED
+    assert fleet.missions.finish('m', seconds=11) is MissionStatus.FAILED
 
 
 @pytest.mark.parametrize(('name', 'given'), [('once', None), ('step', {'schedule_to_start': 2})])
 def test_no_step_starts_during_a_stop(name, given):
     fleet = Fleet()
     fleet.stop(1)
-    fleet.begin(fleet.first, 'm', name, given)
-    fleet.run(10)
-    fleet.world.put(fleet.second, MissionsRequest(5, 'm', '', 0, 1))
-    (answer,) = fleet.outputs(fleet.second, MissionsResponse)
-    assert not fleet.jobs and answer.missions[0].reason.startswith(
+    fleet.missions.begin(fleet.first, 'm', name, given)
+    fleet.swarm.run(10)
+    fleet.swarm.world.put(fleet.second, MissionsRequest(5, 'm', '', 0, 1))
+    (answer,) = fleet.swarm.outputs(fleet.second, MissionsResponse)
+    assert not fleet.missions.jobs and answer.missions[0].reason.startswith(
         f'paused, stopped: {fleet.third}'
     )
     fleet.release()
-    assert fleet.finish('m') is MissionStatus.COMPLETED
+    assert fleet.missions.finish('m') is MissionStatus.COMPLETED
 
 
 @pytest.mark.parametrize('format_max', [12, 13])
@@ -102,8 +104,8 @@ def test_stop_fails_at_most_once_step_with_fleet_stop_error(format_max):
     fleet.start('once')
     fleet.stop(5)
     fleet.release()
-    assert fleet.finish('m') is MissionStatus.FAILED and len(fleet.jobs) == 1
-    end = fleet.events('m')[-1]
+    assert fleet.missions.finish('m') is MissionStatus.FAILED and len(fleet.missions.jobs) == 1
+    end = fleet.missions.events('m')[-1]
     if format_max == 13:
         assert end.kind == 'FleetStop' and f'stopped: {fleet.third}:' in end.message
     else:
@@ -114,15 +116,17 @@ def test_sleeps_and_harmless_steps_continue_during_stop():
     fleet = Fleet(mission_activities_max=1)
     fleet.start('chat')
     fleet.stop(10)
-    assert [job.name for _, _, job in fleet.jobs] == ['move', 'say'] and len(fleet.stops) == 1
+    assert [job.name for _, _, job in fleet.missions.jobs] == ['move', 'say'] and len(
+        fleet.missions.stops
+    ) == 1
 
 
 def test_a_paused_mission_can_be_cancelled():
     fleet = Fleet()
     fleet.start('step', {})
     fleet.stop(2)
-    fleet.cancel(fleet.second, 'm')
-    assert fleet.finish('m') is MissionStatus.CANCELLED and len(fleet.jobs) == 1
+    fleet.missions.cancel(fleet.second, 'm')
+    assert fleet.missions.finish('m') is MissionStatus.CANCELLED and len(fleet.missions.jobs) == 1
 
 
 def test_a_misspelt_harmless_activity_is_refused():

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 import pytest
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Notice
@@ -44,26 +44,26 @@ INITIAL = np.linspace(-1, 1, 20_000).astype(np.float32)
 FIRST, FIRST_CHUNKS = cut(to_bytes(INITIAL))
 
 
-class ModelSwarm(Swarm):
-    """Swarm on a simulated network whose model jobs are run by the test."""
+class ModelWorkers:
+    """The model workers of a virtual swarm."""
 
     def __init__(self, robots: int = 3, *, merge_at: int = 0, rule: Rule = Rule(), **more) -> None:  # noqa: B008
         setup = ModelSetup('net', ARCHITECTURE, FIRST, rule, merge_at)
-        super().__init__(robots, models=(setup,), **more)
-        self._done = 0
+        self.swarm = VirtualSwarm(robots, models=(setup,), **more)
+        self._jobs = self.swarm.inbox(ModelJob, ModelChunksUsed)
         self._version = 0
-        for robot in self.robots:
+        for robot in self.swarm.robots:
             self._keep(robot, FIRST_CHUNKS)
 
     def _keep(self, robot: str, chunks: dict[bytes, bytes]) -> None:
         for name, data in chunks.items():
-            self.world.chunks(robot).keep(name, data)
+            self.swarm.world.chunks(robot).keep(name, data)
 
     def in_force(self, robot: str) -> Blob:
-        return self.outputs(robot, ModelReady)[-1].ready.result
+        return self.swarm.outputs(robot, ModelReady)[-1].ready.result
 
     def vector(self, robot: str) -> np.ndarray:
-        data = join(self.in_force(robot), self.world.chunks(robot).read)
+        data = join(self.in_force(robot), self.swarm.world.chunks(robot).read)
         assert data is not None
         return from_bytes(data)
 
@@ -75,7 +75,7 @@ class ModelSwarm(Swarm):
             vector.astype(np.float32),
             base or self.in_force(robot),
             ARCHITECTURE,
-            self.world.chunks(robot).read,
+            self.swarm.world.chunks(robot).read,
             robot=robot,
             version=self._version,
             weight=1.0,
@@ -83,34 +83,32 @@ class ModelSwarm(Swarm):
             feedback=ErrorFeedback(ARCHITECTURE.count),
         )
         self._keep(robot, made.chunks)
-        self.world.put(robot, ModelContributed('net', manifest))
+        self.swarm.world.put(robot, ModelContributed('net', manifest))
         return manifest
 
     def work(self, seconds: float) -> None:
-        """Advance time and run the robots' model jobs in place of their workers."""
-        for _ in range(int(seconds * 10)):
-            self.run(0.1)
-            # Running a job can produce more outputs.
-            while self._done < len(self.told):
-                _, robot, output = self.told[self._done]
-                self._done += 1
-                if isinstance(output, ModelJob):
-                    self._make(robot, output)
-                elif isinstance(output, ModelChunksUsed):
-                    self.world.chunks(robot).collect(output.chunks)
+        """Advance time and run the robots' model jobs."""
+        self.swarm.run_in_steps(seconds, 0.1, after=self._run_jobs)
+
+    def _run_jobs(self) -> None:
+        for _, robot, output in self._jobs.drain():
+            if isinstance(output, ModelJob):
+                self._make(robot, output)
+            else:
+                self.swarm.world.chunks(robot).collect(output.chunks)
 
     def _make(self, robot: str, job: ModelJob) -> None:
         try:
-            made = make(job.make, ARCHITECTURE, self.world.chunks(robot).read)
+            made = make(job.make, ARCHITECTURE, self.swarm.world.chunks(robot).read)
         except ContributionError as error:
             done = ModelMade('net', job.make, None, str(error), error.manifest)
-            self.world.put(robot, done)
+            self.swarm.world.put(robot, done)
             return
         except ParametersError as error:
-            self.world.put(robot, ModelMade('net', job.make, None, str(error)))
+            self.swarm.world.put(robot, ModelMade('net', job.make, None, str(error)))
             return
         self._keep(robot, made.chunks)
-        self.world.put(robot, ModelMade('net', job.make, made.blob))
+        self.swarm.world.put(robot, ModelMade('net', job.make, made.blob))
         if job.make.wanted is None:
             version = ModelVersion(
                 bytes.fromhex(ARCHITECTURE.hash),
@@ -119,158 +117,162 @@ class ModelSwarm(Swarm):
                 job.make.contributions,
                 made.blob,
             )
-            self.propose(robot, 'v', 'model/net', expected=job.revision, value=version.encoded())
+            self.swarm.propose(
+                robot, 'v', 'model/net', expected=job.revision, value=version.encoded()
+            )
 
 
 def test_contributions_merge_into_same_model_on_all_robots():
-    swarm = ModelSwarm(faults=Faults(loss=0.1))
-    swarm.elect()
-    for number, robot in enumerate(swarm.robots):
-        swarm.contribute(robot, INITIAL + number)
-    swarm.work(6)
-    swarm.world.put('r2', ModelMergeRequest(7, 'net', 3))
-    swarm.work(6)
-    vectors = {swarm.vector(robot).tobytes() for robot in swarm.robots}
+    workers = ModelWorkers(faults=Faults(loss=0.1))
+    workers.swarm.elect()
+    for number, robot in enumerate(workers.swarm.robots):
+        workers.contribute(robot, INITIAL + number)
+    workers.work(6)
+    workers.swarm.world.put('r2', ModelMergeRequest(7, 'net', 3))
+    workers.work(6)
+    vectors = {workers.vector(robot).tobytes() for robot in workers.swarm.robots}
     assert len(vectors) == 1
-    assert np.allclose(swarm.vector('r1'), INITIAL + 1, atol=1e-3)
-    for robot in swarm.robots:
-        ready = swarm.outputs(robot, ModelReady)[-1]
+    assert np.allclose(workers.vector('r1'), INITIAL + 1, atol=1e-3)
+    for robot in workers.swarm.robots:
+        ready = workers.swarm.outputs(robot, ModelReady)[-1]
         assert ready.ready.revision == 1
-        assert len(swarm.outputs(robot, ModelApplied)) == 1
-        report = swarm.outputs(robot, ModelReport)[-1]
+        assert len(workers.swarm.outputs(robot, ModelApplied)) == 1
+        report = workers.swarm.outputs(robot, ModelReport)[-1]
         assert report.models[0].ready and report.models[0].revision == 1
         assert report.wanted == 0 and report.chunks.wrong_hash == 0
 
 
 def test_leader_merges_automatically_with_enough_contributions():
-    swarm = ModelSwarm(merge_at=3)
-    leader = swarm.elect()
-    for robot in swarm.robots[:2]:
-        swarm.contribute(robot, INITIAL + 1)
-    swarm.work(4)
-    assert not any(swarm.outputs(robot, ModelJob) for robot in swarm.robots)
-    swarm.contribute(swarm.robots[2], INITIAL + 1)
-    swarm.work(6)
+    workers = ModelWorkers(merge_at=3)
+    leader = workers.swarm.elect()
+    for robot in workers.swarm.robots[:2]:
+        workers.contribute(robot, INITIAL + 1)
+    workers.work(4)
+    assert not any(workers.swarm.outputs(robot, ModelJob) for robot in workers.swarm.robots)
+    workers.contribute(workers.swarm.robots[2], INITIAL + 1)
+    workers.work(6)
     tried = [
         robot
-        for robot in swarm.robots
-        for job in swarm.outputs(robot, ModelJob)
+        for robot in workers.swarm.robots
+        for job in workers.swarm.outputs(robot, ModelJob)
         if job.make.wanted is None
     ]
     assert tried == [leader]
-    assert np.allclose(swarm.vector('r3'), INITIAL + 1, atol=1e-3)
+    assert np.allclose(workers.vector('r3'), INITIAL + 1, atol=1e-3)
 
 
 def test_restarted_and_returning_robots_catch_up():
-    swarm = ModelSwarm(4, merge_at=3)
-    swarm.elect()
-    swarm.world.crash('r4')
-    for robot in swarm.robots[:3]:
-        swarm.contribute(robot, INITIAL + 1)
-    swarm.work(8)
-    swarm.world.crash('r1')
-    swarm.run(1)
+    workers = ModelWorkers(4, merge_at=3)
+    workers.swarm.elect()
+    workers.swarm.world.crash('r4')
+    for robot in workers.swarm.robots[:3]:
+        workers.contribute(robot, INITIAL + 1)
+    workers.work(8)
+    workers.swarm.world.crash('r1')
+    workers.swarm.run(1)
     for robot in ('r1', 'r4'):
-        swarm.world.start(robot)
-    swarm.work(10)
-    for robot in swarm.robots:
-        assert swarm.outputs(robot, ModelReady)[-1].ready.revision == 1, robot
-    assert len({swarm.vector(robot).tobytes() for robot in swarm.robots}) == 1
+        workers.swarm.world.start(robot)
+    workers.work(10)
+    for robot in workers.swarm.robots:
+        assert workers.swarm.outputs(robot, ModelReady)[-1].ready.revision == 1, robot
+    assert len({workers.vector(robot).tobytes() for robot in workers.swarm.robots}) == 1
 
 
 def test_decided_parameters_survive_full_swarm_shutdown():
     """Decided parameters survive a full shutdown, even if a robot waits long for its peers."""
-    swarm = ModelSwarm(merge_at=3)
-    swarm.elect()
-    for robot in swarm.robots:
-        swarm.contribute(robot, INITIAL + 1)
-    swarm.work(8)
-    decided = swarm.vector('r1').tobytes()
-    for robot in swarm.robots:
-        swarm.world.crash(robot)
-    swarm.run(1)
-    swarm.world.start('r1')
-    swarm.work(130)
-    assert swarm.in_force('r1') == FIRST and not swarm.outputs('r1', ModelChunksUsed)
-    for robot in swarm.robots[1:]:
-        swarm.world.start(robot)
-    swarm.work(15)
-    assert {swarm.vector(robot).tobytes() for robot in swarm.robots} == {decided}
-    (used,) = swarm.outputs('r1', ModelChunksUsed)
+    workers = ModelWorkers(merge_at=3)
+    workers.swarm.elect()
+    for robot in workers.swarm.robots:
+        workers.contribute(robot, INITIAL + 1)
+    workers.work(8)
+    decided = workers.vector('r1').tobytes()
+    for robot in workers.swarm.robots:
+        workers.swarm.world.crash(robot)
+    workers.swarm.run(1)
+    workers.swarm.world.start('r1')
+    workers.work(130)
+    assert workers.in_force('r1') == FIRST and not workers.swarm.outputs('r1', ModelChunksUsed)
+    for robot in workers.swarm.robots[1:]:
+        workers.swarm.world.start(robot)
+    workers.work(15)
+    assert {workers.vector(robot).tobytes() for robot in workers.swarm.robots} == {decided}
+    (used,) = workers.swarm.outputs('r1', ModelChunksUsed)
     assert used.chunks >= set(cut(decided)[1]) and not FIRST_CHUNKS.keys() & used.chunks
 
 
 def test_unavailable_decided_parameters_are_reported(monkeypatch):
     monkeypatch.setattr(model_feature, 'LACKING_NS', 2 * SECOND)
-    swarm = ModelSwarm(merge_at=3)
-    swarm.elect()
-    for robot in swarm.robots:
-        swarm.contribute(robot, INITIAL + 1)
-    swarm.work(8)
-    for robot in swarm.robots:
-        swarm.world.crash(robot)
-        swarm.world.chunks(robot).collect(FIRST_CHUNKS)
-        swarm.world.start(robot)
-    swarm.run(6)
-    (lack,) = [each.text for each in swarm.outputs('r1', Notice) if 'not arrived' in each.text]
+    workers = ModelWorkers(merge_at=3)
+    workers.swarm.elect()
+    for robot in workers.swarm.robots:
+        workers.contribute(robot, INITIAL + 1)
+    workers.work(8)
+    for robot in workers.swarm.robots:
+        workers.swarm.world.crash(robot)
+        workers.swarm.world.chunks(robot).collect(FIRST_CHUNKS)
+        workers.swarm.world.start(robot)
+    workers.swarm.run(6)
+    (lack,) = [
+        each.text for each in workers.swarm.outputs('r1', Notice) if 'not arrived' in each.text
+    ]
     assert lack.startswith('model net: revision 1 was decided but has not arrived within 2 s')
 
 
 def test_nan_contribution_is_excluded_and_reported():
-    swarm = ModelSwarm(4, rule=Rule(RuleKind.TRIMMED_MEAN, 1))
-    swarm.elect()
-    for robot in swarm.robots[:3]:
-        swarm.contribute(robot, INITIAL + 1)
-    honest = swarm.contribute('r4', INITIAL)
+    workers = ModelWorkers(4, rule=Rule(RuleKind.TRIMMED_MEAN, 1))
+    workers.swarm.elect()
+    for robot in workers.swarm.robots[:3]:
+        workers.contribute(robot, INITIAL + 1)
+    honest = workers.contribute('r4', INITIAL)
     poison, chunks = cut(np.full(ARCHITECTURE.count, np.nan, '<f2').tobytes())
-    swarm._keep('r4', chunks)
+    workers._keep('r4', chunks)
     bad = ContributionManifest(
         'r4', honest.version + 1, honest.base, honest.architecture, 1.0, honest.encoding, poison
     )
-    swarm.world.put('r4', ModelContributed('net', bad))
-    swarm.work(6)
-    swarm.world.put('r1', ModelMergeRequest(7, 'net', 3))
-    swarm.work(6)
-    decision = swarm.decisions('r1')[-1]
+    workers.swarm.world.put('r4', ModelContributed('net', bad))
+    workers.work(6)
+    workers.swarm.world.put('r1', ModelMergeRequest(7, 'net', 3))
+    workers.work(6)
+    decision = workers.swarm.decisions('r1')[-1]
     contributors = [each.robot for each in version_from(decision.value).contributions]
     assert contributors == ['r1', 'r2', 'r3']
-    notices = [notice.text for notice in swarm.outputs('r1', Notice)]
+    notices = [notice.text for notice in workers.swarm.outputs('r1', Notice)]
     assert any('of r4: the update holds a number that is not finite' in text for text in notices)
-    assert np.allclose(swarm.vector('r4'), INITIAL + 1, atol=1e-3)
+    assert np.allclose(workers.vector('r4'), INITIAL + 1, atol=1e-3)
 
 
 def test_forged_or_malformed_contribution_is_dropped():
-    swarm = ModelSwarm()
-    swarm.elect()
-    manifest = swarm.contribute('r1', INITIAL + 1)
-    swarm.work(3)
+    workers = ModelWorkers()
+    workers.swarm.elect()
+    manifest = workers.contribute('r1', INITIAL + 1)
+    workers.work(3)
     other = ContributionNotification('net', manifest.encoded().replace(b'r1', b'r3'))
-    work = swarm.world.runtime('r2').feature(ModelFeature)
+    work = workers.swarm.world.runtime('r2').feature(ModelFeature)
     assert work.hear('r1', other) == 'FORGED'
     assert work.hear('r1', ContributionNotification('net', b'x')) == 'NO_MANIFEST'
     assert work.hear('r1', ContributionNotification('sky', manifest.encoded())) == 'NO_MODEL'
-    assert swarm.outputs('r2', ModelReport)[-1].models[0].known == ('r1',)
+    assert workers.swarm.outputs('r2', ModelReport)[-1].models[0].known == ('r1',)
 
 
 @pytest.mark.parametrize(
     ('model', 'least', 'reason'), [('net', 1, '0 contributions'), ('sky', 1, "no model 'sky'")]
 )
 def test_impossible_merge_request_is_refused_with_reason(model, least, reason):
-    swarm = ModelSwarm()
-    swarm.elect()
-    swarm.world.put('r1', ModelMergeRequest(5, model, least))
-    swarm.run(0.2)
-    (answer,) = swarm.outputs('r1', ModelMergeResponse)
+    workers = ModelWorkers()
+    workers.swarm.elect()
+    workers.swarm.world.put('r1', ModelMergeRequest(5, model, least))
+    workers.swarm.run(0.2)
+    (answer,) = workers.swarm.outputs('r1', ModelMergeResponse)
     assert answer.key == 5 and reason in answer.reason
 
 
 def test_idle_models_add_no_traffic():
-    without, with_model = Swarm(), ModelSwarm()
+    without, with_model = VirtualSwarm(), ModelWorkers()
     sent = []
-    for swarm in (without, with_model):
-        swarm.elect()
-        swarm.run(5)
-        before = swarm.status('r1').status.frames.sent
-        swarm.run(10)
-        sent.append(swarm.status('r1').status.frames.sent - before)
+    for workers in (without, with_model):
+        workers.swarm.elect()
+        workers.swarm.run(5)
+        before = workers.swarm.status('r1').status.frames.sent
+        workers.swarm.run(10)
+        sent.append(workers.swarm.status('r1').status.frames.sent - before)
     assert abs(sent[0] - sent[1]) <= 2

@@ -8,7 +8,7 @@ import sys
 
 import numpy as np
 import pytest
-from swarm_testing.virtual_swarm import LABELS, Swarm, policy
+from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.base.problems import Problems
 from swarm_consensus.core.decisions.policy import Policy
@@ -77,9 +77,10 @@ class Team:
     """Three robots on a link that loses a fifth of the packets."""
 
     def __init__(self, seed: int, odometry_only: bool, subject: Policy = POLICY) -> None:
-        self.swarm = Swarm(3, seed, Faults(loss=0.2), [subject], objects=True)
+        self.swarm = VirtualSwarm(3, seed, Faults(loss=0.2), [subject], objects=True)
         self.robots = {name: Robot(name, seed, odometry_only, subject) for name in NAMES}
-        self.inputs, self._heard = [], 0
+        self.inputs = []
+        self._inbox = self.swarm.inbox(ObjectPageNotification, DecisionReadResponse)
         for robot in self.robots.values():
             robot.mapper.start()
 
@@ -87,12 +88,11 @@ class Team:
         """Advance time while each named robot detects some of the objects."""
         for _ in range(round(seconds / STEP_S)):
             self.swarm.run(STEP_S)
-            outputs, self._heard = self.swarm.told[self._heard :], len(self.swarm.told)
-            for _, name, output in outputs:
+            for _, name, output in self._inbox.take():
                 mapper = self.robots[name].mapper
                 if isinstance(output, ObjectPageNotification):
                     mapper.deliver(output)
-                elif isinstance(output, DecisionReadResponse):
+                else:
                     for decision in output.decisions:
                         mapper.sharing.labels.hear(decision.subject, decision)
             for name, robot in self.robots.items():

@@ -7,7 +7,7 @@ from random import Random
 import numpy as np
 from swarm_testing.object_team import Member
 from swarm_testing.seeds import seeds
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime_types.events import Input
@@ -51,7 +51,7 @@ def confirmed(robot: Member) -> int:
 @seeds(4, groups=2)
 def test_confirmed_object_reaches_all_maps_within_network_delay(seed: int) -> None:
     """Neither the runtime's next wake-up nor the rate limit of a page delays a new object."""
-    random, swarm = Random(seed), Swarm(3, seed, objects=True)
+    random, swarm = Random(seed), VirtualSwarm(3, seed, objects=True)
     robots = {name: Member(name, NAMES) for name in NAMES}
     swarm.elect()
     swarm.run(2.0)

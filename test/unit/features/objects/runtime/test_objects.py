@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.features.objects.map.pages import MapPage
 from swarm_consensus.features.objects.messages import (
@@ -14,7 +14,7 @@ from swarm_consensus.features.objects.runtime.pages import encode_page
 from swarm_consensus.simulation.network import Faults
 
 
-def pages(swarm: Swarm, robot: str) -> dict[tuple[str, int], bytes]:
+def pages(swarm: VirtualSwarm, robot: str) -> dict[tuple[str, int], bytes]:
     """Return the latest pages that a robot received, by sender and page number."""
     return {
         (told.robot, told.number): told.page
@@ -24,7 +24,7 @@ def pages(swarm: Swarm, robot: str) -> dict[tuple[str, int], bytes]:
 
 
 def test_newest_pages_reach_all_robots_despite_loss_and_via_relay() -> None:
-    swarm = Swarm(3, faults=Faults(loss=0.3), objects=True)
+    swarm = VirtualSwarm(3, faults=Faults(loss=0.3), objects=True)
     swarm.elect()
     swarm.run(12.0)
     swarm.world.network.cut_one_way('r1', 'r3')
@@ -39,7 +39,7 @@ def test_newest_pages_reach_all_robots_despite_loss_and_via_relay() -> None:
 
 
 def test_pages_are_withheld_until_all_members_support_the_format() -> None:
-    swarm = Swarm(3, objects=True, own={'r3': {'format_max': 2}})
+    swarm = VirtualSwarm(3, objects=True, own={'r3': {'format_max': 2}})
     swarm.elect()
     swarm.world.put('r1', ObjectPagesUpdate(((0, b'early'),)))
     swarm.run(12.0)
@@ -51,7 +51,7 @@ def test_wide_pages_wait_for_format_support_and_are_reported() -> None:
         return [each.waiting for *_, each in swarm.told if isinstance(each, WidePagesNotification)]
 
     wide, narrow = encode_page(MapPage(0, pose=(0, 2**31, 0, 0))), encode_page(MapPage(0))
-    swarm = Swarm(3, objects=True, own={'r3': {'format_max': 14}})
+    swarm = VirtualSwarm(3, objects=True, own={'r3': {'format_max': 14}})
     swarm.elect()
     swarm.run(8.0)
     swarm.world.put('r1', ObjectPagesUpdate(((0, wide), (1, narrow))))
@@ -66,7 +66,7 @@ def test_wide_pages_wait_for_format_support_and_are_reported() -> None:
 
 
 def test_invalid_page_is_counted_and_dropped() -> None:
-    swarm = Swarm(3, objects=True)
+    swarm = VirtualSwarm(3, objects=True)
     swarm.elect()
     swarm.run(8.0)
     swarm.world.put('r1', ObjectPagesUpdate(((99, b'x'), (2, b'x' * 10_000), (3, b'good'))))

@@ -6,10 +6,12 @@ from collections import Counter
 import gc
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions import ledger as ledger_module
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.subjects.messages import DecisionReadResponse
+from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
 from swarm_consensus.features.keyvalue.protocol import watch as watch_module
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 
@@ -17,7 +19,7 @@ HOUR = 3600.0  # s
 NAMES = 40
 
 
-def work(swarm: Swarm, rounds: int) -> None:
+def work(swarm: VirtualSwarm, rounds: int) -> None:
     """Have each robot complete changes, proposals, reads and ranges with a one-hour timeout."""
     for _ in range(rounds):
         changes, proposals, reads, ranges = [], [], [], []
@@ -28,10 +30,12 @@ def work(swarm: Swarm, rounds: int) -> None:
             reads.append(swarm.read(robot, 's/0', timeout=HOUR))
             ranges.append(swarm.range(robot, 'k/', timeout=HOUR))
         swarm.run(0.5)
-        assert all(swarm.changed(key).status is Status.DECIDED for key in changes)  # type: ignore[union-attr]
-        assert all(swarm.proposed(key).status is Status.DECIDED for key in proposals)  # type: ignore[union-attr]
-        assert all(swarm.was_read(key) is not None for key in reads)
-        assert all(swarm.ranged(key) is not None for key in ranges)
+        assert all(
+            swarm.response(key, KeyValueResponse).status is Status.DECIDED for key in changes
+        )  # type: ignore[union-attr]
+        assert all(swarm.decision_for(key).status is Status.DECIDED for key in proposals)  # type: ignore[union-attr]
+        assert all(swarm.response(key, DecisionReadResponse) is not None for key in reads)
+        assert all(swarm.response(key, RangeResponse) is not None for key in ranges)
         swarm.told.clear()
 
 
@@ -45,7 +49,7 @@ def test_finished_requests_are_freed_before_their_deadline(monkeypatch: pytest.M
     """Finished requests are freed early; the small history tables are full before counting."""
     monkeypatch.setattr(watch_module, 'EVENTS_MAX', 100)
     monkeypatch.setattr(ledger_module, 'HISTORY_MAX', 100)
-    swarm = Swarm(3, snapshot_entries=50, trailing_entries=10)
+    swarm = VirtualSwarm(3, snapshot_entries=50, trailing_entries=10)
     swarm.elect()
     work(swarm, 3)
     before = objects()

@@ -8,8 +8,8 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from swarm_testing.remembering_team import Team, memory, texts
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.recall_driver import RecallDriver, memory, texts
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.config import SECOND
@@ -34,28 +34,28 @@ from swarm_consensus.features.recall.settings import KindRules
 
 
 @pytest.fixture
-def team() -> Iterator[Team]:
-    with closing(Team()) as team:
+def team() -> Iterator[RecallDriver]:
+    with closing(RecallDriver()) as team:
         for robot, text in zip(team.stores, ('red box', 'blue box', 'red door'), strict=True):
             team.remember(robot, memory(text, place=(1.0, 1.0)))
         yield team
 
 
-def test_recall_merges_results_from_all_robots(team: Team) -> None:
+def test_recall_merges_results_from_all_robots(team: RecallDriver) -> None:
     answer = team.recall('r2', Query('red box'))
     assert answer.status is Status.DECIDED
     assert texts(answer) == ['red box', 'blue box', 'red door']
     assert answer.coverage.answered == ('r1', 'r2', 'r3')
 
 
-def test_recall_queries_only_selected_robots(team: Team) -> None:
+def test_recall_queries_only_selected_robots(team: RecallDriver) -> None:
     answer = team.recall('r2', Query('red box'), robots=('r3',))
     assert (texts(answer), answer.coverage.answered) == (['red door'], ('r3',))
     answer = team.recall('r2', Query(), robots=('r9',))
     assert answer.reason == "there is no robot 'r9'; there are r1, r2, r3"
 
 
-def test_offline_robot_is_reported_silent(team: Team) -> None:
+def test_offline_robot_is_reported_silent(team: RecallDriver) -> None:
     team.swarm.world.crash('r1')
     answer = team.recall('r2', Query('red'))
     assert (texts(answer), answer.coverage.silent) == (['red door'], ('r1',))
@@ -68,7 +68,7 @@ def test_offline_robot_is_reported_silent(team: Team) -> None:
 
 
 def test_recall_is_refused_when_memory_is_disabled() -> None:
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     swarm.world.put('r1', RecallRequest(1, Question(Query('x')), SECOND))
     swarm.run(0.1)
@@ -80,7 +80,7 @@ def test_recall_is_refused_when_memory_is_disabled() -> None:
 # -- sketches -------------------------------------------------------------------------------------
 
 
-def test_robot_ruled_out_by_sketch_is_skipped(team: Team) -> None:
+def test_robot_ruled_out_by_sketch_is_skipped(team: RecallDriver) -> None:
     team.swarm.run(35.0)
     answer = team.recall('r2', Query('doors'))
     assert (texts(answer), answer.coverage.skipped) == (['red door'], ('r1',))
@@ -90,7 +90,7 @@ def test_robot_ruled_out_by_sketch_is_skipped(team: Team) -> None:
 
 
 def test_new_memory_is_found_despite_stale_sketch_and_frame_loss() -> None:
-    with closing(Team(loss=0.3)) as team:
+    with closing(RecallDriver(loss=0.3)) as team:
         for word in 'apple brick cable drill easel flask'.split():
             team.swarm.run(10.0)
             team.remember('r1', wait=4.0)
@@ -120,7 +120,7 @@ BEST = (Found(1, SCORE),)
     ],
 )
 def test_bad_response_is_reported_and_does_not_displace_good_results(
-    team: Team, reply: dict[str, Any], told: dict[str, Any] | None, named_as: str
+    team: RecallDriver, reply: dict[str, Any], told: dict[str, Any] | None, named_as: str
 ) -> None:
     def spoiled(result: MemorySearched | MemoryFetched) -> MemorySearched | MemoryFetched:
         if isinstance(result, MemorySearched):
@@ -143,9 +143,9 @@ SECRET = replace(
 SECRETS = (SECRET, memory('the box was moved', 'box_1', (8.0, 8.0), 3, 'secret'))
 
 
-def asked_everything(rules: KindRules, secrets: bool, askers: tuple[str, ...]) -> Team:
+def asked_everything(rules: KindRules, secrets: bool, askers: tuple[str, ...]) -> RecallDriver:
     """Return a team after running all kinds of queries; r1 may hold private memories."""
-    with closing(Team({'secret': rules})) as team:
+    with closing(RecallDriver({'secret': rules})) as team:
         hidden = SECRETS if secrets else ()
         team.remember('r1', *hidden[:1], memory('red box', 'box_1', (1.0, 1.0), on='shelf_1'))
         team.remember('r1', *hidden[1:])
@@ -164,7 +164,7 @@ def asked_everything(rules: KindRules, secrets: bool, askers: tuple[str, ...]) -
     return team
 
 
-def about_memories(team: Team, robot: str) -> list[Any]:
+def about_memories(team: RecallDriver, robot: str) -> list[Any]:
     return [each for each in team.heard_by(robot) if isinstance(each, Message)]
 
 
@@ -197,7 +197,7 @@ def test_queries_by_owner_or_trusted_peer_do_not_leak_private_memory() -> None:
 
 
 def test_relation_steps_follow_private_memories_for_trusted_peers() -> None:
-    with closing(Team({'secret': KindRules(shared_with=('r2',))})) as team:
+    with closing(RecallDriver({'secret': KindRules(shared_with=('r2',))})) as team:
         team.remember('r1', SECRET)
         answer = team.recall('r2', Query(), 'in(box_1)', robots=('r1', 'r2'))
         assert answer.findings.things == ('key_1',)

@@ -7,7 +7,7 @@ from contextlib import closing
 from dataclasses import replace
 
 import pytest
-from swarm_testing.remembering_team import Team, memory, texts
+from swarm_testing.recall_driver import RecallDriver, memory, texts
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.config import SECOND
@@ -18,8 +18,8 @@ ALL, LATEST = Query(), Query(latest=True)
 
 
 @pytest.fixture(scope='module')
-def team() -> Iterator[Team]:
-    with closing(Team()) as team:
+def team() -> Iterator[RecallDriver]:
+    with closing(RecallDriver()) as team:
         team.remember(
             'r1',
             memory('loading dock', 'dock', (0.0, 0.0), 1),
@@ -73,7 +73,7 @@ def team() -> Iterator[Team]:
     ],
 )
 def test_relation_steps_give_same_result_on_every_robot(
-    team: Team, query: Query, steps: list[str], things: str
+    team: RecallDriver, query: Query, steps: list[str], things: str
 ) -> None:
     for robot in team.stores:
         answer = team.recall(robot, query, *steps, within_m=2.0)
@@ -81,20 +81,20 @@ def test_relation_steps_give_same_result_on_every_robot(
         assert (answer.findings.things, answer.findings.truncated) == (tuple(things.split()), False)
 
 
-def test_sightings_of_one_object_are_merged_unless_history_is_requested(team: Team) -> None:
+def test_sightings_of_one_object_are_merged_unless_history_is_requested(team: RecallDriver) -> None:
     (joined,) = team.recall('r3', Query('red')).findings.memories
     assert (joined.memory.place, joined.robot, joined.robots) == ((20.0, 0.0), 'r2', ('r1', 'r2'))
     assert texts(team.recall('r3', Query(about=('cone_1',)))) == ['cone, is gone', 'cone']
 
 
 @pytest.mark.parametrize('start', ['box_9', 'elephant'])
-def test_unknown_start_of_relation_steps_is_refused(team: Team, start: str) -> None:
+def test_unknown_start_of_relation_steps_is_refused(team: RecallDriver, start: str) -> None:
     answer = team.recall('r1', ALL, f'on({start})')
     assert answer.status is Status.REFUSED and f"about '{start}'" in answer.reason
 
 
 def test_oversized_step_result_is_marked_truncated() -> None:
-    with closing(Team()) as team:
+    with closing(RecallDriver()) as team:
         team.remember('r2', *(memory('box', f'box_{n}', on='shelf') for n in range(120)))
         findings = team.recall('r1', ALL, 'on(shelf)', 'under').findings
         assert (findings.things, findings.truncated) == (('shelf',), True)

@@ -6,7 +6,7 @@ from contextlib import closing
 from pathlib import Path
 from random import Random
 
-from swarm_testing.remembering_team import memory
+from swarm_testing.recall_driver import memory
 
 from swarm_consensus.features.recall.protocol.messages import (
     Query,

@@ -13,8 +13,8 @@ import sys
 from typing import Any
 
 import pytest
+from swarm_testing.recall_driver import RecallDriver, memory, texts
 from swarm_testing.released import SECOND_RELEASE, sources_of
-from swarm_testing.remembering_team import Team, memory, texts
 
 from swarm_consensus.features.recall.protocol.effects import ClaimedScore
 from swarm_consensus.features.recall.protocol.messages import SCORE, Query
@@ -126,7 +126,7 @@ def test_index_sketch_and_score_check_agree_on_any_text() -> None:
 
 
 def test_team_keyword_recall_queries_matching_peers_and_accepts_scores() -> None:
-    with closing(Team()) as team:
+    with closing(RecallDriver()) as team:
         team.remember('r1', *map(memory, ASKED))
         team.remember('r3', memory('nothing happened'))
         for question, note in QUESTIONS:

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 import pytest
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decisions.types import Status
@@ -38,37 +36,29 @@ from swarm_consensus.features.shared_state.runtime.requests import REMEMBERED_MA
 from swarm_consensus.simulation.network import Faults
 
 
-class SharedSwarm(Swarm):
-    """Swarm with helpers for reading and writing the shared state."""
+class SharedUser:
+    """Reads and writes the shared state of a virtual swarm."""
 
-    count = 0
+    def __init__(self, swarm: VirtualSwarm) -> None:
+        self.swarm = swarm
 
     def do(
         self, robot: str, action: Action, key: str, content: bytes = b'', amount: int = 0
     ) -> int:
         """Request a change at a robot and return the key of the response."""
-        self.count += 1
-        asked = SharedRequest(self.count, SharedOperation(action, key, content, amount), 2 * SECOND)
-        self.world.put(robot, asked)
-        return self.count
+        operation = SharedOperation(action, key, content, amount)
+        return self.swarm.request(robot, SharedRequest, operation, 2 * SECOND)
 
     def put(self, robot: str, key: str, value: bytes) -> int:
         return self.do(robot, Action.PUT, key, value)
 
-    def answer(self, key: int) -> SharedResponse | None:
-        found = [o for _, _, o in self.told if isinstance(o, SharedResponse) and o.key == key]
-        assert len(found) <= 1
-        return found[0] if found else None
-
     def done(self, key: int) -> bool:
-        answer = self.answer(key)
+        answer = self.swarm.response(key, SharedResponse)
         return answer is not None and answer.status is Status.DECIDED
 
     def read(self, robot: str, prefix: str = '') -> dict[str, tuple[SharedItem, ...]]:
-        self.count += 1
-        self.world.put(robot, SharedReadRequest(self.count, '', prefix, '', 1000))
-        answer = self.outputs(robot, SharedReadResponse)[-1]
-        assert answer.key == self.count
+        key = self.swarm.request(robot, SharedReadRequest, '', prefix, '', 1000)
+        answer = self.swarm.wait_for(key, SharedReadResponse, 0)
         found: dict[str, tuple[SharedItem, ...]] = {}
         for item in answer.items:
             found[item.key] = (*found.get(item.key, ()), item)
@@ -84,46 +74,39 @@ class SharedSwarm(Swarm):
 
     def states(self) -> set[bytes]:
         found = set()
-        for robot in self.robots:
-            runtime = self.world.runtime(robot)
+        for robot in self.swarm.robots:
+            runtime = self.swarm.world.runtime(robot)
             if runtime is not None:
                 found.add(runtime.feature(SharedFeature).replica.state.encode())
         return found
 
-    def run_until(self, condition: Callable[[], bool], seconds: float = 10.0) -> float:
-        """Run until `condition` holds and return the elapsed seconds."""
-        for step in range(int(seconds * 20)):
-            if condition():
-                return step / 20
-            self.run(0.05)
-        raise AssertionError(f'not within {seconds} s')
-
     def until_equal(self, seconds: float = 10.0) -> float:
-        return self.run_until(lambda: len(self.states()) == 1, seconds)
+        return self.swarm.run_until(lambda: len(self.states()) == 1, seconds, step_s=0.05)
 
 
 @pytest.fixture
-def swarm() -> SharedSwarm:
-    swarm = SharedSwarm(3)
+def swarm() -> VirtualSwarm:
+    swarm = VirtualSwarm(3)
     swarm.run(2.0)
     return swarm
 
 
-def test_writes_of_every_type_are_readable_on_all_robots(swarm: SharedSwarm) -> None:
+def test_writes_of_every_type_are_readable_on_all_robots(swarm: VirtualSwarm) -> None:
     """Writes are acknowledged locally and reach all robots within one frame delay."""
+    user = SharedUser(swarm)
     keys = [
-        swarm.put('r1', 'map/dock', b'east'),
-        swarm.do('r2', Action.ASSIGN, 'map/dock', b'm'),
-        swarm.do('r2', Action.ADD, 'seen', b'x'),
-        swarm.do('r3', Action.ADD, 'seen', b'y'),
-        swarm.do('r3', Action.GROW, 'seen', b'z'),
-        swarm.do('r3', Action.INCREMENT, 'count', amount=5),
-        swarm.do('r1', Action.INCREMENT, 'count', amount=-2),
+        user.put('r1', 'map/dock', b'east'),
+        user.do('r2', Action.ASSIGN, 'map/dock', b'm'),
+        user.do('r2', Action.ADD, 'seen', b'x'),
+        user.do('r3', Action.ADD, 'seen', b'y'),
+        user.do('r3', Action.GROW, 'seen', b'z'),
+        user.do('r3', Action.INCREMENT, 'count', amount=5),
+        user.do('r1', Action.INCREMENT, 'count', amount=-2),
     ]
-    assert all(map(swarm.done, keys))
+    assert all(map(user.done, keys))
     swarm.run(0.1)
     for robot in swarm.robots:
-        assert swarm.read(robot) == {
+        assert user.read(robot) == {
             'count': (SharedItem('count', SharedKind.COUNTER, (), 3),),
             'map/dock': (
                 SharedItem('map/dock', SharedKind.REGISTER, (b'east',)),
@@ -134,64 +117,67 @@ def test_writes_of_every_type_are_readable_on_all_robots(swarm: SharedSwarm) -> 
                 SharedItem('seen', SharedKind.ADD_SET, (b'x', b'y')),
             ),
         }
-    assert swarm.read('r1', 'map/').keys() == {'map/dock'}
-    swarm.do('r1', Action.DISCARD, 'seen', b'x')
-    swarm.do('r1', Action.REMOVE, 'map/')
+    assert user.read('r1', 'map/').keys() == {'map/dock'}
+    user.do('r1', Action.DISCARD, 'seen', b'x')
+    user.do('r1', Action.REMOVE, 'map/')
     swarm.run(0.1)
-    assert swarm.read('r3').keys() == {'count', 'seen'}
-    assert swarm.read('r3')['seen'][1].values == (b'y',)
-    missing = swarm.answer(swarm.do('r2', Action.REMOVE, 'map/'))
+    assert user.read('r3').keys() == {'count', 'seen'}
+    assert user.read('r3')['seen'][1].values == (b'y',)
+    missing = swarm.response(user.do('r2', Action.REMOVE, 'map/'), SharedResponse)
     assert missing == SharedResponse(missing.key, Status.DECIDED, '', found=False)
 
 
-def test_partitioned_robot_accepts_writes_and_merges_without_loss(swarm: SharedSwarm) -> None:
-    swarm.put('r1', 'k', b'1')
+def test_partitioned_robot_accepts_writes_and_merges_without_loss(swarm: VirtualSwarm) -> None:
+    user = SharedUser(swarm)
+    user.put('r1', 'k', b'1')
     swarm.run(0.2)
     swarm.world.network.split([{'r1', 'r2'}, {'r3'}])
     for number in range(100):
-        assert swarm.done(swarm.put('r3', f'alone/{number}', b'x'))
-        assert swarm.done(swarm.put('r1', f'two/{number}', b'y'))
+        assert user.done(user.put('r3', f'alone/{number}', b'x'))
+        assert user.done(user.put('r1', f'two/{number}', b'y'))
         swarm.run(0.05)
-    assert len(swarm.values('r3')) == 101
+    assert len(user.values('r3')) == 101
     swarm.world.network.heal()
-    assert swarm.until_equal() <= 2.0
-    assert len(swarm.values('r2')) == 201
+    assert user.until_equal() <= 2.0
+    assert len(user.values('r2')) == 201
 
 
 @pytest.mark.parametrize('point', list(DurabilityPoint))
 def test_acknowledged_write_survives_crash_at_any_point(point: DurabilityPoint) -> None:
     """Acknowledged writes survive a crash, others are atomic, and no dot is reused."""
-    swarm = SharedSwarm(3, seed=5)
+    swarm = VirtualSwarm(3, seed=5)
+    user = SharedUser(swarm)
     swarm.run(2.0)
-    assert swarm.done(swarm.put('r1', 'k', b'1'))
+    assert user.done(user.put('r1', 'k', b'1'))
     swarm.run(0.2)
     runtime = swarm.world.runtime('r1')
     name = runtime.feature(SharedFeature).replica.name
     disk = swarm.world.disk('r1')
     crash = disk.crash_at
     disk.crash_at = lambda at, persist: at is point
-    asked = swarm.put('r1', 'k', b'2')
+    asked = user.put('r1', 'k', b'2')
     disk.crash_at = crash
-    assert swarm.world.runtime('r1') is None and swarm.answer(asked) is None
+    assert swarm.world.runtime('r1') is None and swarm.response(asked, SharedResponse) is None
     swarm.world.start('r1')
     # Wait until r1 knows that no peer has seen more of its writes than it has stored.
     swarm.run(5.0)
-    swarm.until_equal()
+    user.until_equal()
     expected = b'2' if point is DurabilityPoint.AFTER_WRITE else b'1'
-    assert {swarm.values(robot)['k'] for robot in swarm.robots} == {expected}
-    assert swarm.done(swarm.put('r1', 'k', b'3'))
-    swarm.until_equal()
-    assert swarm.values('r2')['k'] == b'3'
+    assert {user.values(robot)['k'] for robot in swarm.robots} == {expected}
+    assert user.done(user.put('r1', 'k', b'3'))
+    user.until_equal()
+    assert user.values('r2')['k'] == b'3'
     assert swarm.world.runtime('r1').feature(SharedFeature).replica.name == name
 
 
 @pytest.mark.parametrize('way', ['damaged', 'emptied'])
 def test_robot_with_lost_store_rejoins_under_new_replica_name(way: str) -> None:
     """A robot that lost its store recovers its replicated writes; its old name is settled."""
-    swarm = SharedSwarm(3, seed=6)
+    swarm = VirtualSwarm(3, seed=6)
+    user = SharedUser(swarm)
     swarm.run(2.0)
     for number in range(5):
-        assert swarm.done(swarm.put('r3', f'k/{number}', b'1'))
+        assert user.done(user.put('r3', f'k/{number}', b'1'))
     swarm.run(0.5)
     name = swarm.world.runtime('r3').feature(SharedFeature).replica.name
     swarm.world.crash('r3')
@@ -202,84 +188,92 @@ def test_robot_with_lost_store_rejoins_under_new_replica_name(way: str) -> None:
         swarm.reconfigure('r3', rejoin=True)
     swarm.world.start('r3')
     swarm.run(3.0)
-    assert swarm.done(swarm.put('r3', 'k/0', b'2'))
-    swarm.until_equal()
-    assert swarm.values('r1') == {'k/0': b'2'} | {f'k/{n}': b'1' for n in range(1, 5)}
+    assert user.done(user.put('r3', 'k/0', b'2'))
+    user.until_equal()
+    assert user.values('r1') == {'k/0': b'2'} | {f'k/{n}': b'1' for n in range(1, 5)}
     replica = swarm.world.runtime('r3').feature(SharedFeature).replica
     assert replica.name != name
     assert name in replica.state.context.rows
     # The leader settles the old name through the log.
-    swarm.run_until(lambda: all(self_level(swarm, robot) == 1 for robot in swarm.robots), 60.0)
-    swarm.until_equal()
+    swarm.run_until(
+        lambda: all(self_level(swarm, robot) == 1 for robot in swarm.robots), 60.0, step_s=0.05
+    )
+    user.until_equal()
     # Proposing the settlement gave the leader a replica name too.
     assert name not in replica.state.context.rows and len(replica.state.context.rows) <= 2
-    assert len(swarm.values('r1')) == 5
+    assert len(user.values('r1')) == 5
     assert not [o for _, _, o in swarm.told if isinstance(o, Notice) and 'discarded' in o.text]
 
 
-def self_level(swarm: SharedSwarm, robot: str) -> int:
+def self_level(swarm: VirtualSwarm, robot: str) -> int:
     return swarm.world.runtime(robot).feature(SharedFeature).replica.level
 
 
 def test_long_offline_robot_is_settled_and_returns_with_all_its_writes() -> None:
-    swarm = SharedSwarm(3, seed=7, shared_retire_ns=20 * SECOND)
+    swarm = VirtualSwarm(3, seed=7, shared_retire_ns=20 * SECOND)
+    user = SharedUser(swarm)
     swarm.run(2.0)
     for robot in swarm.robots:
-        swarm.put(robot, robot, b'1')
-    swarm.until_equal()
+        user.put(robot, robot, b'1')
+    user.until_equal()
     swarm.world.network.split([{'r1', 'r2'}, {'r3'}])
-    assert swarm.done(swarm.put('r3', 'late', b'1'))
-    swarm.run_until(lambda: self_level(swarm, 'r1') == 1 == self_level(swarm, 'r2'), 90.0)
+    assert user.done(user.put('r3', 'late', b'1'))
+    swarm.run_until(
+        lambda: self_level(swarm, 'r1') == 1 == self_level(swarm, 'r2'), 90.0, step_s=0.05
+    )
     assert len(swarm.world.runtime('r1').feature(SharedFeature).replica.state.context.rows) == 2
     swarm.world.network.heal()
-    swarm.until_equal(30.0)
-    assert swarm.values('r1') == {'r1': b'1', 'r2': b'1', 'r3': b'1', 'late': b'1'}
+    user.until_equal(30.0)
+    assert user.values('r1') == {'r1': b'1', 'r2': b'1', 'r3': b'1', 'late': b'1'}
     # A reboot keeps the level.
     swarm.world.crash('r2')
     swarm.world.start('r2')
     swarm.run(1.0)
     assert self_level(swarm, 'r2') == 1
-    swarm.until_equal()
+    user.until_equal()
 
 
-def test_settlement_requires_quorum(swarm: SharedSwarm) -> None:
+def test_settlement_requires_quorum(swarm: VirtualSwarm) -> None:
+    user = SharedUser(swarm)
     swarm.reconfigure('r1', shared_retire_ns=5 * SECOND)
     swarm.world.crash('r1')
     swarm.world.start('r1')
     swarm.run(2.0)
     for robot in swarm.robots:
-        swarm.put(robot, robot, b'1')
+        user.put(robot, robot, b'1')
     swarm.run(1.0)
     swarm.world.network.split([{'r1'}, {'r2', 'r3'}])
     swarm.run(120.0)
     assert self_level(swarm, 'r1') == 0
-    assert swarm.done(swarm.put('r1', 'still', b'1'))
+    assert user.done(user.put('r1', 'still', b'1'))
 
 
-def test_full_disk_refuses_writes_until_space_is_freed(swarm: SharedSwarm) -> None:
-    assert swarm.done(swarm.put('r1', 'k', b'1'))
+def test_full_disk_refuses_writes_until_space_is_freed(swarm: VirtualSwarm) -> None:
+    user = SharedUser(swarm)
+    assert user.done(user.put('r1', 'k', b'1'))
     swarm.run(0.1)
     swarm.world.disk('r1').full = True
-    first = swarm.put('r1', 'k', b'2')
-    assert swarm.answer(first) is None
-    second = swarm.answer(swarm.put('r1', 'k', b'3'))
+    first = user.put('r1', 'k', b'2')
+    assert swarm.response(first, SharedResponse) is None
+    second = swarm.response(user.put('r1', 'k', b'3'), SharedResponse)
     assert second.status is Status.REFUSED and 'disk' in second.reason
     swarm.run(3.0)
-    assert swarm.answer(first).status is Status.UNKNOWN
-    assert swarm.values('r2')['k'] == b'1'
-    swarm.put('r2', 'other', b'1')
+    assert swarm.response(first, SharedResponse).status is Status.UNKNOWN
+    assert user.values('r2')['k'] == b'1'
+    user.put('r2', 'other', b'1')
     swarm.world.disk('r1').full = False
     swarm.run(1.0)
-    swarm.until_equal()
-    assert swarm.values('r3') == {'k': b'2', 'other': b'1'}
+    user.until_equal()
+    assert user.values('r3') == {'k': b'2', 'other': b'1'}
 
 
-def test_duplicate_request_is_applied_once_across_restart(swarm: SharedSwarm) -> None:
+def test_duplicate_request_is_applied_once_across_restart(swarm: VirtualSwarm) -> None:
+    user = SharedUser(swarm)
+
     def ask(request_id: str) -> SharedResponse | None:
-        swarm.count += 1
         operation = SharedOperation(Action.INCREMENT, 'count', amount=1)
-        swarm.world.put('r1', SharedRequest(swarm.count, operation, SECOND, request_id))
-        return swarm.answer(swarm.count)
+        key = swarm.request('r1', SharedRequest, operation, SECOND, request_id)
+        return swarm.response(key, SharedResponse)
 
     for number in range(REMEMBERED_MAX + 10):
         assert ask(f'id{number}').status is Status.DECIDED
@@ -289,7 +283,7 @@ def test_duplicate_request_is_applied_once_across_restart(swarm: SharedSwarm) ->
     swarm.run(1.0)
     assert ask(f'id{REMEMBERED_MAX + 9}').status is Status.DECIDED
     assert ask('id10').status is Status.DECIDED
-    assert swarm.read('r1')['count'][0].count == REMEMBERED_MAX + 10
+    assert user.read('r1')['count'][0].count == REMEMBERED_MAX + 10
     assert ask('id9').reason == EXPIRED
     # The first request after a boot overwrites a record of the ring buffer.
     assert ask('new').status is Status.DECIDED
@@ -297,51 +291,56 @@ def test_duplicate_request_is_applied_once_across_restart(swarm: SharedSwarm) ->
     swarm.world.start('r1')
     swarm.run(1.0)
     assert {ask(f'id{number}').reason for number in range(11)} == {EXPIRED}
-    assert swarm.read('r1')['count'][0].count == REMEMBERED_MAX + 11
+    assert user.read('r1')['count'][0].count == REMEMBERED_MAX + 11
     records = [k for k in swarm.world.disk('r1').record_keys if k.startswith('shared_request/')]
     assert len(records) == REMEMBERED_MAX
     assert 'the request id has' in ask('x' * 257).reason
 
 
-def test_invalid_requests_are_refused_immediately_with_reason(swarm: SharedSwarm) -> None:
+def test_invalid_requests_are_refused_immediately_with_reason(swarm: VirtualSwarm) -> None:
+    user = SharedUser(swarm)
     for operation, reason in (
         (SharedOperation(Action.PUT, 'k', bytes(40_000)), 'the value has 40000 bytes'),
         (SharedOperation(Action.PUT, '', b''), 'the key has 0 characters'),
         (SharedOperation(Action.ADD, 'k', bytes(2_000)), 'the element has 2000 bytes'),
         (SharedOperation(Action.INCREMENT, 'k', b'', 2**63), 'the counter would leave'),
     ):
-        swarm.count += 1
-        swarm.world.put('r1', SharedRequest(swarm.count, operation, SECOND))
-        answer = swarm.answer(swarm.count)
+        key = swarm.request('r1', SharedRequest, operation, SECOND)
+        answer = swarm.response(key, SharedResponse)
         assert answer.status is Status.REFUSED and reason in answer.reason
     swarm.world.put('r1', SharedRequest(99, SharedOperation(Action.PUT, 'k'), 0))
-    assert 'timeout' in swarm.answer(99).reason
-    assert swarm.states() == {b'\0' * 8 + b'\xff\xff'}
+    assert 'timeout' in swarm.response(99, SharedResponse).reason
+    assert user.states() == {b'\0' * 8 + b'\xff\xff'}
 
 
 def test_full_state_refuses_new_keys_but_allows_updates_and_removals() -> None:
-    swarm = SharedSwarm(2, seed=8, shared_bytes_max=20_000)
+    swarm = VirtualSwarm(2, seed=8, shared_bytes_max=20_000)
+    user = SharedUser(swarm)
     swarm.run(2.0)
-    answers = [swarm.answer(swarm.put('r1', f'k/{n}', bytes(1_000))) for n in range(20)]
+    answers = [
+        swarm.response(user.put('r1', f'k/{n}', bytes(1_000)), SharedResponse) for n in range(20)
+    ]
     refused = [answer for answer in answers if answer.status is Status.REFUSED]
     assert 5 < len(refused) < 15 and 'remove keys' in refused[0].reason
-    assert swarm.done(swarm.put('r1', 'k/0', b'2'))
-    assert swarm.done(swarm.do('r1', Action.REMOVE, 'k/'))
-    assert swarm.done(swarm.put('r1', 'k/19', bytes(1_000)))
+    assert user.done(user.put('r1', 'k/0', b'2'))
+    assert user.done(user.do('r1', Action.REMOVE, 'k/'))
+    assert user.done(user.put('r1', 'k/19', bytes(1_000)))
 
 
-def test_slow_watch_still_receives_latest_value_of_each_key(swarm: SharedSwarm) -> None:
+def test_slow_watch_still_receives_latest_value_of_each_key(swarm: VirtualSwarm) -> None:
+    user = SharedUser(swarm)
+
     def told(key: int) -> list[SharedKeyChange]:
         found = [o for _, _, o in swarm.told if isinstance(o, SharedNotification) and o.key == key]
         return [event for one in found for event in one.events]
 
-    swarm.put('r2', 'a/before', b'1')
+    user.put('r2', 'a/before', b'1')
     swarm.run(0.1)
     swarm.world.put('r1', SharedWatchRequest(7, 'a/'))
-    swarm.put('r2', 'a/k', b'1')
-    swarm.put('r2', 'b/k', b'1')
+    user.put('r2', 'a/k', b'1')
+    user.put('r2', 'b/k', b'1')
     swarm.run(0.1)
-    swarm.do('r3', Action.REMOVE, 'a/k')
+    user.do('r3', Action.REMOVE, 'a/k')
     swarm.run(0.1)
     assert told(7) == [
         SharedKeyChange('a/k', (SharedItem('a/k', SharedKind.REGISTER, (b'1',)),)),
@@ -349,7 +348,7 @@ def test_slow_watch_still_receives_latest_value_of_each_key(swarm: SharedSwarm) 
     ]
     # Without acknowledgements, 1,000 events are sent and the rest are queued, one per key.
     for number in range(1_500):
-        swarm.put('r1', f'a/{number % 1_200}', b'%d' % number)
+        user.put('r1', f'a/{number % 1_200}', b'%d' % number)
     assert len(told(7)) == 1_000
     swarm.world.put('r1', SharedWatchAck(7, 1_000))
     late = told(7)[1_000:]
@@ -357,20 +356,21 @@ def test_slow_watch_still_receives_latest_value_of_each_key(swarm: SharedSwarm) 
     newest = {event.key: event.items[0].values[0] for event in late}
     assert newest['a/1199'] == b'1199' and newest['a/10'] == b'1210'
     swarm.world.put('r1', SharedWatchCancelled(7))
-    swarm.put('r1', 'a/k', b'9')
+    user.put('r1', 'a/k', b'9')
     assert len(told(7)) == 1_000 + len(late)
 
 
 def test_states_are_byte_identical_after_network_faults_heal() -> None:
     for seed in range(5):
-        swarm = SharedSwarm(5, seed, Faults(loss=0.3, duplication=0.1))
+        swarm = VirtualSwarm(5, seed, Faults(loss=0.3, duplication=0.1))
+        user = SharedUser(swarm)
         swarm.run(3.0)
         for number in range(60):
             robot = swarm.robots[number % 5]
-            swarm.put(robot, f'{robot}/{number}', b'x')
-            swarm.do(robot, Action.INCREMENT, 'count', amount=1)
+            user.put(robot, f'{robot}/{number}', b'x')
+            user.do(robot, Action.INCREMENT, 'count', amount=1)
             if number % 7 == 0:
-                swarm.do(robot, Action.REMOVE, f'{swarm.robots[(number + 1) % 5]}/')
+                user.do(robot, Action.REMOVE, f'{swarm.robots[(number + 1) % 5]}/')
             if number == 20:
                 swarm.world.network.split([{'r1', 'r2'}, {'r3', 'r4', 'r5'}])
             if number in (30, 45):
@@ -380,13 +380,13 @@ def test_states_are_byte_identical_after_network_faults_heal() -> None:
                 swarm.world.network.heal()
             swarm.run(0.2)
         swarm.world.network.heal()
-        swarm.until_equal(20.0)
+        user.until_equal(20.0)
         done = [o for _, _, o in swarm.told if isinstance(o, SharedResponse)]
-        assert swarm.read('r1')['count'][0].count == 60, f'seed {seed}'
+        assert user.read('r1')['count'][0].count == 60, f'seed {seed}'
         assert all(answer.status is Status.DECIDED for answer in done)
 
 
-def test_unused_shared_state_stays_inactive(swarm: SharedSwarm) -> None:
+def test_unused_shared_state_stays_inactive(swarm: VirtualSwarm) -> None:
     swarm.run(30.0)
     report = swarm.outputs('r1', StatusReport)[-1].status
     assert not [name for name in report.evidence_dropped if name.startswith('SHARED')]
@@ -397,28 +397,30 @@ def test_unused_shared_state_stays_inactive(swarm: SharedSwarm) -> None:
 
 def test_restored_old_disk_does_not_overwrite_peer_writes() -> None:
     """Writes made after restoring an old disk copy use dots that no peer has seen."""
-    swarm = SharedSwarm(3)
+    swarm = VirtualSwarm(3)
+    user = SharedUser(swarm)
     swarm.run(1.0)
-    keys = [swarm.put('r1', 'a', b'1')]
+    keys = [user.put('r1', 'a', b'1')]
     swarm.run(0.5)
     copy = swarm.world.disk('r1').copy()
-    keys += [swarm.put('r1', 'b', b'2'), swarm.put('r1', 'c', b'3')]
+    keys += [user.put('r1', 'b', b'2'), user.put('r1', 'c', b'3')]
     swarm.run(0.5)
     swarm.world.crash('r1')
     swarm.world.put_back('r1', copy)
     swarm.world.start('r1')
-    keys += [swarm.put('r1', 'd', b'4'), swarm.put('r1', 'e', b'5')]
-    swarm.run_until(lambda: len(swarm.states()) == 1)
-    assert all(map(swarm.done, keys))
-    assert swarm.values('r2') == {'a': b'1', 'b': b'2', 'c': b'3', 'd': b'4', 'e': b'5'}
+    keys += [user.put('r1', 'd', b'4'), user.put('r1', 'e', b'5')]
+    swarm.run_until(lambda: len(user.states()) == 1, 10.0, step_s=0.05)
+    assert all(map(user.done, keys))
+    assert user.values('r2') == {'a': b'1', 'b': b'2', 'c': b'3', 'd': b'4', 'e': b'5'}
 
 
 def test_restart_keeps_replica_name() -> None:
     """A reboot keeps the replica name; otherwise each boot would add a row to every counter."""
-    swarm = SharedSwarm(3)
+    swarm = VirtualSwarm(3)
+    user = SharedUser(swarm)
     swarm.run(1.0)
     for _ in range(3):
-        swarm.do('r1', Action.INCREMENT, 'count', amount=1)
+        user.do('r1', Action.INCREMENT, 'count', amount=1)
         swarm.run(0.5)
         swarm.world.crash('r1')
         swarm.world.start('r1')
@@ -430,15 +432,15 @@ def test_restart_keeps_replica_name() -> None:
 
 def test_increment_retried_on_another_robot_counts_once() -> None:
     """Once all robots support it, a repeated increment counts once, even across a partition."""
-    swarm = SharedSwarm(3)
+    swarm = VirtualSwarm(3)
+    user = SharedUser(swarm)
     swarm.run(8.0)
     assert swarm.status('r1').status.format >= REQUESTS_FORMAT
 
     def ask(robot: str, request_id: str) -> None:
-        swarm.count += 1
         operation = SharedOperation(Action.INCREMENT, 'parcels', amount=5)
-        swarm.world.put(robot, SharedRequest(swarm.count, operation, SECOND, request_id))
-        assert swarm.done(swarm.count)
+        key = swarm.request(robot, SharedRequest, operation, SECOND, request_id)
+        assert user.done(key)
 
     ask('r1', 'a')
     swarm.run(0.2)
@@ -448,5 +450,5 @@ def test_increment_retried_on_another_robot_counts_once() -> None:
     ask('r1', 'b')
     swarm.world.network.heal()
     swarm.run(3.0)
-    swarm.until_equal()
-    assert {swarm.read(robot)['parcels'][0].count for robot in swarm.robots} == {10}
+    user.until_equal()
+    assert {user.read(robot)['parcels'][0].count for robot in swarm.robots} == {10}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.features.stop.messages import (
@@ -17,11 +17,11 @@ from swarm_consensus.features.stop.messages import (
 from swarm_consensus.features.stop.protocol.gate import VelocityGate
 
 
-class GatedSwarm:
+class GateLoop:
     """Three robots; r1 has a real gate, in a closed loop with its runtime."""
 
     def __init__(self, **changes: object) -> None:
-        self.swarm = Swarm(3, **changes)
+        self.swarm = VirtualSwarm(3, **changes)
         self.swarm.elect()
         self.gate = VelocityGate(1000, 0.01, 0.01)
         self.fault = ''
@@ -33,7 +33,7 @@ class GatedSwarm:
 
     @property
     def state(self) -> StopNotification:
-        return self.swarm.outputs('r1', StopNotification)[-1]
+        return self.swarm.latest('r1', StopNotification)
 
     def run(self, seconds: float, deaf: bool = False) -> None:
         for _ in range(round(seconds * 10)):
@@ -48,13 +48,13 @@ class GatedSwarm:
     def reason_at(self, robot: str) -> str:
         """Return the reason that `robot` reports for r1."""
         self.run(1.1)
-        self.swarm.world.put(robot, StopRequest(1, False, SECOND // 2))
+        key = self.swarm.request(robot, StopRequest, False, SECOND // 2)
         self.run(0.6)
-        return self.swarm.outputs(robot, StopResponse)[-1].robots[0].reason
+        return self.swarm.wait_for(key, StopResponse, 0).robots[0].reason
 
 
 def test_gate_hold_is_relayed_and_cleared_with_its_cause() -> None:
-    gated = GatedSwarm()
+    gated = GateLoop()
     gated.swarm.world.network.miss([('r1', 'r3'), ('r3', 'r1')])
     gated.fault = 'bypass' * 100
     assert gated.reason_at('r3').startswith('held by velocity_gate: bypass')
@@ -65,14 +65,14 @@ def test_gate_hold_is_relayed_and_cleared_with_its_cause() -> None:
 
 
 def test_held_robot_answers_status_query_with_older_format() -> None:
-    gated = GatedSwarm(format_max=12)
+    gated = GateLoop(format_max=12)
     gated.fault = 'bypass'
     assert gated.reason_at('r2').startswith('no stop holds')
     assert gated.reason_at('r1') == 'held by velocity_gate: bypass'
 
 
 def test_invalid_velocity_hold_clears_when_controller_stops_publishing() -> None:
-    gated = GatedSwarm()
+    gated = GateLoop()
     gated.gate.command(math.nan, 0.0, gated.now_ms)
     gated.run(0.5)
     assert 'not finite' in gated.state.reason
@@ -81,7 +81,7 @@ def test_invalid_velocity_hold_clears_when_controller_stops_publishing() -> None
 
 
 def test_unresponsive_gate_holds_worker_until_it_recovers() -> None:
-    gated = GatedSwarm()
+    gated = GateLoop()
     gated.run(2.0, deaf=True)
     assert 'silent for 1 s' in gated.state.reason
     gated.run(1.0)
@@ -93,13 +93,13 @@ def test_unresponsive_gate_holds_worker_until_it_recovers() -> None:
 
 
 def test_robot_without_majority_reports_hold() -> None:
-    gated = GatedSwarm()
+    gated = GateLoop()
     gated.swarm.world.network.split([['r1'], ['r2', 'r3']])
     assert gated.reason_at('r1').startswith('held because no majority')
 
 
 def test_robot_is_held_until_first_stop_button_message() -> None:
-    gated = GatedSwarm()
+    gated = GateLoop()
     for awaited in (True, False):
         gated.swarm.world.put('r1', ButtonUpdate(awaited))
         gated.run(0.2)

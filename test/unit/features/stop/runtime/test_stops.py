@@ -7,7 +7,7 @@ from dataclasses import replace
 
 import pytest
 from swarm_testing.virtual_gates import run_gates
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.config import SECOND
@@ -29,9 +29,8 @@ class Fleet:
     """Robots whose gates report rest as soon as they are ordered to hold."""
 
     def __init__(self, robots: int = 3, loss: float = 0.0, **changes: object) -> None:
-        self.swarm = Swarm(robots, faults=Faults(loss=loss), **changes)
+        self.swarm = VirtualSwarm(robots, faults=Faults(loss=loss), **changes)
         self.swarm.elect()
-        self.keys = 0
         self.run(10.0)
 
     def run(self, seconds: float, gates: Callable[[str], bool] = lambda robot: True) -> None:
@@ -44,13 +43,10 @@ class Fleet:
         ]
 
     def ask(self, robot: str, stop: bool = True, timeout: float = 2.0) -> int:
-        self.keys += 1
-        self.swarm.world.put(robot, StopRequest(self.keys, stop, int(timeout * SECOND)))
-        return self.keys
+        return self.swarm.request(robot, StopRequest, stop, int(timeout * SECOND))
 
     def answer(self, key: int) -> dict[str, Motion | None]:
-        told = [output for _, _, output in self.swarm.told if isinstance(output, StopResponse)]
-        (found,) = [each for each in told if each.key == key]
+        found = self.swarm.wait_for(key, StopResponse, 0)
         return {each.robot: each.motion for each in found.robots}
 
     def stops(self, robot: str) -> tuple[Stop, ...]:
@@ -59,11 +55,9 @@ class Fleet:
         return runtime.feature(StopFeature).fleet.stops
 
     def release(self, robot: str, *stops: Stop, alone: bool = False) -> ReleaseResponse:
-        self.keys += 1
-        request = ReleaseRequest(self.keys, stops, '', 2 * SECOND, alone)
-        self.swarm.world.put(robot, request)
+        key = self.swarm.request(robot, ReleaseRequest, stops, '', 2 * SECOND, alone)
         self.run(2.5)
-        return self.swarm.outputs(robot, ReleaseResponse)[-1]
+        return self.swarm.wait_for(key, ReleaseResponse, 0)
 
 
 def test_a_stop_reaches_all_robots_and_ends_when_it_is_released() -> None:
@@ -185,7 +179,7 @@ def test_stop_in_mixed_version_swarm_holds_originating_robot() -> None:
 @pytest.mark.parametrize('up_s', [0.0, 10.0])
 def test_status_query_does_not_hold_robot_without_gate(up_s: float) -> None:
     """A status query does not hold a gateless robot, which would stop clients like nav_worker."""
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     swarm.run(up_s)
     swarm.world.put('r1', StopRequest(1, stop=False, timeout_ns=SECOND // 2))
@@ -199,7 +193,7 @@ def test_status_query_does_not_hold_robot_without_gate(up_s: float) -> None:
 
 @pytest.mark.parametrize('before', [False, True])
 def test_late_starting_gate_opens_only_after_majority_contact(before: bool) -> None:
-    swarm = Swarm(3)
+    swarm = VirtualSwarm(3)
     swarm.elect()
     swarm.run(10.0)
     swarm.world.put('r3', StopRequest(1, stop=False, timeout_ns=0))
@@ -227,7 +221,7 @@ def test_late_starting_gate_opens_only_after_majority_contact(before: bool) -> N
 
 
 def test_guest_gate_opens_and_guest_is_never_reported_at_rest() -> None:
-    swarm = Swarm(3, open_membership=True)
+    swarm = VirtualSwarm(3, open_membership=True)
     swarm.elect()
     swarm.world.add(replace(swarm.world.config('r1'), robot='scout'))
     swarm.run(5.0)

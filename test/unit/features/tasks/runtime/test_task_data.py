@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.proposals import NOT_ALL_KNOW
@@ -17,7 +17,7 @@ from swarm_consensus.features.tasks.protocol.record import data_key
 _keys = itertools.count(1)
 
 
-def ask(swarm: Swarm, operation: AddTask | AddTaskWithData | CancelTask) -> TaskResponse:
+def ask(swarm: VirtualSwarm, operation: AddTask | AddTaskWithData | CancelTask) -> TaskResponse:
     """Send a request to r2 and return the response."""
     key = next(_keys)
     swarm.world.put('r2', TaskRequest(key, operation, '', SECOND))
@@ -30,7 +30,7 @@ def with_data(name: str, data: bytes, closes_ms: int = 0) -> AddTaskWithData:
     return AddTaskWithData(AddTask(Task(name, 0, 0, closes_ms=closes_ms)), data)
 
 
-def data_of(swarm: Swarm, name: str) -> set[bytes | None]:
+def data_of(swarm: VirtualSwarm, name: str) -> set[bytes | None]:
     """Return the set of task data across all robots, which has one element if they agree."""
     found = set()
     for robot in swarm.robots:
@@ -43,7 +43,7 @@ def data_of(swarm: Swarm, name: str) -> set[bytes | None]:
 
 def test_task_data_is_on_every_robot_until_task_ends() -> None:
     """Task data is deleted however the task ends, and a duplicate task does not replace it."""
-    swarm = Swarm(3, value_bytes_max=100)
+    swarm = VirtualSwarm(3, value_bytes_max=100)
     swarm.elect()
     swarm.run(8.0)
     for name in ('cancelled', 'expired'):
@@ -59,7 +59,7 @@ def test_task_data_is_on_every_robot_until_task_ends() -> None:
 
 def test_task_with_data_is_refused_until_all_robots_support_it() -> None:
     """A task with data is refused until all robots support it; one without data is accepted."""
-    swarm = Swarm(3, own={'r3': {'format_max': 7}})
+    swarm = VirtualSwarm(3, own={'r3': {'format_max': 7}})
     swarm.elect()
     swarm.run(8.0)
     refused = ask(swarm, with_data('t', b'7'))

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import numpy as np
 import pytest
-from swarm_testing.task_fleet import TaskFleet
+from swarm_testing.scripted_workers import ScriptedWorkers
 
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid
@@ -46,16 +46,16 @@ def roadmap():
 def fleet(roadmap, method=Method.CBBA, **skills):
     """For a task at (6, 0), r1 is near but behind the wall, and r2 is in the same room."""
     site = SiteSettings(built=LoadedSite(roadmap, 0.1, ()))
-    swarm = TaskFleet(2, site=site, tasks=TaskSettings(method=method))
+    workers = ScriptedWorkers(2, site=site, tasks=TaskSettings(method=method))
     for name, x in (('r1', 4.5), ('r2', 10.0)):
-        swarm.says[name] = [WorkerUpdate(Worker(name, x, 0.0, **skills))]
-    return swarm
+        workers.says[name] = [WorkerUpdate(Worker(name, x, 0.0, **skills))]
+    return workers
 
 
 @pytest.mark.parametrize('method', Method)
 def test_the_robot_with_the_shorter_path_gets_the_task(roadmap, method):
-    swarm = fleet(roadmap, method)
-    assert (swarm.add('t', 3, x=6.0), swarm.tried) == ('DONE', ['r2'])
+    workers = fleet(roadmap, method)
+    assert (workers.add('t', 3, x=6.0), workers.tried) == ('DONE', ['r2'])
 
 
 @pytest.mark.parametrize('method', Method)
@@ -82,17 +82,17 @@ def test_robots_with_different_maps_agree_on_one_winner(roadmap, method):
     ('x', 'text'), [(13.5, 'no path to (13.50, 0.00) from r1 at'), (40.0, 'no floor for a robot')]
 )
 def test_an_unreachable_task_says_so_at_once(roadmap, x, text):
-    swarm = fleet(roadmap)
-    swarm.says = {name: [WorkerUpdate(Worker(name, 2.0, 0.0))] for name in swarm.says}
-    assert swarm.add('t', 1, x=x) == 'OPEN'
-    assert text in swarm.swarm.outputs('r1', TaskResponse)[-1].reason
-    (why,) = swarm.explain('t').tasks
+    workers = fleet(roadmap)
+    workers.says = {name: [WorkerUpdate(Worker(name, 2.0, 0.0))] for name in workers.says}
+    assert workers.add('t', 1, x=x) == 'OPEN'
+    assert text in workers.swarm.outputs('r1', TaskResponse)[-1].reason
+    (why,) = workers.explain('t').tasks
     assert why.code == 'unreachable' and text in why.text
-    swarm.run(2)
-    (finding,) = swarm.swarm.status('r1').status.findings
+    workers.work(2)
+    (finding,) = workers.swarm.status('r1').status.findings
     assert finding.code == 'task-impossible' and text in finding.text
-    assert (swarm.add('next', 3, x=3.0), len(swarm.tried)) == ('DONE', 1)
-    assert swarm.swarm.outputs('r1', TaskResponse)[-1].reason == ''
+    assert (workers.add('next', 3, x=3.0), len(workers.tried)) == ('DONE', 1)
+    assert workers.swarm.outputs('r1', TaskResponse)[-1].reason == ''
 
 
 @pytest.mark.parametrize(
@@ -100,10 +100,10 @@ def test_an_unreachable_task_says_so_at_once(roadmap, x, text):
     [({'range_m': 10.0}, {}, 'out_of_range'), ({}, {'deadline_ms': 15_000}, 'too_late')],
 )
 def test_ranges_and_deadlines_count_the_detour(roadmap, skills, fields, code):
-    swarm = fleet(roadmap)
-    swarm.says = {name: [WorkerUpdate(Worker(name, 6.0, 0.0, **skills))] for name in swarm.says}
-    assert swarm.add('t', 7, x=4.5, **fields) == 'OPEN'
-    assert swarm.explain('t').tasks[0].code == code
+    workers = fleet(roadmap)
+    workers.says = {name: [WorkerUpdate(Worker(name, 6.0, 0.0, **skills))] for name in workers.says}
+    assert workers.add('t', 7, x=4.5, **fields) == 'OPEN'
+    assert workers.explain('t').tasks[0].code == code
 
 
 def test_the_gain_of_a_transport_is_the_change_of_the_whole_path(roadmap):
@@ -164,10 +164,13 @@ def test_the_next_task_starts_at_the_destination_of_a_transport(roadmap):
 
 
 def test_a_failed_task_is_not_reserved_for_a_robot_without_a_path(roadmap):
-    swarm = fleet(roadmap)
-    swarm.says['r2'], swarm.ends['r1'] = [WorkerUpdate(Worker('r2', 13.5, 0.0))], ReportKind.FAILED
-    swarm.add('t', 8, x=6.0)
-    assert swarm.tried[:2] == ['r1', 'r1']
+    workers = fleet(roadmap)
+    workers.says['r2'], workers.ends['r1'] = (
+        [WorkerUpdate(Worker('r2', 13.5, 0.0))],
+        ReportKind.FAILED,
+    )
+    workers.add('t', 8, x=6.0)
+    assert workers.tried[:2] == ['r1', 'r1']
 
 
 def test_past_positions_of_a_robot_do_not_stay_in_the_caches(roadmap, monkeypatch):
@@ -184,10 +187,10 @@ def test_past_positions_of_a_robot_do_not_stay_in_the_caches(roadmap, monkeypatc
 def test_a_driving_robot_trims_its_caches_without_any_request(roadmap, monkeypatch):
     monkeypatch.setattr(site_distances, 'TRIM_ABOVE', 5)
     monkeypatch.setattr(site_distances, 'TRIM_PER_TASK', 0)
-    swarm, sizes = fleet(roadmap), []
-    links = swarm.swarm.world.runtime('r1').features.loaded(TaskFeature)._distances._links
+    workers, sizes = fleet(roadmap), []
+    links = workers.swarm.world.runtime('r1').features.loaded(TaskFeature)._distances._links
     for step in range(12):
-        swarm.says['r1'] = [WorkerUpdate(Worker('r1', 1.0 + step / 4, 0.0))]
-        assert swarm.add(f't{step}', 2, x=2.0 + step / 8) == 'DONE'
+        workers.says['r1'] = [WorkerUpdate(Worker('r1', 1.0 + step / 4, 0.0))]
+        assert workers.add(f't{step}', 2, x=2.0 + step / 8) == 'DONE'
         sizes.append(links.cache_info().currsize)
     assert 0 < max(sizes) < 10

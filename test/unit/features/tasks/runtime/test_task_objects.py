@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import itertools
 
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.config import SECOND
@@ -25,21 +25,23 @@ from swarm_consensus.features.tasks.settings import TaskSettings
 _keys = itertools.count(1)
 
 
-def begin(**own: object) -> Swarm:
-    swarm = Swarm(3, objects=True, tasks=TaskSettings(silence_ns=3600 * SECOND), **own)
+def begin(**own: object) -> VirtualSwarm:
+    swarm = VirtualSwarm(3, objects=True, tasks=TaskSettings(silence_ns=3600 * SECOND), **own)
     swarm.elect()
     swarm.run(8.0)
     return swarm
 
 
-def see(swarm: Swarm, **objects: tuple[float, *tuple[str, ...]]) -> None:
+def see(swarm: VirtualSwarm, **objects: tuple[float, *tuple[str, ...]]) -> None:
     """Set the objects in every robot's map, each given as its x followed by its former ids."""
     seen = tuple(ObjectPlace(name, tuple(old), x, 0, 0) for name, (x, *old) in objects.items())
     for robot in swarm.robots:
         swarm.world.put(robot, ObjectPlacesUpdate(seen))
 
 
-def add(swarm: Swarm, name: str, at: str, request_id: str = '', data: bytes = b'') -> TaskResponse:
+def add(
+    swarm: VirtualSwarm, name: str, at: str, request_id: str = '', data: bytes = b''
+) -> TaskResponse:
     """Request a task at r2 and return the response."""
     key = next(_keys)
     operation = AddTaskAtObject(AddTask(Task(name, 0, 0)), at, data)
@@ -49,7 +51,7 @@ def add(swarm: Swarm, name: str, at: str, request_id: str = '', data: bytes = b'
     return answer
 
 
-def record(swarm: Swarm, name: str) -> TaskRecord:
+def record(swarm: VirtualSwarm, name: str) -> TaskRecord:
     """Return a task's record, which must be the same at all robots."""
     runtimes = [swarm.world.runtime(robot) for robot in swarm.robots]
     found = {runtime.state.tasks.record(name) for runtime in runtimes if runtime is not None}
@@ -58,7 +60,7 @@ def record(swarm: Swarm, name: str) -> TaskRecord:
     return one
 
 
-def object_of(swarm: Swarm, name: str) -> str:
+def object_of(swarm: VirtualSwarm, name: str) -> str:
     """Return the id of the object that a task is attached to, according to r1."""
     item = swarm.world.runtime('r1')._state.keyvalue.get(object_key(name))  # type: ignore[union-attr]
     return '' if item is None else item.value.decode()

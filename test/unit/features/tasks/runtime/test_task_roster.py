@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import pytest
-from swarm_testing.task_fleet import TaskFleet
+from swarm_testing.scripted_workers import ScriptedWorkers
 
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
@@ -24,7 +24,7 @@ def failing(count, kind=FAILED):
 
 @pytest.mark.parametrize('method', list(Method))
 def test_three_broken_robots_do_not_fail_a_task(method):
-    site = TaskFleet(5, failing(3), tasks=TaskSettings(method=method))
+    site = ScriptedWorkers(5, failing(3), tasks=TaskSettings(method=method))
     assert site.add('t', 8) == 'DONE'
     assert site.tried == ['r1', 'r2', 'r3', 'r4']
 
@@ -33,7 +33,7 @@ def test_three_broken_robots_do_not_fail_a_task(method):
     ('robots', 'attempts', 'tries'), [(1, 3, 3), (2, 3, 3), (5, 3, 5), (5, 2, 4), (3, 1, 1)]
 )
 def test_impossible_tasks_fail_and_make_no_robot_suspect(robots, attempts, tries):
-    site = TaskFleet(robots, failing(robots))
+    site = ScriptedWorkers(robots, failing(robots))
     assert [site.add(name, 7, attempts) for name in 'ab'] == ['FAILED'] * 2
     assert len(site.tried) == 2 * tries
     site.ends = {'r1': FAILED} if robots > 1 and attempts > 1 else {}
@@ -45,13 +45,13 @@ def test_impossible_tasks_fail_and_make_no_robot_suspect(robots, attempts, tries
 @pytest.mark.parametrize('returns', [True, False])
 def test_task_waits_a_limited_time_for_a_paused_robot(monkeypatch, returns):
     monkeypatch.setattr(roster, 'ABSENCE_MS', 15_000)
-    site = TaskFleet(2, failing(1))
+    site = ScriptedWorkers(2, failing(1))
     on_duty, site.says['r2'] = site.says['r2'], [WorkerPause()]
     assert site.add('t', 8) == 'OPEN'
     assert site.explain().tasks[0].text == 'r2 is paused; it has failed on r1'
     if returns:
         site.says['r2'] = on_duty
-    site.run(10)
+    site.work(10)
     assert site.record('t').status.name == ('DONE' if returns else 'FAILED')
     assert site.tried.count('r1') == 3
 
@@ -59,7 +59,7 @@ def test_task_waits_a_limited_time_for_a_paused_robot(monkeypatch, returns):
 @pytest.mark.parametrize('kind', [FAILED, STOPPED])
 def test_suspect_survives_restarts_backs_off_and_returns_when_repaired(monkeypatch, kind):
     monkeypatch.setattr(roster, 'SUSPENSION_MS', 12_000)
-    site = TaskFleet(3, {'r2': kind})
+    site = ScriptedWorkers(3, {'r2': kind})
     assert site.add('a', 4, x=10.0) == 'DONE'
     assert site.states() == ['idle'] * 3
     assert site.add('b', 3, x=10.0) == 'DONE'
@@ -69,13 +69,13 @@ def test_suspect_survives_restarts_backs_off_and_returns_when_repaired(monkeypat
     assert copy.roster.suspended('r2') and copy.image() == site.state.image()
     site.swarm.world.crash('r2')
     site.swarm.world.start('r2')
-    site.run(3)
+    site.work(3)
     for name, wait_s, tries in (('c', 0, 0), ('d', 6, 1), ('e', 12, 0)):
-        site.run(wait_s)
+        site.work(wait_s)
         site.tried.clear()
         assert (site.add(name, 3, x=10.0), site.tried.count('r2')) == ('DONE', tries)
     site.ends.clear()
-    site.run(9)
+    site.work(9)
     assert 'probation' in site.explain().workers[1].reason
     assert site.add('f', 2, x=10.0) == 'DONE'
     assert site.states() == ['idle'] * 3
@@ -83,20 +83,20 @@ def test_suspect_survives_restarts_backs_off_and_returns_when_repaired(monkeypat
 
 @pytest.mark.parametrize(('code', 'setbacks'), [('stop', 0), ('localization', 1)])
 def test_hand_back_counts_against_a_robot_except_in_a_stop(code, setbacks):
-    site = TaskFleet(1, {'r1': None})
+    site = ScriptedWorkers(1, {'r1': None})
     site.add('t', 2)
     site.says['r1'] = [WorkerConditionUpdate(code=code), WorkerPause()]
-    site.run(2)
+    site.work(2)
     assert site.record('t').status.name == 'OPEN'
     assert len(site.state.roster.rows['r1'].setbacks) == setbacks
 
 
 def test_open_tasks_say_why_they_wait():
-    site = TaskFleet(3, dict.fromkeys(('r1', 'r2', 'r3')))
+    site = ScriptedWorkers(3, dict.fromkeys(('r1', 'r2', 'r3')))
     site.says['r1'] = [WorkerUpdate(Worker('r1', 0, 0, capabilities=('gripper',), payload_kg=5))]
     site.says['r2'] = [WorkerUpdate(Worker('r2', 0, 0, capabilities=('arm',), range_m=50))]
     site.says['r3'] = [WorkerUpdate(Worker('r3', 0, 0, capabilities=('lift',)))]
-    site.run(1)
+    site.work(1)
     site.says['r3'] = [WorkerConditionUpdate(0.1, 'battery', 'low battery'), WorkerUpdate(None)]
     site.add('first', 2, capabilities=('gripper',), group='g')
     arm = {'capabilities': ('arm',)}
@@ -119,44 +119,44 @@ def test_open_tasks_say_why_they_wait():
 
 
 def test_award_and_hand_back_are_explained():
-    site = TaskFleet(3, dict.fromkeys(('r1', 'r2', 'r3')))
+    site = ScriptedWorkers(3, dict.fromkeys(('r1', 'r2', 'r3')))
     site.add('t', 2, x=3.0)
     (found,) = site.explain(robot='r3').tasks
     assert (found.robots, found.distance, found.runner_up) == (('r1',), 3.0, 'r2')
     assert found.bid > found.runner_up_bid > 0
     site.says = dict.fromkeys(site.says, (WorkerPause(),))
     site.says['r1'] = [WorkerConditionUpdate(0.1, 'battery', 'low battery'), WorkerPause()]
-    site.run(2)
+    site.work(2)
     assert site.record('t').reason == 'low battery'
     worker = site.explain(robot='r3').workers[0]
     assert (worker.state, worker.code, worker.battery) == ('paused', 'battery', 0.1)
 
 
 def test_silent_workers_are_known_even_after_a_restart():
-    site = TaskFleet(5)
+    site = ScriptedWorkers(5)
     site.says |= {'r3': [WorkerPause()], 'r4': [WorkerUpdate(None)]}
-    site.run(1)
+    site.work(1)
     site.says |= {'r2': [], 'r3': [], 'r4': []}
     for robot in ('r3', 'r5'):
         site.swarm.world.crash(robot)
     site.swarm.world.start('r3')
-    site.run(12)
+    site.work(12)
     assert site.states() == ['idle', 'silent', 'silent', 'off_duty', 'silent']
 
 
 def test_idle_worker_proposes_no_description_for_small_changes():
-    site = TaskFleet(1)
+    site = ScriptedWorkers(1)
     rows = []
     for step in range(12):
         condition = WorkerConditionUpdate(0.5 + 0.01 * (-1) ** step)
         site.says['r1'] = [condition, WorkerUpdate(Worker('r1', 5.0 * step, 0))]
-        site.run(2)
+        site.work(2)
         rows.append(site.state.roster.rows['r1'].description)
     assert rows[3].battery > 0 and len(set(rows[3:])) == 1
 
 
 def test_swarm_with_an_older_robot_keeps_the_released_rules_and_says_unknown():
-    site = TaskFleet(3, failing(1), own={'r3': {'format_max': 17}})
+    site = ScriptedWorkers(3, failing(1), own={'r3': {'format_max': 17}})
     assert (site.add('t', 5), site.tried) == ('FAILED', ['r1'] * 3)
     site.add('odd', 1, capabilities=('x',))
     assert (site.explain().tasks[0].code, site.states()) == ('unknown', ['unknown'] * 3)
@@ -171,12 +171,12 @@ def test_swarm_with_an_older_robot_keeps_the_released_rules_and_says_unknown():
     ],
 )
 def test_explanations_do_not_name_the_internal_capability(has, needs, text):
-    site = TaskFleet(3, dict.fromkeys(('r1', 'r2', 'r3')))
+    site = ScriptedWorkers(3, dict.fromkeys(('r1', 'r2', 'r3')))
     for robot in ('r1', 'r2', 'r3'):
         site.says[robot] = [WorkerUpdate(Worker(robot, 0, 0, capabilities=has))]
-    site.run(1)
+    site.work(1)
     site.add('t', 2, capabilities=needs)
-    site.run(2)
+    site.work(2)
     answer = site.explain('t', 'r3')
     assert text in answer.tasks[0].text
     assert TRANSPORT not in repr(answer)

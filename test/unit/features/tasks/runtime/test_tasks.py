@@ -8,7 +8,7 @@ import sys
 from types import SimpleNamespace
 
 import pytest
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.config import SECOND
@@ -37,42 +37,46 @@ PATIENT = TaskSettings(silence_ns=3600 * SECOND)
 _keys = itertools.count(1)
 
 
-def ask(swarm: Swarm, robot: str, operation, request_id: str = '', timeout: float = 2.0) -> int:
+def ask(
+    swarm: VirtualSwarm, robot: str, operation, request_id: str = '', timeout: float = 2.0
+) -> int:
     key = next(_keys)
     swarm.world.put(robot, TaskRequest(key, operation, request_id, int(timeout * SECOND)))
     return key
 
 
-def add(swarm: Swarm, robot: str, name: str, x: float = 0.0, **settings) -> int:
+def add(swarm: VirtualSwarm, robot: str, name: str, x: float = 0.0, **settings) -> int:
     return ask(swarm, robot, AddTask(Task(name, x, 0.0, **settings)))
 
 
-def answer(swarm: Swarm, key: int) -> TaskResponse:
+def answer(swarm: VirtualSwarm, key: int) -> TaskResponse:
     (found,) = [o for _, _, o in swarm.told if isinstance(o, TaskResponse) and o.key == key]
     return found
 
 
-def on_duty(swarm: Swarm, *robots: str, spread: float = 100.0) -> None:
+def on_duty(swarm: VirtualSwarm, *robots: str, spread: float = 100.0) -> None:
     """Put robots on duty, in a row."""
     for robot in robots or swarm.robots:
         place = spread * swarm.robots.index(robot)
         swarm.world.put(robot, WorkerUpdate(Worker(robot, place, 0.0)))
 
 
-def goes(swarm: Swarm, robot: str) -> list[str]:
+def goes(swarm: VirtualSwarm, robot: str) -> list[str]:
     return [go.record.name for go in swarm.outputs(robot, TaskGo)]
 
 
-def who_goes(swarm: Swarm, name: str) -> list[str]:
+def who_goes(swarm: VirtualSwarm, name: str) -> list[str]:
     return [r for _, r, o in swarm.told if isinstance(o, TaskGo) and o.record.name == name]
 
 
-def report(swarm: Swarm, robot: str, name: str, kind=ReportKind.DONE, reason: str = '') -> None:
+def report(
+    swarm: VirtualSwarm, robot: str, name: str, kind=ReportKind.DONE, reason: str = ''
+) -> None:
     go = [go for go in swarm.outputs(robot, TaskGo) if go.record.name == name][-1]
     swarm.world.put(robot, TaskEnded(name, go.record.award, kind, reason))
 
 
-def stands(swarm: Swarm, robot: str, name: str) -> tuple[str, tuple[str, ...], str]:
+def stands(swarm: VirtualSwarm, robot: str, name: str) -> tuple[str, tuple[str, ...], str]:
     key = next(_keys)
     swarm.world.put(robot, TasksRequest(key, name, ended=True))
     swarm.run(0.01)
@@ -82,7 +86,7 @@ def stands(swarm: Swarm, robot: str, name: str) -> tuple[str, tuple[str, ...], s
 
 
 def test_each_task_is_awarded_to_nearest_robot_and_completed() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -99,7 +103,7 @@ def test_each_task_is_awarded_to_nearest_robot_and_completed() -> None:
 
 
 def test_burst_of_tasks_is_completed_exactly_once_each() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -117,7 +121,7 @@ def test_burst_of_tasks_is_completed_exactly_once_each() -> None:
 
 
 def test_duplicate_add_request_adds_task_once() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
     first = ask(swarm, leader, AddTask(Task('t', 0, 0)), 'mine')
     swarm.run(0.5)
@@ -130,7 +134,7 @@ def test_duplicate_add_request_adds_task_once() -> None:
 
 @pytest.mark.parametrize('how', ['killed', 'cut off'])
 def test_task_of_lost_robot_is_reassigned_after_it_has_stopped(how: str) -> None:
-    swarm = Swarm(5, tasks=PATIENT)
+    swarm = VirtualSwarm(5, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -158,7 +162,7 @@ def test_task_of_lost_robot_is_reassigned_after_it_has_stopped(how: str) -> None
 
 
 def test_off_duty_robot_stops_before_returning_its_task() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -175,12 +179,12 @@ def test_off_duty_robot_stops_before_returning_its_task() -> None:
     assert who_goes(swarm, 't') == ['r1', 'r2']
 
 
-def handed_back(swarm: Swarm, robot: str) -> list[bool]:
+def handed_back(swarm: VirtualSwarm, robot: str) -> list[bool]:
     return [told.done for told in swarm.outputs(robot, DrainResponse)]
 
 
 def test_shutdown_hands_task_back_after_worker_has_stopped() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -204,7 +208,7 @@ def test_shutdown_hands_task_back_after_worker_has_stopped() -> None:
 
 def test_task_completed_during_shutdown_is_not_repeated() -> None:
     for seed in range(8):
-        swarm = Swarm(3, seed, tasks=PATIENT)
+        swarm = VirtualSwarm(3, seed, tasks=PATIENT)
         leader = swarm.elect()
         on_duty(swarm)
         swarm.run(1.5)
@@ -218,7 +222,7 @@ def test_task_completed_during_shutdown_is_not_repeated() -> None:
 
 
 def test_a_robot_without_tasks_shuts_down_at_once() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
     swarm.world.put('r1', DrainRequest())
     swarm.run(0.02)
@@ -235,7 +239,7 @@ def test_a_robot_without_tasks_shuts_down_at_once() -> None:
 
 @pytest.mark.parametrize('why', ['no quorum', 'no report', 'full disk'])
 def test_shutdown_handback_times_out(why: str) -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -262,7 +266,7 @@ def test_shutdown_handback_times_out(why: str) -> None:
 
 
 def test_shutdown_does_not_wait_if_worker_is_unreachable() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -279,7 +283,7 @@ def test_shutdown_does_not_wait_if_worker_is_unreachable() -> None:
 
 
 def test_a_cancelled_task_is_stopped_and_then_ends() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -296,7 +300,7 @@ def test_a_cancelled_task_is_stopped_and_then_ends() -> None:
 
 
 def test_failed_task_is_retried_until_attempts_are_exhausted() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -311,7 +315,7 @@ def test_failed_task_is_retried_until_attempts_are_exhausted() -> None:
 
 
 def test_team_task_starts_on_all_members() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -325,7 +329,7 @@ def test_team_task_starts_on_all_members() -> None:
 
 
 def test_future_task_is_not_awarded_until_departure_time() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -352,7 +356,7 @@ def test_future_task_is_not_awarded_until_departure_time() -> None:
 
 
 def test_awards_respect_capabilities_and_group_order() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
     swarm.world.put('r1', WorkerUpdate(Worker('r1', 0.0, 0.0)))
     swarm.world.put('r2', WorkerUpdate(Worker('r2', 100.0, 0.0, capabilities=('lift',))))
@@ -369,7 +373,7 @@ def test_awards_respect_capabilities_and_group_order() -> None:
 
 
 def test_missing_capability_is_reported_immediately_and_once() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     swarm.elect()
     add(swarm, 'r1', 'before', capabilities=('weld',))
     swarm.run(0.5)
@@ -387,7 +391,7 @@ def test_missing_capability_is_reported_immediately_and_once() -> None:
 
 @pytest.mark.parametrize('method', Method)
 def test_every_method_respects_deadlines_and_expires_infeasible_tasks(method: Method) -> None:
-    swarm = Swarm(3, tasks=replace(PATIENT, method=method))
+    swarm = VirtualSwarm(3, tasks=replace(PATIENT, method=method))
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -406,7 +410,7 @@ def test_every_method_respects_deadlines_and_expires_infeasible_tasks(method: Me
 
 @pytest.mark.parametrize('answers', [True, False], ids=['answers', 'silent'])
 def test_tasks_resume_after_full_swarm_restart(answers: bool) -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -433,7 +437,7 @@ def test_tasks_resume_after_full_swarm_restart(answers: bool) -> None:
 
 
 def test_task_finished_during_partition_is_not_repeated_unless_reassigned() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     swarm.elect()
     on_duty(swarm, 'r1')
     add(swarm, 'r2', 't')
@@ -449,7 +453,7 @@ def test_task_finished_during_partition_is_not_repeated_unless_reassigned() -> N
 
 
 def test_a_robot_whose_disk_is_full_stops_in_time() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -464,7 +468,7 @@ def test_a_robot_whose_disk_is_full_stops_in_time() -> None:
 
 
 def test_robot_with_silent_worker_loses_task_and_gets_no_new_one() -> None:
-    swarm = Swarm(3, tasks=TaskSettings())
+    swarm = VirtualSwarm(3, tasks=TaskSettings())
     leader = swarm.elect()
     for step in range(40):
         on_duty(swarm, *(swarm.robots if step < 8 else ('r2', 'r3')))
@@ -477,7 +481,7 @@ def test_robot_with_silent_worker_loses_task_and_gets_no_new_one() -> None:
 
 def test_stop_order_is_resent_to_restarted_worker() -> None:
     """STOP is resent to a restarted program; otherwise the robot would hold the task forever."""
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     swarm.elect()
     on_duty(swarm, 'r1')
     add(swarm, 'r1', 't')
@@ -494,7 +498,7 @@ def test_stop_order_is_resent_to_restarted_worker() -> None:
 
 
 def test_go_order_is_renewed_before_it_expires() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -516,7 +520,7 @@ def test_go_order_is_renewed_in_time_with_short_duty_ttl() -> None:
     short = TaskSettings(
         duty_ns=SECOND // 2, renew_ns=SECOND // 10, stop_ns=SECOND // 10, silence_ns=3600 * SECOND
     )
-    swarm = Swarm(3, tasks=short)
+    swarm = VirtualSwarm(3, tasks=short)
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -532,7 +536,7 @@ def test_go_order_is_renewed_in_time_with_short_duty_ttl() -> None:
 def test_longer_settle_time_delays_award() -> None:
     began = []
     for settle_ns in (0, SECOND):
-        swarm = Swarm(3, tasks=TaskSettings(settle_ns=settle_ns, silence_ns=3600 * SECOND))
+        swarm = VirtualSwarm(3, tasks=TaskSettings(settle_ns=settle_ns, silence_ns=3600 * SECOND))
         leader = swarm.elect()
         on_duty(swarm)
         swarm.run(1.5)
@@ -545,7 +549,7 @@ def test_longer_settle_time_delays_award() -> None:
 
 
 def test_paging_lists_thousands_of_tasks_despite_cancellations() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
     names = [f't{number:04}' for number in range(2100)]
     for start in range(0, len(names), 100):
@@ -585,7 +589,7 @@ def test_paging_lists_thousands_of_tasks_despite_cancellations() -> None:
 def test_non_diminishing_scoring_is_reported_once_with_gains(monkeypatch) -> None:
     mine = SimpleNamespace(score=lambda robot, path: float(len(path) ** 2))
     monkeypatch.setitem(sys.modules, 'mine', mine)
-    swarm = Swarm(1, tasks=TaskSettings(scoring='mine:score', silence_ns=3600 * SECOND))
+    swarm = VirtualSwarm(1, tasks=TaskSettings(scoring='mine:score', silence_ns=3600 * SECOND))
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -608,7 +612,7 @@ def test_mismatched_bid_settings_are_reported_with_robot_and_setting() -> None:
         # This setting is irrelevant when robots bid for themselves.
         bundle_max=2,
     )
-    swarm = Swarm(3, tasks=PATIENT, own={'r3': {'tasks': other}})
+    swarm = VirtualSwarm(3, tasks=PATIENT, own={'r3': {'tasks': other}})
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(6.0)
@@ -636,7 +640,9 @@ def test_mismatched_bid_settings_are_reported_with_robot_and_setting() -> None:
 
 
 def test_settings_mismatch_clears_when_robot_returns_with_equal_settings() -> None:
-    swarm = Swarm(3, tasks=PATIENT, own={'r3': {'tasks': TaskSettings(method=Method.GREEDY)}})
+    swarm = VirtualSwarm(
+        3, tasks=PATIENT, own={'r3': {'tasks': TaskSettings(method=Method.GREEDY)}}
+    )
     swarm.elect()
     on_duty(swarm)
     swarm.run(4.0)
@@ -654,7 +660,7 @@ def test_settings_mismatch_clears_when_robot_returns_with_equal_settings() -> No
 
 
 def test_idle_task_feature_adds_few_wakeups() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     swarm.elect()
     swarm.run(5.0)
     before = swarm.world.steps
@@ -671,7 +677,7 @@ def test_idle_task_feature_adds_few_wakeups() -> None:
 
 
 def test_idle_on_duty_robots_wake_rarely() -> None:
-    swarm = Swarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=PATIENT)
     swarm.elect()
     on_duty(swarm)
     swarm.run(3.0)

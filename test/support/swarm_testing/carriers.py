@@ -1,4 +1,4 @@
-"""A virtual swarm whose scripted workers move physical loads, and the checker of these loads."""
+"""Scripted workers that move physical loads in a virtual swarm, and the checker of these loads."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from swarm_consensus.features.tasks.protocol.itinerary import (
     TaskPlace,
 )
 from swarm_consensus.features.tasks.protocol.operations import AddTask, ReportKind
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 PICKUP, SHELF = TaskPlace(1.0, 0.0, location='inbound'), TaskPlace(9.0, 0.0, location='shelf')
 TICK_S = 0.25
@@ -98,31 +98,32 @@ class Carrier:
                 self.end(ReportKind.DONE)
 
 
-class TransportWorld:
+class Carriers:
     """Three robots that carry loads from PICKUP to SHELF."""
 
     def __init__(self, **settings):
-        self.swarm = Swarm(3, crowd=True, **COARSE, **settings)
-        self.world, self.loads, self._read = self.swarm.world, PhysicalLoads(), 0
+        self.swarm = VirtualSwarm(3, crowd=True, **COARSE, **settings)
+        self.world = self.swarm.world
+        self.loads = PhysicalLoads()
+        self._orders = self.swarm.inbox(TaskStop, TaskStepRenewal)
         self.workers = {name: Carrier(name, self) for name in self.swarm.robots}
         self.swarm.run(1)
         self.swarm.elect()
-        self.run(3)
+        self.work(3)
 
-    def run(self, seconds):
-        for _ in range(round(seconds / TICK_S)):
-            told, self._read = self.swarm.told[self._read :], len(self.swarm.told)
-            for now_ns, robot, order in told:
-                if isinstance(order, TaskStop | TaskStepRenewal):
-                    self.workers[robot].order(now_ns, order)
-            for worker in self.workers.values():
-                worker.tick()
-            self.swarm.run(TICK_S)
+    def work(self, seconds):
+        self.swarm.run_in_steps(seconds, TICK_S, self._tick)
+
+    def _tick(self):
+        for now_ns, robot, order in self._orders.take():
+            self.workers[robot].order(now_ns, order)
+        for worker in self.workers.values():
+            worker.tick()
 
     def ask(self, operation, request_id=''):
-        self.world.put('r3', TaskRequest(0, operation, request_id, 2 * SECOND))
-        self.run(0.5)
-        return self.swarm.outputs('r3', TaskResponse)[-1]
+        key = self.swarm.request('r3', TaskRequest, operation, request_id, 2 * SECOND)
+        self.work(0.5)
+        return self.swarm.response(key, TaskResponse)
 
     def add(self, name, attempts=3, priority=0, **fields):
         self.loads.at.setdefault(name, 'inbound')
@@ -148,13 +149,13 @@ class TransportWorld:
 
 
 def run_with_faults(seed):
-    """Run transports through faults, check the loads, and return the world."""
-    site, random = TransportWorld(seed=seed), Random(seed)
+    """Run transports through faults, check the loads, and return the carriers."""
+    site, random = Carriers(seed=seed), Random(seed)
     world, robots = site.world, site.swarm.robots
     for number in range(6):
         assert site.add(f'load_{number}', random.choice((1, 3))).result
     for _ in range(4):
-        site.run(random.uniform(0.25, 2))
+        site.work(random.uniform(0.25, 2))
         busy = [name for name in robots if site.workers[name].go]
         name = random.choice(busy or robots)
         worker = site.workers[name]
@@ -170,13 +171,13 @@ def run_with_faults(seed):
         elif fault == 'failure' and worker.go:
             worker.end(ReportKind.FAILED)
         worker.paused = fault == 'pause'
-        site.run(random.choice((0.5, 2, 8)))
+        site.work(random.choice((0.5, 2, 8)))
         world.network.heal()
         worker.paused = False
         if not world.up(name):
             world.start(name)
     for _ in range(20):
-        site.run(3)
+        site.work(3)
         if not site.state.tasks.live:
             break
         site.look_for_loads()

@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.config import SECOND
-from swarm_consensus.core.transport.frame import Frame
 from swarm_consensus.features.recall.messages import RecallRequest, RecallResponse, SketchUpdate
 from swarm_consensus.features.recall.node.services import MemoryJob, carry_out
 from swarm_consensus.features.recall.protocol.messages import Memory, Query, Relation
@@ -18,8 +17,7 @@ from swarm_consensus.features.recall.store.database import MemoryStore
 from swarm_consensus.features.recall.store.sketcher import Sketcher
 from swarm_consensus.features.recall.store.stems import word_stems
 from swarm_consensus.simulation.network import Faults
-from swarm_consensus.simulation.observer import Observer
-from swarm_testing.virtual_swarm import Swarm
+from swarm_testing.virtual_swarm import VirtualSwarm
 
 
 def memory(
@@ -40,20 +38,18 @@ def texts(answer: RecallResponse) -> list[str]:
     return [each.memory.text for each in answer.findings.memories]
 
 
-class Team(Observer):
+class RecallDriver:
     """
-    Robots r1, r2 and r3.
+    The memory stores of r1, r2 and r3, whose frames are recorded uncompressed.
 
-    :ivar frames: all sent frames, uncompressed.
     :ivar faults: function that alters each lookup result, by robot.
     """
 
     def __init__(self, rules: Mapping[str, KindRules] | None = None, loss: float = 0.0) -> None:
-        self.frames: list[Frame] = []
         self.faults: dict[str, Callable[[Any], Any]] = {}
-        self.swarm = Swarm(
-            *(3, 1, Faults(loss=loss)), observer=self, memory=True, compress_min_bytes=1 << 20
-        )
+        self.swarm = VirtualSwarm(faults=Faults(loss=loss), memory=True, compress_min_bytes=1 << 20)
+        self.swarm.record_frames()
+        self._jobs = self.swarm.inbox(MemoryJob)
         self.stores = {
             robot: MemoryStore(
                 *(Path(':memory:'), rules or {}, None, '', 1_000),
@@ -65,13 +61,9 @@ class Team(Observer):
         self.swarm.elect()
         self.swarm.run(3.0)
 
-    def sent(self, now_ns: int, robot: str, frames: Sequence[Frame]) -> None:
-        """Record the sent frames."""
-        self.frames += frames
-
     def heard_by(self, robot: str) -> list[Any]:
         """Return all messages that were sent to a robot."""
-        frames = [each for each in self.frames if each.header.sender != robot]
+        frames = [each.frame for each in self.swarm.frames if each.place != robot]
         return [
             message
             for each in frames
@@ -91,18 +83,21 @@ class Team(Observer):
     ) -> RecallResponse:
         """Return the answer to a question."""
         question = Question(query, parse_steps(steps), stems=word_stems(query.text), **how)
+        key = self.swarm.request(robot, RecallRequest, question, int(timeout * SECOND))
+
+        def is_answered() -> bool:
+            self._carry_out_jobs()
+            return self.swarm.response(key, RecallResponse) is not None
+
+        self.swarm.run(0.02)
+        self.swarm.run_until(is_answered, timeout + 0.08)
+        return self.swarm.wait_for(key, RecallResponse, 0)
+
+    def _carry_out_jobs(self) -> None:
         world = self.swarm.world
-        world.put(robot, RecallRequest(1, question, int(timeout * SECOND)))
-        for _ in range(int(timeout / 0.02) + 5):
-            self.swarm.run(0.02)
-            while self.swarm.told:
-                _, name, output = self.swarm.told.pop(0)
-                if isinstance(output, RecallResponse):
-                    return output
-                if isinstance(output, MemoryJob):
-                    result = carry_out(output, self.stores[name], world.now_ns)
-                    world.put(name, self.faults[name](result) if name in self.faults else result)
-        raise AssertionError('no answer')
+        for _, name, job in self._jobs.drain():
+            result = carry_out(job, self.stores[name], world.now_ns)
+            world.put(name, self.faults[name](result) if name in self.faults else result)
 
     def close(self) -> None:
         """Close the stores."""
