@@ -80,6 +80,12 @@ def test_up_gets_ready_restarts_killed_nodes_and_exits_on_ctrl_c(
     assert re.search(
         r'3 of 3 robots, (alpha|beta|gamma) leads', swarm.wait_for_output('ready after')
     )
+    # A log line names its node only once, in the prefix.
+    assert re.fullmatch(
+        r'\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} '
+        r'(alpha|beta|gamma)/consensus_node +\| \[INFO\] in contact with a quorum',
+        swarm.wait_for_output('in contact with a quorum'),
+    )
     first = pids(swarm)
     assert len(first) == 3
     second = up(processes, swarm_file, '--robots', 'alpha,gamma')
@@ -123,18 +129,6 @@ def test_by_default_robots_use_no_shared_memory_and_stay_on_their_host(
         # The nodes do not open the RTPS multicast discovery port.
         assert ports and 7400 + 250 * int(processes.environment['ROS_DOMAIN_ID']) not in ports
     assert swarm.interrupt() == 0
-
-
-def test_log_line_names_the_node_only_once_in_its_prefix(
-    processes: ProcessGroup, swarm_file: Path
-) -> None:
-    swarm = up(processes, swarm_file)
-    line = swarm.wait_for_output('in contact with a quorum')
-    assert re.fullmatch(
-        r'\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3} '
-        r'(alpha|beta|gamma)/consensus_node +\| \[INFO\] in contact with a quorum',
-        line,
-    )
 
 
 def test_up_loads_ros_and_settings_only_in_short_lived_child_processes(
@@ -219,7 +213,8 @@ def test_domain_id_in_the_swarm_file_overrides_the_environment(
     """The listener of `swarm up` must follow its nodes into the domain of the file."""
     assert processes.environment is not None
     elsewhere = {**processes.environment, 'ROS_DOMAIN_ID': '0'}
-    swarm_file.write_text(FILE.replace('{transport', f'{{domain_id: {domain_id}, transport'))
+    one_robot = FILE.replace('[alpha, beta, gamma]', '[beta]')
+    swarm_file.write_text(one_robot.replace('{transport', f'{{domain_id: {domain_id}, transport'))
     command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'up', str(swarm_file)]
     swarm = processes.start(command, name='swarm up', environment=elsewhere)
     swarm.wait_for_output('ready after')

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from pathlib import Path
+from collections.abc import Iterator
+import os
 import sys
 
 import pytest
@@ -11,6 +12,7 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.swarm_processes import shared_swarm
 
 from swarm_consensus.client import Reading, Status, SwarmClient
 from swarm_consensus.msg import Belief
@@ -34,12 +36,19 @@ sys.exit(f'imported {ros}' if ros else code)
 """
 
 
+@pytest.fixture(scope='module')
+def swarm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RobotProcesses]:
+    """The swarm of all tests, each of which has its own subjects."""
+    with shared_swarm(tmp_path_factory.mktemp('swarm'), YAML) as robots:
+        yield robots
+
+
 @pytest.fixture
-def swarm(processes: ProcessGroup, tmp_path: Path) -> RobotProcesses:
-    robots = RobotProcesses.from_text(processes, tmp_path / 'swarm', YAML)
-    robots.start_all()
-    robots.wait_for_quorum()
-    return robots
+def processes(swarm: RobotProcesses) -> Iterator[ProcessGroup]:
+    """The members of one test, in the domain of the shared swarm."""
+    with ProcessGroup(dict(os.environ)) as group:
+        yield group
+    print(group.report())
 
 
 def member(processes: ProcessGroup, *arguments: str) -> Process:
@@ -133,3 +142,5 @@ def test_late_raw_dds_member_receives_past_decisions(
     swarm.kill(['robot_3'])
     assert member(processes, 'propose', '/robot_1', 'later', 'yes').wait() == 0
     watching.wait_for_output('/robot_2 decided later: yes')
+    swarm.start_all()
+    swarm.wait_for_quorum()

@@ -6,8 +6,8 @@ from pathlib import Path
 
 from swarm_testing.log_checks import check_logs
 from swarm_testing.proposal_load import ProposalLoad
-from swarm_testing.robot_processes import SWARM
-from swarm_testing.swarm_probe import DECIDED
+from swarm_testing.robot_processes import SWARM, RobotProcesses
+from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 
 
 def test_leader_kill_loses_or_duplicates_no_acknowledged_write(swarm, probe):
@@ -77,15 +77,19 @@ def test_lagging_robot_catches_up_after_restart(swarm, probe):
         assert bytes(decision.value) == bytes([number]) * 30_000
 
 
-def test_second_process_cannot_use_the_same_storage_directory(swarm, probe):
-    first = swarm['robot_1']
+def test_second_process_cannot_use_the_same_storage_directory(processes):
+    swarm = RobotProcesses(processes, 1)
+    first = swarm.start('robot_1')
+    swarm.wait_for_quorum()
     second = swarm.start('robot_1')
     assert second.wait() == 1
     assert f"process {first.pid} (robot 'robot_1') uses this directory" in second.output
     assert 'stop it first, or give each robot its own name or directory' in second.output
     assert 'Traceback' not in second.output
     assert first.alive
-    assert probe.proposed(probe.propose('robot_1', 'goal', 'go')).status == DECIDED
+    with SwarmProbe(swarm.names) as probe:
+        probe.wait_until_ready()
+        assert probe.proposed(probe.propose('robot_1', 'goal', 'go')).status == DECIDED
 
 
 def damage_entry(folder: Path, text: bytes) -> None:
@@ -102,9 +106,12 @@ def damage_entry(folder: Path, text: bytes) -> None:
     assert places, f'{text!r} is not in {folder}'
 
 
-def test_corrupt_log_prevents_startup_when_configured(swarm, probe, tmp_path):
+def test_corrupt_log_prevents_startup_if_configured_and_is_otherwise_discarded(
+    swarm, probe, tmp_path
+):
     assert probe.proposed(probe.propose('robot_1', 'goal', 'gate number seven')).status == DECIDED
     probe.wait_for_decision('goal')
+    before = probe.statuses['robot_2'].incarnation
     assert swarm['robot_2'].interrupt() == 0
     folder = tmp_path / 'state' / 'swarm_consensus' / SWARM / 'robot_2'
     damage_entry(folder, b'gate number seven')
@@ -118,14 +125,6 @@ def test_corrupt_log_prevents_startup_when_configured(swarm, probe, tmp_path):
     probe.wait_until_ready(others)
     assert probe.proposed(probe.propose('robot_3', 'goal', 'gate number eight')).status == DECIDED
 
-
-def test_robot_discards_a_corrupt_log_and_catches_up(swarm, probe, tmp_path):
-    assert probe.proposed(probe.propose('robot_1', 'goal', 'gate number seven')).status == DECIDED
-    probe.wait_for_decision('goal')
-    before = probe.statuses['robot_2'].incarnation
-    assert swarm['robot_2'].interrupt() == 0
-    folder = tmp_path / 'state' / 'swarm_consensus' / SWARM / 'robot_2'
-    damage_entry(folder, b'gate number seven')
     probe.forget(['robot_2'])
     again = swarm.start('robot_2')
     probe.wait_for(lambda: 'robot_2' in probe.statuses)
