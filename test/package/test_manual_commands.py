@@ -23,7 +23,7 @@ from swarm_testing.manual import PAGES, ROOT, cases, shell_commands, shell_lines
 import yaml
 
 from swarm_consensus.cli._support.verbs import verb_modules
-from swarm_consensus.cli.main import main, verbs
+from swarm_consensus.cli.main import main
 from swarm_consensus.core.cli.arguments import Parser
 
 # Options of ROS and its tools.
@@ -48,7 +48,7 @@ def swarm_commands(page: Path) -> list[str]:
 def check_swarm_command(command: str) -> None:
     """Parse the command as `swarm` does, without running its verb."""
     _, verb, *arguments = shlex.split(command)
-    assert verb in verbs()
+    assert verb in verb_modules()
     with (
         patch('swarm_consensus.cli._support.swarm_file.run_with_file', return_value=0),
         patch(f'{verb_modules()[verb]}.run', return_value=0),
@@ -116,7 +116,7 @@ def lone_options(page: Path) -> list[str]:
 
 @cache
 def all_options() -> set[str]:
-    return {option for verb in verbs() for option in options_of(parser_of(verb))}
+    return {option for verb in verb_modules() for option in options_of(parser_of(verb))}
 
 
 def check_option(option: str) -> None:
@@ -130,7 +130,7 @@ def test_option_in_the_text_exists(option: str) -> None:
 
 def test_every_verb_is_documented() -> None:
     rows = re.findall(r'^\| `swarm ([\w-]+)', (ROOT / 'docs' / 'commands.md').read_text(), re.M)
-    assert set(rows) == set(verbs())
+    assert set(rows) == set(verb_modules())
 
 
 def make_targets(page: Path) -> list[str]:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from pathlib import Path
 import sys
+import time
+import urllib.error
+import urllib.request
 
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
-
-# Training is CPU-bound, so it gets a longer timeout.
-TRAINING_S = 4 * WAIT_S
 
 
 def test_short_demo_exits_successfully_and_writes_a_plot(
@@ -24,9 +24,9 @@ def test_short_demo_exits_successfully_and_writes_a_plot(
         ],
         name='demo',
     )  # fmt: skip
-    demo.wait_for_output('trained in', TRAINING_S)
     # Each step gets its own timeout, because the whole demo takes minutes on a busy machine.
     for said in (
+        'trained in',
         'ready after',
         'the leader, is killed with -9',
         'takes part again',
@@ -37,21 +37,39 @@ def test_short_demo_exits_successfully_and_writes_a_plot(
     assert (output / 'demo.png').stat().st_size > 10_000
 
 
-def test_interrupted_demo_leaves_no_process(processes: ProcessGroup, tmp_path: Path) -> None:
-    """Ctrl-C during the demo stops every robot."""
+def test_demo_serves_the_dashboard_and_ctrl_c_leaves_no_process(
+    processes: ProcessGroup, tmp_path: Path
+) -> None:
     output = tmp_path / 'demo'
     demo = processes.start(
         [sys.executable, '-m', 'swarm_consensus.cli.main', 'demo', '--robots', '3',
-         '--output', str(output)],
+         '--signs', '100000', '--dashboard', '--output', str(output)],
         name='demo',
     )  # fmt: skip
-    demo.wait_for_output('trained in', TRAINING_S)
+    address = demo.wait_for_output('dashboard: ').split()[1].partition('#')[0]
+    demo.wait_for_output('trained in')
     demo.wait_for_output('ready after')
+    _wait_until_shown(address, 'sign/sign_')
     children = _descendants(demo.pid)
-    assert len(children) >= 6
+    assert len(children) >= 7
     assert demo.interrupt() != 0
     left = [pid for pid in children if _is_alive(pid)]
     assert not left
+
+
+def _wait_until_shown(address: str, text: str) -> None:
+    """Wait until the dashboard serves a state of the swarm that contains the text."""
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    deadline = time.monotonic() + WAIT_S
+    shown = ''
+    while text not in shown:
+        assert time.monotonic() < deadline, shown
+        time.sleep(0.1)
+        try:
+            with opener.open(f'{address}api/picture', timeout=WAIT_S) as response:
+                shown = response.read().decode()
+        except urllib.error.URLError as error:
+            shown = f'the dashboard is not serving yet: {error}'
 
 
 def _descendants(pid: int) -> list[int]:
