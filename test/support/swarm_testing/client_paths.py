@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -11,8 +12,41 @@ import pytest
 from swarm_consensus.core.client.channels import Channels
 from swarm_consensus.core.client.service_calls import ServiceCall
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
+from swarm_consensus.core.transport.dealing import deal
+from swarm_consensus.core.transport.key_files import write_keys
+from swarm_testing.mission_robots import PARAMETERS
+from swarm_testing.processes import Process, ProcessGroup
+from swarm_testing.robot_processes import SWARM, RobotProcesses
 
-CHANNEL, SERVICES = PATHS = ('channel', 'services')
+CHANNEL = 'channel'
+SERVICES = 'services'
+PATHS = (CHANNEL, SERVICES)
+
+
+def start_channel_robot(processes: ProcessGroup, directory: Path) -> Process:
+    """
+    Start a swarm of one robot that has every service of the channel.
+
+    :param directory: for its storage. Robots with the same parent directory have the same keys.
+    """
+    keys = directory.parent / 'keys'
+    if not keys.exists():
+        write_keys(keys, deal(SWARM, ['robot_1'], 0))
+    parameters = {
+        **PARAMETERS,
+        # A lease that expires on busy cores would add events to the history.
+        'mission_lease': 600.0,
+        'streams': ['notes'],
+        'event_streams': False,
+        'memory': True,
+        'keys_folder': str(keys),
+        'storage_folder': str(directory),
+    }
+    robot = RobotProcesses(processes, 1, parameters).start('robot_1')
+    # Transactions and tasks with data are refused until then.
+    robot.wait_for_output(f'all robots support format {NEWEST_FORMAT}')
+    return robot
 
 
 @contextmanager

@@ -1,0 +1,1 @@
+"""Three robots in one ROS graph: decisions, data and work."""

@@ -1,0 +1,1 @@
+"""Two robots with a floor plan, a camera and a model that they train together."""

@@ -1,0 +1,1 @@
+"""Two robots with keys and velocity gates, on a private link that stations join."""
