@@ -1,4 +1,4 @@
-"""Each finding in the doctor's manual has a test with a real or a simulated swarm."""
+"""Each finding in the doctor's manual has a test with a real, recorded or simulated swarm."""
 
 from __future__ import annotations
 
@@ -15,7 +15,12 @@ def test_every_doctor_finding_code_has_a_test(repository: Path) -> None:
     cells = re.findall(r'^\| ([^|]+) \|', section, re.MULTILINE)
     codes = set(re.findall(r'`([a-z-]+)`', ' '.join(cells)))
     assert {'robot-absent', 'node-problem', *NOT_OF_THE_DOCTOR} <= codes
-    files = (repository / 'test' / 'node' / 'operations').rglob('test_doctor*.py')
+    # test_doctor_views.py checks each verdict of these modules.
+    files = [
+        *(repository / 'test/support/swarm_testing').glob('doctor_*_verdicts.py'),
+        repository / 'test/unit/operations/test_doctor_invalid_file.py',
+        repository / 'test/node/operations/doctor/test_doctor_routes.py',
+    ]
     # Findings about work and congestion take long to show, so they are tested on virtual time.
     patterns = (
         *('unit/**/test_work*.py', 'unit/**/test_route_findings.py', '**/test_transports.py'),

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from functools import cached_property, partial
 from pathlib import Path
 import subprocess
 import time
@@ -12,17 +13,15 @@ from typing import Any
 import numpy as np
 import pytest
 
-from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.settings.compose import compose
-from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_testing.commands import swarm
 from swarm_testing.doctor import DoctorOutput, doctor
+from swarm_testing.doctor_recorder import ViewRecorder
+from swarm_testing.doctor_verdict import FaultNotShown, Verdict, require
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import linear_model
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
-from swarm_testing.swarm_processes import IN_CONTACT
+from swarm_testing.robot_processes import RobotProcesses
 
 SUBJECTS = 'subjects: {sign: {labels: [stop, go]}}\n'
 
@@ -31,10 +30,19 @@ class Fleet:
     """Robots of a swarm.yaml, each of which may have a fault."""
 
     def __init__(self, processes: ProcessGroup, directory: Path) -> None:
-        self._processes, self.directory = processes, directory
+        self._processes = processes
+        self.directory = directory
         self.file = directory / 'swarm.yaml'
         self.storage = directory / 'storage'
-        self.nodes: dict[str, Process] = {}
+
+    @cached_property
+    def robots(self) -> RobotProcesses:
+        """The processes of the robots; the file must exist."""
+        return RobotProcesses.from_file(self._processes, self.file)
+
+    @property
+    def nodes(self) -> dict[str, Process]:
+        return self.robots.nodes
 
     def write(
         self, robots: int | str, more: str = SUBJECTS, network: str = 'transport: udp'
@@ -63,36 +71,39 @@ class Fleet:
         :param patch: Python code to run in each node first.
         :param mount: arguments of a `mount` that only the nodes see.
         """
-        for robot in (f'robot_{number}' for number in numbers):
-            specs = compose(load_swarm(self.file), robot, use_sim_time=use_sim_time)
-            for command in node_commands(specs, self.directory):
-                python, _, module, *rest = words = list(command.arguments)
-                if module.endswith('.consensus_node'):
-                    # All releases have this module.
-                    words[2] = 'swarm_consensus.nodes.consensus_node'
-                if patch:
-                    run = f'import runpy; runpy.run_module({module!r}, run_name="__main__")'
-                    words = [python, '-c', f'{patch}\n{run}', *rest]
-                if mount:
-                    words = [*_mounted(mount), *words]
-                variables = {**(self._processes.environment or {}), **command.environment}
-                self.nodes[command.label] = self._processes.start(
-                    words, command.label, variables | (environment or {})
-                )
+        for number in numbers:
+            self.robots.start(
+                f'robot_{number}',
+                {'use_sim_time': use_sim_time},
+                environment,
+                wrapper=_mounted(mount) if mount else (),
+                patch=patch,
+            )
 
     def wait(self) -> None:
-        for label, process in self.nodes.items():
-            if label.endswith('/consensus_node'):
-                process.wait_for_output(IN_CONTACT)
+        self.robots.wait_for_quorum()
 
     def put(self) -> None:
         words = ('kv', 'put', 'goal', 'dock', '--robot', 'robot_1', '--timeout', str(WAIT_S))
         assert swarm(*words)[0] == 0
 
-    def only(self, code: str, holds: Callable[[Finding], object] = bool) -> Finding:
-        """Return the one finding of the doctor, once the fault has shown."""
-        result = until(lambda x: x.codes == [code] and holds(x.findings[0]), self.file)
-        return result.findings[0]
+    def expect(
+        self,
+        verdict: Verdict,
+        variant: str = '',
+        *,
+        words: Sequence[str | Path] | None = None,
+        **options: Any,
+    ) -> DoctorOutput:
+        """
+        Check a verdict on the first run of the doctor that shows the fault.
+
+        :param words: the arguments of the command; None gives it the file.
+        :param options: see `doctor`.
+        """
+        recorder = ViewRecorder(self.directory)
+        run = partial(recorder.run, *([self.file] if words is None else words), **options)
+        return _repeat(run, lambda output: recorder.check(output, verdict, variant))
 
 
 def _mounted(arguments: str) -> list[str]:
@@ -103,12 +114,26 @@ def _mounted(arguments: str) -> list[str]:
 
 
 def until(holds: Callable[[DoctorOutput], object], *words: Any, **options: Any) -> DoctorOutput:
+    """Repeat the doctor until its output meets a condition."""
+    return _repeat(partial(doctor, *words, **options), lambda x: require(holds(x), x))
+
+
+def _repeat(
+    run: Callable[[str], DoctorOutput], check: Callable[[DoctorOutput], None]
+) -> DoctorOutput:
     """Repeat the doctor: on a loaded machine, nodes start late and elections happen."""
-    deadline, timeout_s = time.monotonic() + WAIT_S, 11.0
-    while not holds(result := doctor(*words, f'--timeout={timeout_s}', **options)):
-        assert time.monotonic() < deadline, (result.findings, result.unexamined)
-        timeout_s = min(2 * timeout_s, WAIT_S / 4)
-    return result
+    deadline = time.monotonic() + WAIT_S
+    timeout_s = 11.0
+    while True:
+        output = run(f'--timeout={timeout_s}')
+        try:
+            check(output)
+        except FaultNotShown:
+            if time.monotonic() >= deadline:
+                raise
+            timeout_s = min(2 * timeout_s, WAIT_S / 4)
+        else:
+            return output
 
 
 def meanwhile(probe: NodeProbe, publish: Callable[[], object], work: Callable[[], Any]) -> Any:
@@ -119,11 +144,3 @@ def meanwhile(probe: NodeProbe, publish: Callable[[], object], work: Callable[[]
             publish()
             probe.turn(0.1)
         return result.result()
-
-
-def healthy(robots: int) -> Callable[[DoctorOutput], bool]:
-    def holds(result: DoctorOutput) -> bool:
-        gaps = [line for line in result.unexamined if line.startswith(('the clock', 'the sensors'))]
-        return len(result.heard) == robots and not result.findings and not gaps
-
-    return holds

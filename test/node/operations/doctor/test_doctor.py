@@ -1,9 +1,13 @@
-"""Each test breaks a real swarm in one way; `swarm doctor` reports that finding and no other."""
+"""
+Each test breaks a real swarm in one way; `swarm doctor` reports that finding and no other.
+
+test_doctor_views.py checks the same verdicts on recorded views, so most scenarios are `soak` tests.
+"""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable
 import json
 from pathlib import Path
 import subprocess
@@ -18,9 +22,11 @@ import pytest
 from rclpy.qos import qos_profile_sensor_data
 from rosgraph_msgs.msg import Clock
 from sensor_msgs.msg import CompressedImage, Image
+from swarm_testing import doctor_swarm_verdicts as verdicts
 from swarm_testing.commands import swarm
 from swarm_testing.dashboard import Served
-from swarm_testing.doctor_fleet import SUBJECTS, Fleet, healthy, meanwhile, until
+from swarm_testing.doctor_fleet import SUBJECTS, Fleet, meanwhile
+from swarm_testing.doctor_verdict import Verdict
 from swarm_testing.monitoring import eventually
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import answering_model
@@ -31,7 +37,7 @@ from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3D, Detection3DArray, ObjectHypothesisWithPose
 
 from swarm_consensus.client import SwarmClient
-from swarm_consensus.core.health.finding import Finding, Severity, findings_from_text
+from swarm_consensus.core.health.finding import Finding, findings_from_text
 from swarm_consensus.core.processes.domains import reserve_domain_id
 from swarm_consensus.core.ros.qos import latched_qos
 
@@ -54,25 +60,7 @@ SqliteStorage.write = faulty
 """
 
 
-@pytest.fixture
-def fleet(processes: ProcessGroup, tmp_path: Path) -> Fleet:
-    return Fleet(processes, tmp_path)
-
-
-@pytest.fixture
-def probe(ros_environment: dict[str, str]) -> Iterator[NodeProbe]:
-    with NodeProbe('/robot_1') as it:
-        yield it
-
-
 # -- the swarm -------------------------------------------------------------------------------------
-
-
-def test_doctor_reports_nothing_for_a_healthy_swarm(fleet: Fleet) -> None:
-    fleet.write(3)
-    fleet.start(1, 2, 3)
-    fleet.wait()
-    until(healthy(3), fleet.file, ignore=())
 
 
 def test_doctor_without_a_station_does_not_report_live_peers_as_absent(fleet: Fleet) -> None:
@@ -83,25 +71,24 @@ def test_doctor_without_a_station_does_not_report_live_peers_as_absent(fleet: Fl
         fleet.start(1)
         fleet.start(2, environment={'ROS_DOMAIN_ID': str(graph)})
         fleet.wait()
-        for words in ([fleet.file], []):
-            result = until(healthy(1), *words)
-            assert any('of robot_2: alive, but only a station' in x for x in result.unexamined)
-        fleet.nodes['robot_2/consensus_node'].kill()
-        assert fleet.only('robot-absent').robots == ('robot_2',)
+        fleet.expect(verdicts.live_peer_without_station, 'with_file')
+        fleet.expect(verdicts.live_peer_without_station, 'without_file', words=[])
+        fleet.robots.kill(['robot_2'])
+        fleet.expect(verdicts.dead_peer_without_station)
 
 
-def test_doctor_escalates_from_warning_to_error_as_voters_are_lost(fleet: Fleet) -> None:
+def test_doctor_escalates_from_no_finding_to_error_as_voters_are_lost(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2, 3)
     fleet.wait()
-    fleet.nodes['robot_3/consensus_node'].kill()
-    found = fleet.only('robot-absent', lambda x: 'the loss of one more voter' in x.text)
-    assert (found.robots, found.severity) == (('robot_3',), Severity.WARNING)
-    fleet.nodes['robot_2/consensus_node'].kill()
-    found = fleet.only('robot-absent', lambda x: 'as a result, no quorum' in x.text)
-    assert (found.robots, found.severity) == (('robot_2', 'robot_3'), Severity.ERROR)
+    fleet.expect(verdicts.three_healthy_robots, ignore=())
+    fleet.robots.kill(['robot_3'])
+    fleet.expect(verdicts.one_voter_lost)
+    fleet.robots.kill(['robot_2'])
+    fleet.expect(verdicts.two_voters_lost)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_lagging_robot(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2)
@@ -111,30 +98,31 @@ def test_doctor_reports_a_lagging_robot(fleet: Fleet) -> None:
     fleet.wait()
     flag.touch()
     fleet.put()
-    assert fleet.only('no-progress').robots == ('robot_3',)
+    fleet.expect(verdicts.lagging_robot)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_fleet_too_large_for_its_byte_budget(fleet: Fleet) -> None:
     fleet.write(3, SUBJECTS + 'consensus: {radio_bytes_per_second: 10000}\n')
     fleet.start(1, 2, 3)
     fleet.wait()
-    found = fleet.only('fleet-too-large')
-    assert str(found) in swarm('check', str(fleet.file))[2]
+    fleet.expect(verdicts.fleet_too_large)
 
 
 # -- settings, models and versions -----------------------------------------------------------------
 
 
+@pytest.mark.soak
 def test_doctor_reports_differing_settings(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2)
     fleet.write(3, SUBJECTS.replace(']}', '], confidence: 0.51}'))
     fleet.start(3)
     fleet.wait()
-    found = fleet.only('settings-differ')
-    assert 'confidence' in found.text and 'robot_3' in f'{found.robots} {found.text}'
+    fleet.expect(verdicts.differing_settings)
 
 
+@pytest.mark.soak
 def test_doctor_reports_differing_models(fleet: Fleet, probe: NodeProbe) -> None:
     for number in (1, 2):
         # A file for each robot, since both nodes of a robot read it, each at its own start.
@@ -144,15 +132,18 @@ def test_doctor_reports_differing_models(fleet: Fleet, probe: NodeProbe) -> None
         fleet.start(number)
     fleet.wait()
     camera = probe.publisher(Image, '/camera')
-    meanwhile(probe, lambda: camera.publish(image(probe)), lambda: fleet.only('models-differ'))
+    meanwhile(
+        probe, lambda: camera.publish(image(probe)), lambda: fleet.expect(verdicts.differing_models)
+    )
 
 
+@pytest.mark.soak
 def test_doctor_reports_differing_versions(fleet: Fleet) -> None:
     fleet.write(2)
     fleet.start(1)
     fleet.start(2, patch=OTHER_VERSION)
     fleet.wait()
-    assert 'the version of robot_2 (0.0.1' in fleet.only('versions-differ').text
+    fleet.expect(verdicts.differing_versions)
 
 
 def test_doctor_lists_checks_skipped_for_an_older_release(fleet: Fleet, repository: Path) -> None:
@@ -160,15 +151,20 @@ def test_doctor_lists_checks_skipped_for_an_older_release(fleet: Fleet, reposito
     fleet.start(1)
     fleet.start(2, environment=sources_of(SECOND_RELEASE, repository, fleet.directory / 'old'))
     fleet.wait()
-    result = until(lambda x: x.codes == ['settings-not-compared'], fleet.file)
-    for what in ('the findings of robot_2', 'the clock of robot_2'):
-        assert any(line.startswith(what) for line in result.unexamined)
+    fleet.expect(verdicts.older_release)
 
 
 # -- machines --------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize('link', ['shared', 'private', 'zenoh'])
+@pytest.mark.parametrize(
+    'link',
+    [
+        pytest.param('shared', marks=pytest.mark.soak),
+        pytest.param('private', marks=pytest.mark.soak),
+        'zenoh',
+    ],
+)
 def test_doctor_reports_clock_skew(fleet: Fleet, link: str) -> None:
     with reserve_domain_id() as domain:
         other = f'link: {link}, link_domain_id: {domain}'
@@ -176,10 +172,10 @@ def test_doctor_reports_clock_skew(fleet: Fleet, link: str) -> None:
         fleet.start(1)
         fleet.start(2, patch=CLOCK_AHEAD)
         fleet.wait()
-        found = fleet.only('clocks-apart')
-    assert found.robots == ('robot_2',) and 's ahead of the others' in found.text
+        fleet.expect(verdicts.clock_skew, link)
 
 
+@pytest.mark.soak
 def test_doctor_does_not_report_simulated_time_as_clock_skew(
     fleet: Fleet, probe: NodeProbe
 ) -> None:
@@ -192,19 +188,20 @@ def test_doctor_does_not_report_simulated_time_as_clock_skew(
         message.clock.sec, message.clock.nanosec = divmod(time.monotonic_ns() - start_ns, 10**9)
         clock.publish(message)
 
-    meanwhile(probe, tick, lambda: until(healthy(1), fleet.file))
-    assert 'use_sim_time' in fleet.only('robot-absent').fix
+    meanwhile(probe, tick, lambda: fleet.expect(verdicts.one_healthy_robot, 'simulated_time'))
+    fleet.expect(verdicts.stopped_simulated_time)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_slow_disk(fleet: Fleet) -> None:
     fleet.write(1)
     fleet.start(1, patch=WRITES.format('time.sleep(0.3)'))
     fleet.wait()
-    assert fleet.only('disk-slow').robots == ('robot_1',)
+    fleet.expect(verdicts.slow_disk, 'typical_write')
     for _ in range(7):
         fleet.put()
     fleet.nodes['robot_1/consensus_node'].wait_for_output('disk writes take up to')
-    fleet.only('disk-slow')
+    fleet.expect(verdicts.slow_disk, 'reported_by_robot')
 
 
 def test_doctor_reports_a_full_disk_as_the_cause_of_lag(fleet: Fleet) -> None:
@@ -213,8 +210,7 @@ def test_doctor_reports_a_full_disk_as_the_cause_of_lag(fleet: Fleet) -> None:
     fleet.wait()
     fleet.start(3, mount=f'-t tmpfs -o size=12m tmpfs {fleet.storage}')
     fleet.wait()
-    found = fleet.only('disk-full')
-    assert (found.robots, found.severity) == (('robot_3',), Severity.WARNING)
+    fleet.expect(verdicts.nearly_full_disk)
     robot = fleet.nodes['robot_3/consensus_node']
     with pytest.raises(OSError, match='No space left'):
         Path(f'/proc/{robot.pid}/root{fleet.storage}/filler').write_bytes(bytes(12 << 20))
@@ -230,21 +226,26 @@ def test_doctor_reports_a_full_disk_as_the_cause_of_lag(fleet: Fleet) -> None:
 
     asyncio.run(write())
     robot.wait_for_output('makes no progress')
-    assert fleet.only('disk-full').severity is Severity.ERROR
+    fleet.expect(verdicts.full_disk)
 
 
+@pytest.mark.soak
 def test_doctor_reports_storage_on_tmpfs(fleet: Fleet) -> None:
     fleet.write(1)
     fleet.start(1, mount=f'-t tmpfs -o size=1g tmpfs {fleet.storage}')
     fleet.wait()
-    result = until(lambda x: x.codes == ['disk-temporary'], ignore=())
-    assert 'tmpfs' in result.findings[0].text
+    fleet.expect(verdicts.storage_on_tmpfs, ignore=())
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(
-    ('limit', 'code'), [('wmem_max', 'send-buffer-small'), ('rmem_max', 'receive-buffer-small')]
+    ('limit', 'verdict'),
+    [('wmem_max', verdicts.small_send_buffer), ('rmem_max', verdicts.small_receive_buffer)],
+    ids=['send', 'receive'],
 )
-def test_doctor_reports_small_kernel_socket_buffers(fleet: Fleet, limit: str, code: str) -> None:
+def test_doctor_reports_small_kernel_socket_buffers(
+    fleet: Fleet, limit: str, verdict: Verdict
+) -> None:
     fleet.write(2, network='static_peers: [127.0.0.1]')
     sysctl = fleet.directory / 'net'
     for name in ('core/wmem_max', 'core/rmem_max', 'ipv4/neigh/default/unres_qlen_bytes'):
@@ -254,8 +255,7 @@ def test_doctor_reports_small_kernel_socket_buffers(fleet: Fleet, limit: str, co
     # The limits hold for the whole machine, so only their files are replaced.
     fleet.start(2, mount=f'--bind {sysctl} /proc/sys/net')
     fleet.wait()
-    found = fleet.only(code)
-    assert found.robots == ('robot_2',) and f'sysctl -w net.core.{limit}=' in found.fix
+    fleet.expect(verdict)
 
 
 # -- sensors ---------------------------------------------------------------------------------------
@@ -304,55 +304,55 @@ def wait_for_diagnostics(probe: NodeProbe, found: Finding, publish: Callable[[],
     probe.wait_for(reported)
 
 
-def only_everywhere(
-    fleet: Fleet,
-    probe: NodeProbe,
-    code: str,
-    publish: Callable[[], object] = lambda: None,
-    holds: Callable[[Finding], object] = bool,
-) -> Finding:
-    """Return the one finding of the doctor; `swarm top` and /diagnostics must have it too."""
-    found = meanwhile(probe, publish, lambda: fleet.only(code, holds))
+def expect_everywhere(
+    fleet: Fleet, probe: NodeProbe, verdict: Verdict, publish: Callable[[], object] = lambda: None
+) -> None:
+    """Check a verdict with one finding, which `swarm top` and /diagnostics must have too."""
+    (found,) = meanwhile(probe, publish, lambda: fleet.expect(verdict)).findings
     meanwhile(probe, publish, lambda: wait_for_top(fleet, found))
     wait_for_diagnostics(probe, found, publish)
-    return found
 
 
 @pytest.mark.parametrize(
-    ('code', 'kind', 'topic', 'words'),
+    ('verdict', 'kind', 'topic'),
     [
-        ('topic-no-publisher', Image, 'camera/image_raw', ['are /robot_1/camera/image_raw']),
-        ('topic-type', CompressedImage, 'camera/image', ['as sensor_msgs/msg/CompressedImage']),
-        ('topic-qos', Image, 'camera/image', ['Best effort publisher', '/robot_1/probe']),
-        ('topic-silent', Image, 'camera/image', ['has a publisher']),
+        pytest.param(
+            verdicts.camera_on_other_topic, Image, 'camera/image_raw', marks=pytest.mark.soak
+        ),
+        pytest.param(
+            verdicts.camera_of_other_type, CompressedImage, 'camera/image', marks=pytest.mark.soak
+        ),
+        (verdicts.camera_with_other_qos, Image, 'camera/image'),
+        pytest.param(verdicts.silent_camera, Image, 'camera/image', marks=pytest.mark.soak),
     ],
     ids=['publisher', 'type', 'qos', 'silent'],
 )
 def test_doctor_reports_camera_topic_faults(
-    fleet: Fleet, probe: NodeProbe, code: str, kind: type, topic: str, words: Sequence[str]
+    fleet: Fleet, probe: NodeProbe, verdict: Verdict, kind: type, topic: str
 ) -> None:
     fleet.model()
-    reliable = ', reliability: reliable}' if code == 'topic-qos' else '}'
+    reliable = ', reliability: reliable}' if verdict is verdicts.camera_with_other_qos else '}'
     fleet.write(1, SUBJECTS + CAMERA.replace('}', reliable))
     probe.publisher(kind, topic, qos_profile_sensor_data)
     fleet.start(1)
     fleet.wait()
-    found = only_everywhere(
-        fleet, probe, code, holds=lambda x: all(each in x.text for each in words)
-    )
-    assert found.robots == ('robot_1',) and found.text.startswith('/robot_1/camera/image: ')
+    expect_everywhere(fleet, probe, verdict)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_camera_topic_fault_through_a_station(fleet: Fleet) -> None:
     with reserve_domain_id() as link, reserve_domain_id() as graph:
         fleet.model()
         fleet.write(1, SUBJECTS + CAMERA, f'link: private, link_domain_id: {link}')
         fleet.start(1, environment={'ROS_DOMAIN_ID': str(graph)})
         fleet.wait()
-        wait_for_top(fleet, fleet.only('topic-no-publisher'))
+        (found,) = fleet.expect(verdicts.missing_camera_behind_station).findings
+        wait_for_top(fleet, found)
 
 
-@pytest.mark.parametrize('task', ['classification', 'detection'])
+@pytest.mark.parametrize(
+    'task', [pytest.param('classification', marks=pytest.mark.soak), 'detection']
+)
 def test_doctor_reports_an_inference_node_that_has_exited(
     fleet: Fleet, probe: NodeProbe, processes: ProcessGroup, task: str
 ) -> None:
@@ -369,13 +369,17 @@ def test_doctor_reports_an_inference_node_that_has_exited(
             return findings_from_text(json.dumps(json.load(response)['findings']))
 
     camera = probe.publisher(Image, 'camera/image')
-    meanwhile(probe, lambda: camera.publish(image(probe)), lambda: until(healthy(1), fleet.file))
+    meanwhile(
+        probe,
+        lambda: camera.publish(image(probe)),
+        lambda: fleet.expect(verdicts.one_healthy_robot, task),
+    )
     fleet.nodes['robot_1/inference_node'].kill()
-    found = fleet.only('node-silent')
-    assert 'inference_node' in found.text
+    (found,) = fleet.expect(verdicts.exited_inference_node, task).findings
     eventually(lambda: shown() == (found,))
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_detector_that_cannot_decode_images(
     fleet: Fleet, probe: NodeProbe
 ) -> None:
@@ -383,10 +387,10 @@ def test_doctor_reports_a_detector_that_cannot_decode_images(
     fleet.start(1)
     camera, broken = probe.publisher(Image, 'camera/image'), image(probe)
     broken.encoding = 'unheard_of'
-    found = only_everywhere(fleet, probe, 'detector-failed', lambda: camera.publish(broken))
-    assert found.robots == ('robot_1',) and 'unheard_of' in found.text
+    expect_everywhere(fleet, probe, verdicts.undecodable_images, lambda: camera.publish(broken))
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_camera_with_a_lagging_clock(fleet: Fleet, probe: NodeProbe) -> None:
     fleet.model()
     fleet.write(1, SUBJECTS.replace(']}', '], evidence_age_max: 2 s}') + CAMERA)
@@ -398,10 +402,10 @@ def test_doctor_reports_a_camera_with_a_lagging_clock(fleet: Fleet, probe: NodeP
         late.header.stamp.sec -= 60
         camera.publish(late)
 
-    found = only_everywhere(fleet, probe, 'beliefs-unused', publish, lambda x: 'stamps' in x.text)
-    assert found.robots == ('robot_1',)
+    expect_everywhere(fleet, probe, verdicts.camera_with_lagging_clock, publish)
 
 
+@pytest.mark.soak
 def test_doctor_reports_diagnostics_of_another_node(fleet: Fleet, probe: NodeProbe) -> None:
     fleet.write(1)
     fleet.start(1)
@@ -410,13 +414,13 @@ def test_doctor_reports_diagnostics_of_another_node(fleet: Fleet, probe: NodePro
     diagnostics = probe.publisher(DiagnosticArray, '/diagnostics')
 
     def examine() -> None:
-        found = fleet.only('node-problem')
-        assert (found.robots, found.text) == (('robot_1',), 'lidar: motor: too hot')
+        (found,) = fleet.expect(verdicts.warning_of_driver).findings
         wait_for_top(fleet, found)
 
     meanwhile(probe, lambda: diagnostics.publish(DiagnosticArray(status=[status])), examine)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_missing_transform(fleet: Fleet, probe: NodeProbe) -> None:
     fleet.write(1, SUBJECTS + 'consensus: {tracks: true, tracks_frame: map}\n')
     fleet.start(1)
@@ -433,5 +437,4 @@ def test_doctor_reports_a_missing_transform(fleet: Fleet, probe: NodeProbe) -> N
         message.header.stamp = probe.node.get_clock().now().to_msg()
         detections.publish(message)
 
-    found = only_everywhere(fleet, probe, 'transform-missing', detect)
-    assert 'camera_lnk' in found.text and 'the nearest frames are camera_link' in found.text
+    expect_everywhere(fleet, probe, verdicts.missing_transform, detect)

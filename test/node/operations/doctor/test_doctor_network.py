@@ -1,4 +1,8 @@
-"""The doctor on a laptop, with two real robots on a network that is broken in one way."""
+"""
+The doctor on a laptop, with two real robots on a network that is broken in one way.
+
+test_doctor_views.py checks the same verdicts on recorded views, so most scenarios are `soak` tests.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +14,9 @@ import sys
 import time
 
 import pytest
-from swarm_testing.doctor import doctor
+from swarm_testing import doctor_network_verdicts as verdicts
+from swarm_testing.doctor_network_verdicts import BOTH, PEERS
+from swarm_testing.doctor_recorder import ViewRecorder
 from swarm_testing.environment import UNWANTED
 from swarm_testing.fleet import on_hosts
 from swarm_testing.namespaces import Namespaces, ip
@@ -23,8 +29,7 @@ from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.operations.doctor.network.ports import channel_of, ports_to_open
 
 FIRST, SECOND, LAPTOP = range(3)
-BOTH, ONLY_FIRST = ('robot_1', 'robot_2'), ('robot_1',)
-PEERS = ['10.77.0.1', '10.77.0.2']
+ONLY_FIRST = ('robot_1',)
 LINKS = ('shared', 'private', 'zenoh')
 ROUTER = """
 import signal, zenoh
@@ -41,6 +46,7 @@ class Field:
 
     def __init__(self, processes, hosts, folder):
         self.processes, self.hosts, self._folder = processes, hosts, folder
+        self._recorder = ViewRecorder(folder)
         # Only swarm.yaml configures DDS. `on_hosts` restores the environment.
         for name in (*UNWANTED, 'CYCLONEDDS_URI', 'ROS_AUTOMATIC_DISCOVERY_RANGE'):
             os.environ.pop(name, None)
@@ -87,25 +93,28 @@ class Field:
         script += ''.join(f'add rule ip f {hook} {device} radio {rule};' for rule in rules)
         subprocess.run(['ip', 'netns', 'exec', self.hosts.names[host], 'nft', script], check=True)
 
-    def examine(self, heard, *, host=LAPTOP, words=None, **variables):
-        """Run the doctor; on a loaded machine, again until it hears the robots that it can."""
+    def expect(self, verdict, variant='', *, heard=ONLY_FIRST, host=LAPTOP, words=None, **shell):
+        """Check the first run of the doctor that hears the robots that it can hear."""
         # Without any capability, as for a user other than root.
         prefix = ['ip', 'netns', 'exec', self.hosts.names[host], 'setpriv', '--bounding-set=-all']
         words = [self.file()] if words is None else words
         deadline = time.monotonic() + WAIT_S
+        # On the other links, a station must start within the timeout.
+        timeout_s = 11.0 if self.network.get('link', 'shared') == 'shared' else 22.0
         while True:
-            result = doctor(*words, prefix=prefix, environment=self.environment | variables)
+            result = self._recorder.run(
+                *words,
+                f'--timeout={timeout_s}',
+                prefix=prefix,
+                environment=self.environment | shell,
+            )
             print(result.heard, *result.findings, sep='\n')
             hurried = any('--timeout' in line for line in result.unexamined)
             if set(heard) <= set(result.heard) and not hurried:
-                return result
+                break
             assert time.monotonic() < deadline, result
-
-    def finding(self, code, heard=ONLY_FIRST, **options):
-        """Return the only finding, which must have this code."""
-        result = self.examine(heard, **options)
-        assert result.codes == [code], result.findings
-        return result.findings[0]
+            timeout_s = min(2 * timeout_s, WAIT_S / 4)
+        self._recorder.check(result, verdict, variant)
 
 
 @pytest.fixture
@@ -115,23 +124,30 @@ def field(processes, tmp_path):
 
 
 @pytest.mark.parametrize(
-    'network',
+    ('variant', 'network'),
     [
-        *({'link': link} for link in LINKS),
-        {'link': 'zenoh', 'discovery': 'localhost', 'static_peers': PEERS},
+        ('shared', {'link': 'shared'}),
+        pytest.param('private', {'link': 'private'}, marks=pytest.mark.soak),
+        pytest.param('zenoh', {'link': 'zenoh'}, marks=pytest.mark.soak),
+        pytest.param(
+            'zenoh_peers',
+            {'link': 'zenoh', 'discovery': 'localhost', 'static_peers': PEERS},
+            marks=pytest.mark.soak,
+        ),
     ],
     ids=[*LINKS, 'zenoh_peers'],
 )
-def test_doctor_reports_nothing_when_firewalls_open_the_documented_ports(field, network):
+def test_doctor_reports_nothing_when_firewalls_open_the_documented_ports(field, variant, network):
     field.network |= network
     ports = ports_to_open(load_swarm(field.file()).network)
     allowed = [f'{x.protocol} dport {x.first}-{x.last} accept' for x in ports]
     for host in (FIRST, SECOND, LAPTOP):
         field.filter(host, 'input', 'ct state established,related accept', *allowed, 'drop')
     field.start(FIRST, SECOND, until='in contact with a quorum')
-    assert field.examine(BOTH).findings == ()
+    field.expect(verdicts.sound_network, variant, heard=BOTH)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize('link', LINKS)
 def test_doctor_reports_blocked_multicast(field, link):
     field.network['link'] = link
@@ -141,140 +157,157 @@ def test_doctor_reports_blocked_multicast(field, link):
         # Peers of Zenoh would introduce each other.
         field.filter(SECOND, 'input', f'ip saddr {PEERS[0]} drop')
     field.start(FIRST, SECOND)
-    found = field.finding('multicast-blocked')
-    assert found.robots == ('robot_2',) and 'static_peers' in found.fix
+    field.expect(verdicts.blocked_multicast, link)
 
 
 @pytest.mark.parametrize(
-    ('link', 'rule', 'ports'),
+    ('link', 'rule', 'verdict'),
     [
-        ('shared', 'udp dport 7400-32000 drop', 'UDP 17900-18149'),
-        ('private', 'reject with icmp type admin-prohibited', 'UDP 30400-30649'),
-        ('zenoh', 'meta l4proto udp drop', 'UDP 6892, UDP 7192, UDP 32768-60999'),
+        pytest.param(
+            'shared',
+            'udp dport 7400-32000 drop',
+            verdicts.firewall_on_shared_link,
+            marks=pytest.mark.soak,
+        ),
+        pytest.param(
+            'private',
+            'reject with icmp type admin-prohibited',
+            verdicts.firewall_on_private_link,
+            marks=pytest.mark.soak,
+        ),
+        ('zenoh', 'meta l4proto udp drop', verdicts.firewall_on_zenoh_link),
     ],
     ids=LINKS,
 )
-def test_doctor_reports_a_firewall_on_a_robot(field, link, rule, ports):
+def test_doctor_reports_a_firewall_on_a_robot(field, link, rule, verdict):
     field.network['link'] = link
     field.filter(SECOND, 'input', rule)
     field.start(FIRST, SECOND)
-    found = field.finding('firewall')
-    assert found.robots == ('robot_2',) and ports in found.fix
+    field.expect(verdict)
 
 
-@pytest.mark.parametrize('opened', [[], ['udp dport 17900-18149 accept']], ids=['closed', 'domain'])
-def test_doctor_reports_a_firewall_on_the_laptop(field, opened):
+@pytest.mark.soak
+@pytest.mark.parametrize('variant', ['closed', 'domain'])
+def test_doctor_reports_a_firewall_on_the_laptop(field, variant):
+    opened = ['udp dport 17900-18149 accept'] if variant == 'domain' else []
     field.filter(LAPTOP, 'input', 'ct state established,related accept', *opened, 'drop')
     field.start(FIRST, SECOND)
-    found = field.finding('firewall', heard=())
-    assert (found.robots, found.severity) == (BOTH, 'error')
+    field.expect(verdicts.firewall_on_laptop, variant, heard=())
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize('link', ['shared', 'zenoh'])
 def test_doctor_reports_a_robot_in_another_dds_domain(field, link):
     field.network['link'] = link
     field.start(FIRST)
     field.start(SECOND, domain_id=43)
-    expected = 'DDS domain 43' if link == 'shared' else 'Zenoh domain 93'
-    assert expected in field.finding('other-domain').text
+    field.expect(verdicts.other_dds_domain if link == 'shared' else verdicts.other_zenoh_domain)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(('ours', 'theirs'), [('shared', 'private'), ('private', 'zenoh')])
 def test_doctor_reports_a_robot_with_another_link_type(field, ours, theirs):
     field.network['link'] = ours
     field.start(FIRST)
     field.start(SECOND, link=theirs)
-    assert f'`link: {theirs}`' in field.finding('other-link').text
+    on_zenoh = theirs == 'zenoh'
+    field.expect(verdicts.robot_on_zenoh_link if on_zenoh else verdicts.robot_on_private_link)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_robot_with_another_discovery_range(field):
     field.start(FIRST)
     field.start(SECOND, discovery='localhost')
-    assert field.finding('discovery-range').robots == ('robot_2',)
+    field.expect(verdicts.robot_searches_localhost)
 
 
 def test_doctor_without_a_swarm_file_passively_detects_range_or_domain_mismatch(field):
     field.start(FIRST)
     field.filter(LAPTOP, 'output', 'meta l4proto { udp, tcp } counter')
-    found = field.finding('discovery-range', heard=(), words=[], ROS_DOMAIN_ID='42')
-    assert PEERS[0] in found.text and 'SUBNET' in found.fix
-    found = field.finding('robot-absent', heard=(), words=[], ROS_DOMAIN_ID='7')
-    assert f'{PEERS[0]} uses DDS domain 42' in found.text
+    field.expect(verdicts.shell_searches_localhost, heard=(), words=[], ROS_DOMAIN_ID='42')
+    field.expect(verdicts.shell_in_other_domain, heard=(), words=[], ROS_DOMAIN_ID='7')
     listing = ['ip', 'netns', 'exec', field.hosts.names[LAPTOP], 'nft', 'list', 'ruleset']
     assert 'packets 0 ' in subprocess.check_output(listing, text=True)
 
 
+@pytest.mark.soak
 def test_doctor_reports_one_way_traffic_from_a_robot(field):
     lose(field.hosts, SECOND, 100)
     field.start(FIRST, SECOND)
-    assert field.finding('one-way').robots == ('robot_2',)
+    field.expect(verdicts.one_way_from_robot)
 
 
+@pytest.mark.soak
 def test_doctor_reports_one_way_traffic_between_two_robots(field):
     field.start(FIRST, SECOND, until='in contact with a quorum')
     # The odd ports carry the data of DDS. Discovery goes on, so the first robot stays matched.
     field.filter(SECOND, 'input', f'ip saddr {PEERS[0]} udp dport & 1 == 1 drop')
-    assert 'robot_1 and robot_2' in field.finding('one-way', BOTH).text
+    field.expect(verdicts.one_way_between_robots, heard=BOTH)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_partition_between_two_reachable_robots(field):
     for host, other in ((FIRST, SECOND), (SECOND, FIRST)):
         field.filter(host, 'input', f'ip saddr {PEERS[other]} drop')
     field.start(FIRST, SECOND)
-    assert 'robot_1 | robot_2' in field.finding('partitioned', BOTH).text
+    field.expect(verdicts.partition, heard=BOTH)
 
 
+@pytest.mark.soak
 def test_doctor_reports_an_mtu_mismatch(field):
     ip('-n', field.hosts.names[SECOND], 'link', 'set', 'radio', 'mtu', '1280')
     field.start(FIRST, SECOND)
-    assert field.finding('mtu-mismatch').robots == ('robot_2',)
+    field.expect(verdicts.mtu_mismatch)
 
 
-@pytest.mark.parametrize('named', [True, False], ids=['probed', 'measured_by_robots'])
-def test_doctor_reports_packet_loss(field, named):
+@pytest.mark.soak
+@pytest.mark.parametrize('variant', ['probed', 'measured_by_robots'])
+def test_doctor_reports_packet_loss(field, variant):
+    named = variant == 'probed'
     field.start(FIRST, SECOND, until='in contact with a quorum')
     if named:
         lose(field.hosts, SECOND, 45)
     else:
         field.named = {}
         field.filter(SECOND, 'input', f'ip saddr {PEERS[0]} numgen inc mod 3 == 0 drop')
-    assert 'robot_2' in field.finding('packet-loss', ONLY_FIRST if named else BOTH).robots
+    field.expect(verdicts.packet_loss, variant, heard=ONLY_FIRST if named else BOTH)
 
 
+@pytest.mark.soak
 def test_doctor_reports_an_unreachable_host(field):
     field.hosts.cut_off([SECOND])
     field.start(FIRST)
-    assert 'is off or not on this network' in field.finding('host-unreachable').text
+    field.expect(verdicts.unreachable_host)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_static_peer_with_no_running_node(field):
     """The announcements of DDS to the closed ports use up most ICMP errors of that host."""
     field.network['static_peers'], field.named = PEERS, {}
     field.start(FIRST)
-    found = field.finding('nothing-listens')
-    assert found.robots == ('robot_2',) and PEERS[1] in found.text
+    field.expect(verdicts.static_peer_without_node)
 
 
+@pytest.mark.soak
 def test_doctor_gives_only_a_hint_for_a_host_missing_from_the_swarm_file(field):
     field.named = {}
     field.filter(SECOND, 'input', 'drop')
     field.start(FIRST, SECOND)
-    found = field.finding('robot-absent', host=FIRST)
-    assert f'{PEERS[1]} announces itself in DDS domain 42 but does not answer' in found.text
-    assert found.text.count('announces') == 1
+    field.expect(verdicts.firewall_on_unnamed_host, host=FIRST)
 
 
+@pytest.mark.soak
 def test_doctor_reports_that_the_laptop_has_no_ip_address(field):
     field.hosts.take_address(LAPTOP)
-    field.finding('no-network', heard=())
+    field.expect(verdicts.laptop_without_address, heard=())
 
 
 def test_doctor_reports_a_stopped_or_firewalled_zenoh_router(field):
     field.network |= {'link': 'zenoh', 'routers': [PEERS[0]]}
-    assert 'refuses TCP 7447' in field.finding('nothing-listens', heard=()).text
+    field.expect(verdicts.stopped_router, heard=())
     with field.hosts.entered(FIRST):
         field.processes.start([sys.executable, '-c', ROUTER], 'router').wait_for_output('started')
     field.start(FIRST, SECOND, until='in contact with a quorum')
-    assert field.examine(BOTH).findings == ()
+    field.expect(verdicts.sound_network, 'zenoh_router', heard=BOTH)
     field.filter(FIRST, 'input', 'tcp dport 7447 drop')
-    assert 'TCP 7447' in field.finding('firewall', heard=()).fix
+    field.expect(verdicts.firewall_on_router, heard=())

@@ -1,33 +1,21 @@
-"""The doctor on a laptop whose key or file keeps its station from reaching robots that run."""
+"""
+The doctor on a laptop whose key or file keeps its station from reaching robots that run.
+
+test_doctor_views.py checks the same verdicts on recorded views, so most scenarios are `soak` tests.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 import os
-from pathlib import Path
-import sys
 
 import pytest
-from swarm_testing.doctor import doctor
-from swarm_testing.doctor_fleet import SUBJECTS, Fleet, until
+from swarm_testing import doctor_swarm_verdicts as verdicts
+from swarm_testing.doctor_fleet import SUBJECTS, Fleet
+from swarm_testing.doctor_recorder import ViewRecorder
 from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
-from swarm_testing.processes import ProcessGroup
 
 from swarm_consensus.core.processes.domains import reserve_domain_id
-
-# rmw_cyclonedds_cpp is no dependency, so the doctor is told that it is in use.
-AS_WITH_CYCLONE = """
-import sys
-from swarm_consensus.cli.main import main
-from swarm_consensus.core.processes import middleware
-middleware.in_use = lambda network: 'rmw_cyclonedds_cpp'
-sys.exit(main(sys.argv[4:]))
-"""
-
-
-@pytest.fixture
-def fleet(processes: ProcessGroup, tmp_path: Path) -> Fleet:
-    return Fleet(processes, tmp_path)
 
 
 @pytest.fixture
@@ -44,12 +32,10 @@ def test_doctor_attributes_a_refused_key_only_to_robots_that_refuse_it(
     fleet.start(1)
     keys = write_keys_section(fleet.directory / 'laptop', 'ward', robots, {'bob': 'operator'})
     fleet.write(2, SUBJECTS + keys, link)
-    result = until(lambda x: x.codes == ['key-refused', 'robot-absent'], fleet.file)
-    refused, absent = sorted(result.findings, key=lambda each: each.code)
-    assert (refused.robots, absent.robots) == (('robot_1',), ('robot_2',))
-    assert 'the key of "bob" is not admitted' in refused.text and '--admit' in refused.fix
+    fleet.expect(verdicts.refused_key)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_robot_missing_from_the_station_swarm_file(
     fleet: Fleet, link: str
 ) -> None:
@@ -57,30 +43,28 @@ def test_doctor_reports_a_robot_missing_from_the_station_swarm_file(
     fleet.start(1, 2, 3)
     fleet.wait()
     fleet.write(2, network=link)
-    result = until(lambda x: x.codes == ['robot-unlisted'], fleet.file)
-    assert result.findings[0].robots == ('robot_3',) and result.heard == ('robot_1', 'robot_2')
-    assert any('robot_3: the station does not list' in line for line in result.unexamined)
-    fleet.nodes.pop('robot_3/consensus_node').kill()
-    assert fleet.only('robot-absent').robots == ('robot_3',)
+    fleet.expect(verdicts.unlisted_robot)
+    fleet.robots.kill(['robot_3'])
+    fleet.expect(verdicts.dead_unlisted_robot)
 
 
+@pytest.mark.soak
 def test_doctor_without_a_station_reports_robot_state_as_unknown(fleet: Fleet, link: str) -> None:
     keys = write_keys_section(fleet.directory, 'ward', ['robot_1'], {OPERATOR: 'operator'})
     fleet.write(1, SUBJECTS + keys, link)
     (fleet.directory / 'keys' / f'{OPERATOR}.key').unlink()
-    (found,) = doctor(fleet.file, '--timeout=1').findings
-    assert found.code == 'robot-absent' and 'unknown whether robots run' in found.text
+    recorder = ViewRecorder(fleet.directory)
+    recorder.check(recorder.run(fleet.file, '--timeout=1'), verdicts.no_station_and_no_robot)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_cyclone_dds_configuration_without_loopback(
     fleet: Fleet, link: str
 ) -> None:
     fleet.write(1, network=link)
     fleet.start(1)
     fleet.wait()
-    prefix = [sys.executable, '-c', AS_WITH_CYCLONE]
     shell = {name: value for name, value in os.environ.items() if name != 'CYCLONEDDS_URI'}
-    result = until(
-        lambda x: x.codes == ['cyclone-loopback'], fleet.file, prefix=prefix, environment=shell
+    fleet.expect(
+        verdicts.cyclone_without_loopback, middleware='rmw_cyclonedds_cpp', environment=shell
     )
-    assert 'export CYCLONEDDS_URI=' in result.findings[0].fix

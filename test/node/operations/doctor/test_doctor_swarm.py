@@ -1,22 +1,25 @@
-"""Each test breaks the log or the membership of a real swarm; the doctor reports only that."""
+"""
+Each test breaks the log or the membership of a real swarm; the doctor reports only that.
+
+test_doctor_views.py checks the same verdicts on recorded views, so most scenarios are `soak` tests.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from itertools import count
 from pathlib import Path
 import shutil
 
 import pytest
+from swarm_testing import doctor_swarm_verdicts as verdicts
 from swarm_testing.commands import swarm
-from swarm_testing.doctor_fleet import SUBJECTS, Fleet, until
+from swarm_testing.doctor_fleet import SUBJECTS, Fleet
+from swarm_testing.doctor_verdict import Verdict
 from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
-from swarm_testing.processes import Process, ProcessGroup
+from swarm_testing.processes import Process
 from swarm_testing.released import SECOND_RELEASE, sources_of
 from swarm_testing.robot_processes import LABELS, names
 from swarm_testing.swarm_probe import SwarmProbe
-
-from swarm_consensus.core.health.finding import Finding, Severity
 
 FORMAT_IN_USE = 'it is used from now on'
 NO_ELECTION = 'consensus: {election_ticks: 10000, replace_after: 3600 s}\n'
@@ -26,23 +29,17 @@ LIAR = "import runpy; runpy.run_module('swarm_testing.byzantine_robot', run_name
 IMPATIENT = 'from swarm_consensus.core.runtime import formats; formats.SILENT_NS = 2 * 10**9'
 
 
-@pytest.fixture
-def fleet(processes: ProcessGroup, tmp_path: Path) -> Fleet:
-    return Fleet(processes, tmp_path)
-
-
 def node(fleet: Fleet, number: int) -> Process:
     return fleet.nodes[f'robot_{number}/consensus_node']
 
 
 def kill(fleet: Fleet, *numbers: int) -> None:
-    for number in numbers:
-        fleet.nodes.pop(f'robot_{number}/consensus_node').kill()
+    fleet.robots.kill(f'robot_{number}' for number in numbers)
 
 
-def only(code: str, holds: Callable[[Finding], object] = bool) -> Finding:
-    """Return the one finding. Without the file, the doctor also examines links on one machine."""
-    return until(lambda x: x.codes == [code] and holds(x.findings[0])).findings[0]
+def expect(fleet: Fleet, verdict: Verdict) -> None:
+    """Check a verdict. Without the file, the doctor also examines links on one machine."""
+    fleet.expect(verdict, words=[])
 
 
 def deal_keys(fleet: Fleet) -> None:
@@ -54,11 +51,11 @@ def deal_keys(fleet: Fleet) -> None:
 # -- the log ---------------------------------------------------------------------------------------
 
 
+@pytest.mark.soak
 def test_doctor_reports_voters_that_elect_no_leader(fleet: Fleet) -> None:
     fleet.write(2, SUBJECTS + NO_ELECTION)
     fleet.start(1, 2)
-    found = only('no-quorum', lambda x: len(x.robots) == 2 and '2 of 2 robots heard' in x.text)
-    assert found.severity is Severity.ERROR and 'election_ticks' in found.fix
+    expect(fleet, verdicts.no_election)
 
 
 def test_doctor_reports_a_lost_log_as_the_cause_of_quorum_loss(fleet: Fleet) -> None:
@@ -69,17 +66,16 @@ def test_doctor_reports_a_lost_log_as_the_cause_of_quorum_loss(fleet: Fleet) -> 
     next(fleet.storage.rglob('log.sqlite')).write_bytes(b'damaged' * 1000)
     fleet.start(1)
     node(fleet, 1).wait_for_output('this robot lost its log')
-    found = only('log-lost')
-    assert (found.robots, found.severity) == (('robot_1',), Severity.ERROR)
-    assert 'as a result, no quorum' in found.text and 'swarm recover' in found.fix
+    expect(fleet, verdicts.lost_log)
 
 
+@pytest.mark.soak
 def test_doctor_reports_split_brain_of_two_swarms_with_one_name(fleet: Fleet) -> None:
     for number in (1, 2):
         fleet.write(f'[robot_{number}]')
         fleet.start(number)
         node(fleet, number).wait_for_output(FORMAT_IN_USE)
-    assert 'robot_1, robot_2' in only('several-leaders').text
+    expect(fleet, verdicts.two_leaders)
 
     # A restart begins another term, and writes give both logs the same length.
     kill(fleet, 2)
@@ -94,9 +90,10 @@ def test_doctor_reports_split_brain_of_two_swarms_with_one_name(fleet: Fleet) ->
             before = index('robot_1')
             fleet.put()
             probe.wait_for(lambda before=before: index('robot_1') > before)
-    assert 'robot_1 against robot_2' in only('logs-differ').text
+    expect(fleet, verdicts.two_logs)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_disk_restored_from_an_older_copy(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2, 3)
@@ -115,9 +112,10 @@ def test_doctor_reports_a_disk_restored_from_an_older_copy(fleet: Fleet) -> None
     fleet.start(2, 3)
     fleet.wait()
     node(fleet, 1).resume()
-    only('logs-differ', lambda x: 'rejoin: true' in x.fix)
+    expect(fleet, verdicts.older_copy_of_disk)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_release_too_old_for_the_wire_format(fleet: Fleet) -> None:
     fleet.write(2)
     fleet.start(1, 2, patch=IMPATIENT)
@@ -126,25 +124,27 @@ def test_doctor_reports_a_release_too_old_for_the_wire_format(fleet: Fleet) -> N
     fleet.write(2, SUBJECTS + 'consensus: {format_max: 1}\n')
     fleet.start(2)
     node(fleet, 1).wait_for_output('robot_2 runs an older release')
-    assert only('release-too-old').text.startswith('robot_2 ')
+    expect(fleet, verdicts.release_below_format)
 
 
 # -- members and keys ------------------------------------------------------------------------------
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_new_robot_missing_from_a_file_or_the_membership(fleet: Fleet) -> None:
     fleet.write(1)
     fleet.start(1)
     fleet.wait()
     fleet.write(2)
     fleet.start(2)
-    only('members-differ', lambda x: 'robot_2 is not in the swarm.yaml of robot_1' in x.text)
+    expect(fleet, verdicts.robot_missing_from_file)
     kill(fleet, 1)
     fleet.start(1)
     node(fleet, 1).wait_for_output('in swarm.yaml and not in the log')
-    only('members-differ', lambda x: '--add robot_2' in x.text)
+    expect(fleet, verdicts.robot_missing_from_log)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_swarm_file_that_lists_extra_robots(fleet: Fleet) -> None:
     fleet.write(2)
     fleet.start(1, 2)
@@ -157,9 +157,10 @@ def test_doctor_reports_a_swarm_file_that_lists_extra_robots(fleet: Fleet) -> No
     fleet.write(3)
     fleet.start(1)
     node(fleet, 1).wait_for_output('in swarm.yaml and not in the log')
-    only('members-differ', lambda x: 'the settings of robot_2 differ' in x.text)
+    expect(fleet, verdicts.file_with_extra_robots)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_revoked_key(fleet: Fleet) -> None:
     fleet.write(2, SUBJECTS + write_keys_section(fleet.directory, 'ward', names(2)))
     fleet.start(1, 2)
@@ -168,10 +169,10 @@ def test_doctor_reports_a_revoked_key(fleet: Fleet) -> None:
     revoke = ('--revoke', 'robot_2', '--force', '--as', OPERATOR, '--timeout', '60')
     code, *output = swarm('keys', str(fleet.file), *revoke)
     assert code == 0, output
-    found = only('key-problem', lambda x: 'as a result, no quorum' in x.text)
-    assert found.robots == ('robot_2',) and 'revoked' in found.text
+    expect(fleet, verdicts.revoked_key)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_byzantine_robot(fleet: Fleet, repository: Path) -> None:
     deal_keys(fleet)
     fleet.start(1, 2, 3)
@@ -187,7 +188,7 @@ def test_doctor_reports_a_byzantine_robot(fleet: Fleet, repository: Path) -> Non
             if any(status.accused for status in probe.statuses.values()):
                 break
             assert number < 1000, 'no lie was proved'
-    assert only('robot-lied').text.endswith('robot_4')
+    expect(fleet, verdicts.byzantine_robot)
 
 
 # -- recovery --------------------------------------------------------------------------------------
@@ -195,8 +196,7 @@ def test_doctor_reports_a_byzantine_robot(fleet: Fleet, repository: Path) -> Non
 
 def recover_robot_1(fleet: Fleet) -> None:
     """Stop all robots, and recover the swarm from robot_1 while the other disks are away."""
-    for process in fleet.nodes.values():
-        process.kill()
+    fleet.robots.kill(fleet.robots.running)
     disks = [each for each in fleet.storage.glob('**/ward/robot_*') if each.name != 'robot_1']
     for disk in disks:
         disk.rename(fleet.directory / disk.name)
@@ -207,6 +207,7 @@ def recover_robot_1(fleet: Fleet) -> None:
     fleet.start(1)
 
 
+@pytest.mark.soak
 def test_doctor_reports_an_old_voter_that_returns_after_recovery(fleet: Fleet) -> None:
     fleet.write(2)
     fleet.start(1, 2)
@@ -214,10 +215,10 @@ def test_doctor_reports_an_old_voter_that_returns_after_recovery(fleet: Fleet) -
     recover_robot_1(fleet)
     fleet.start(2)
     node(fleet, 2).wait_for_output('the swarm was recovered without')
-    found = only('fenced')
-    assert found.robots == ('robot_2',) and '--join' in found.fix
+    expect(fleet, verdicts.fenced_voter)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_returning_old_voter_of_an_earlier_release(
     fleet: Fleet, repository: Path
 ) -> None:
@@ -229,9 +230,10 @@ def test_doctor_reports_a_returning_old_voter_of_an_earlier_release(
     recover_robot_1(fleet)
     fleet.start(2, environment=release)
     node(fleet, 1).wait_for_output('robot_2 runs in generation 0')
-    assert only('other-generation').robots == ('robot_2',)
+    expect(fleet, verdicts.voter_of_other_generation)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_recovery_claimed_by_one_robot_as_unconfirmed(fleet: Fleet) -> None:
     deal_keys(fleet)
     fleet.start(1, 2, 3, 4)
@@ -239,4 +241,4 @@ def test_doctor_reports_a_recovery_claimed_by_one_robot_as_unconfirmed(fleet: Fl
     recover_robot_1(fleet)
     fleet.start(2, 3, 4)
     node(fleet, 1).wait_for_output('robot_4 runs in generation 0')
-    assert only('recovery-unconfirmed').robots == ('robot_2', 'robot_3', 'robot_4')
+    expect(fleet, verdicts.unconfirmed_recovery)
