@@ -11,7 +11,13 @@ import pytest
 from swarm_testing.log_checks import check_logs
 from swarm_testing.patience import WAIT_S
 from swarm_testing.proposal_load import ProposalLoad
-from swarm_testing.released import FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE, sources_of
+from swarm_testing.released import (
+    FIRST_RELEASE,
+    FOURTH_RELEASE,
+    SECOND_RELEASE,
+    THIRD_RELEASE,
+    sources_of,
+)
 from swarm_testing.robot_processes import LABELS, RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
@@ -55,7 +61,8 @@ asyncio.run(main(sys.argv[1], int(sys.argv[2]), float(sys.argv[3])))
 
 
 @pytest.mark.parametrize(
-    ('release', 'old_format'), [(FIRST_RELEASE, 1), (SECOND_RELEASE, 12), (THIRD_RELEASE, 17)]
+    ('release', 'old_format'),
+    [(FIRST_RELEASE, 1), (SECOND_RELEASE, 12), (THIRD_RELEASE, 17), (FOURTH_RELEASE, 24)],
 )
 def test_rolling_upgrade_and_downgrade_lose_no_proposal(
     processes, repository, tmp_path, figure, release, old_format
@@ -141,10 +148,11 @@ def test_a_robot_of_format_12_is_stopped_replayed_and_updated(
     swarm['robot_2'].wait_for_output(f'all robots support format {NEWEST_FORMAT}')
 
 
-def test_third_release_clients_robots_and_data_work_with_this_release(
-    processes, repository, tmp_path
+@pytest.mark.parametrize(('release', 'old_format'), [(THIRD_RELEASE, 17), (FOURTH_RELEASE, 24)])
+def test_released_clients_robots_and_data_work_with_this_release(
+    processes, repository, tmp_path, release, old_format
 ):
-    old = sources_of(THIRD_RELEASE, repository, tmp_path / 'old')
+    old = sources_of(release, repository, tmp_path / 'old')
     swarm = RobotProcesses(processes, 2, {'name_probe': 0.0, 'streams': ['runs'], 'memory': True})
     swarm.start('robot_1')
     swarm.start('robot_2', environment=old)
@@ -155,7 +163,7 @@ def test_third_release_clients_robots_and_data_work_with_this_release(
         assert processes.start(command, f'client_{run}', environment).wait() == 0
 
     for robot in swarm.names:
-        swarm[robot].wait_for_output('format 17: it is used from now on')
+        swarm[robot].wait_for_output(f'format {old_format}: it is used from now on')
     run_client(1, {})
     # A kill leaves the journals unmerged, so the new release has to read them.
     swarm.kill(['robot_2'])
@@ -163,10 +171,11 @@ def test_third_release_clients_robots_and_data_work_with_this_release(
     run_client(2, old)
 
 
-def test_a_third_release_robot_acknowledges_repairs_at_all_levels_and_is_replayed(
-    processes, repository, tmp_path
+@pytest.mark.parametrize('release', [THIRD_RELEASE, FOURTH_RELEASE])
+def test_a_released_robot_acknowledges_repairs_at_all_levels_and_is_replayed(
+    processes, repository, tmp_path, release
 ):
-    old = sources_of(THIRD_RELEASE, repository, tmp_path / 'old')
+    old = sources_of(release, repository, tmp_path / 'old')
     levels = {'animal': 'committed', 'pet': 'fused', 'prey': 'agreed'}
     parameters = {'subjects': list(levels)}
     for name, level in levels.items():
