@@ -9,9 +9,6 @@ from swarm_testing.proposal_load import ProposalLoad
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
-KILLS = 6
-ROUNDS = 3
-
 
 @pytest.fixture
 def swarm(processes):
@@ -35,29 +32,31 @@ def describe(load: ProposalLoad) -> str:
 
 
 @pytest.mark.alone
-def test_repeated_leader_kills_lose_or_duplicate_no_write(swarm, probe, figure):
+@pytest.mark.parametrize('kills', [2, pytest.param(6, marks=pytest.mark.soak)])
+def test_repeated_leader_kills_lose_or_duplicate_no_write(swarm, probe, figure, kills):
     load = ProposalLoad(probe, swarm.names, PERIOD_S)
     load.run_for(20)
-    failovers = [kill_leader(swarm, probe, load) for _ in range(KILLS)]
+    failovers = [kill_leader(swarm, probe, load) for _ in range(kills)]
     load.finish()
     probe.wait_until_ready()
     check_logs(probe, load)
-    figure(f'{KILLS} leaders of 5 killed with -9: {describe(load)}')
+    figure(f'{kills} leaders of 5 killed with -9: {describe(load)}')
     figure(f'  from the kill to a new leader: {p50_p99([f.leader for f in failovers])}')
     figure(f'  from the kill to the next commit: {p50_p99([f.commit for f in failovers])}')
     figure(f'  from a restart to being caught up: {p50_p99([f.back for f in failovers])}')
 
 
 @pytest.mark.alone
-def test_repeated_kills_of_all_robots_lose_or_duplicate_no_write(swarm, probe, figure):
+@pytest.mark.parametrize('rounds', [1, pytest.param(3, marks=pytest.mark.soak)])
+def test_repeated_kills_of_all_robots_lose_or_duplicate_no_write(swarm, probe, figure, rounds):
     load = ProposalLoad(probe, swarm.names, PERIOD_S)
     downtimes = []
-    for _ in range(ROUNDS):
+    for _ in range(rounds):
         load.run_for(30)
         swarm.kill(swarm.names)
         probe.forget(swarm.names)
         downtimes.append(start_all_anew(swarm, probe, load))
     load.finish()
     check_logs(probe, load)
-    figure(f'{ROUNDS} times all 5 killed with -9: {describe(load)}')
+    figure(f'{rounds} times all 5 killed with -9: {describe(load)}')
     figure(f'  from the restart to the next commit: {p50_p99(downtimes)}')

@@ -112,8 +112,12 @@ class Faults:
                 done += sum(each.status is Status.DECIDED for each in await asyncio.gather(*puts))
 
 
-async def record(swarm, disks, random):
-    """Run the workloads under all faults; return the recorder and the violations."""
+async def record(swarm, disks, random, victims):
+    """
+    Run the workloads under all faults; return the recorder and the violations.
+
+    :param victims: number of robots that are killed alone, and of those that stall alone.
+    """
     recorder = HistoryRecorder(Random(random.random()))
     async with AsyncExitStack() as stack:
 
@@ -126,8 +130,9 @@ async def record(swarm, disks, random):
         groups = [ROBOTS, ROBOTS[::-1], ROBOTS[:2], ROBOTS[1:], ROBOTS[::-2]]
         failing_over = [await connect(robots) for robots in groups]
         schedule = [(faults.kill, ROBOTS), (faults.stall, random.sample(ROBOTS, 2))]
-        for robot in ROBOTS:
-            schedule += [(each, [robot]) for each in (faults.kill, faults.stall, faults.fill_disk)]
+        for fault in (faults.kill, faults.stall):
+            schedule += [(fault, [robot]) for robot in random.sample(ROBOTS, victims)]
+        schedule += [(faults.fill_disk, [robot]) for robot in ROBOTS]
         random.shuffle(schedule)
         async with asyncio.TaskGroup() as tasks:
             for client in failing_over:
@@ -151,11 +156,14 @@ async def record(swarm, disks, random):
 
 
 @pytest.mark.alone
+@pytest.mark.parametrize('victims', [1, pytest.param(3, marks=pytest.mark.soak)])
 @seeds(1)
-def test_responses_are_consistent_under_kills_pauses_and_full_disks(seed, processes, disks, figure):
+def test_responses_are_consistent_under_kills_pauses_and_full_disks(
+    seed, victims, processes, disks, figure
+):
     swarm = RobotProcesses(processes, len(ROBOTS), PARAMETERS)
     swarm.start_all()
-    recorder, violations = asyncio.run(record(swarm, disks, Random(seed)))
+    recorder, violations = asyncio.run(record(swarm, disks, Random(seed), victims))
     if violations:
         pytest.fail(summary(violations), pytrace=False)
     for kind, operations in recorder.operations.items():
