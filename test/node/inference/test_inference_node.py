@@ -7,6 +7,7 @@ import io
 import json
 import math
 from pathlib import Path
+import re
 import signal
 import sys
 import time
@@ -26,8 +27,9 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
 
 from swarm_consensus.core.ros.inference_status import update_from_message
-from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION
+from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION, StartError
 from swarm_consensus.core.transport.hashes import labels_hash
+from swarm_consensus.inference.node.inference_node import InferenceNode
 from swarm_consensus.inference.session import hash_file
 from swarm_consensus.msg import Belief, FlowControl
 
@@ -41,15 +43,20 @@ def log_softmax(logits) -> np.ndarray:
     return z - z.max() - math.log(np.exp(z - z.max()).sum())
 
 
-def start(processes: ProcessGroup, namespace: str = '/robot_1', **parameters) -> Process:
-    """Start an inference_node without waiting for it."""
+def ros_arguments(namespace: str = '/robot_1', **parameters) -> list[str]:
     # With `auto`, the node resubscribes once it discovers its publishers, and may miss a frame.
     values = {'subject': 'sign', 'labels': LABELS, 'reliability': 'best_effort'} | parameters
-    command = [sys.executable, '-m', 'swarm_consensus.inference.node.inference_node', '--ros-args']
-    command += ['-r', f'__ns:={namespace}']
+    arguments = ['--ros-args', '-r', f'__ns:={namespace}']
     for name, value in values.items():
-        command += ['-p', f'{name}:={json.dumps(value)}']
-    return processes.start(command, NODE)
+        if value is not None:
+            arguments += ['-p', f'{name}:={json.dumps(value)}']
+    return arguments
+
+
+def start(processes: ProcessGroup, namespace: str = '/robot_1', **parameters) -> Process:
+    """Start an inference_node without waiting for it."""
+    command = [sys.executable, '-m', InferenceNode.__module__]
+    return processes.start([*command, *ros_arguments(namespace, **parameters)], NODE)
 
 
 def image(pixels, encoding: str = 'rgb8', padding: int = 0, stamp: tuple[int, int] = (5, 6)):
@@ -579,8 +586,8 @@ def test_idle_inference_node_uses_little_cpu(processes, model):
 
 
 def bad_starts() -> dict[str, tuple[dict, str]]:
+    """Return parameters with which the node is created but cannot be configured, and why."""
     return {
-        'no model': ({'model': None}, 'model is not set. Path of the ONNX model.'),
         'missing': (
             {'model': '/nowhere/m.onnx'},
             'model /nowhere/m.onnx does not exist: set model',
@@ -595,16 +602,13 @@ def bad_starts() -> dict[str, tuple[dict, str]]:
             "labels_file is '/nowhere/names.txt', but there is no file",
         ),
         'layout': ({'layout': 'nhwc'}, "input 'x' of the model has shape [n, 3, 8, 8]"),
-        'choice': ({'layout': 'nwch'}, "layout is 'nwch'"),
-        'range': ({'temperature': 0.0}, 'temperature is 0, but must be between 0.01 and 100'),
-        'type': ({'rate_max': 'fast'}, "rate_max is 'fast', but must be a number"),
         'subject': ({'subject': ''}, 'subject is empty'),
         'provider': ({'providers': ['cuda']}, "did you mean 'CUDAExecutionProvider'"),
     }
 
 
 @pytest.mark.parametrize('case', bad_starts())
-def test_startup_errors_are_reported_without_a_traceback(case, processes, model, tmp_path):
+def test_invalid_settings_are_configuration_errors(case, probe, model):
     changes, said = bad_starts()[case]
     parameters = {'model': str(model)} | changes
     if parameters['model'] == 'TRUNCATED':
@@ -614,7 +618,29 @@ def test_startup_errors_are_reported_without_a_traceback(case, processes, model,
     elif parameters['model'] == 'TEXT':
         model.write_text('this is no model')
         parameters['model'] = str(model)
-    node = start(processes, **{k: v for k, v in parameters.items() if v is not None})
+    node = InferenceNode(context=probe.context, cli_args=ros_arguments(**parameters))
+    try:
+        with pytest.raises(StartError, match=re.escape(said)):
+            node.start()
+        assert node.exit_code == EXIT_CONFIGURATION
+    finally:
+        node.end()
+        node.destroy_node()
+
+
+@pytest.mark.parametrize(
+    ('changes', 'said'),
+    [
+        ({'model': None}, 'model is not set. Path of the ONNX model.'),
+        ({'layout': 'nwch'}, "layout is 'nwch'"),
+        ({'temperature': 0.0}, 'temperature is 0, but must be between 0.01 and 100'),
+        ({'rate_max': 'fast'}, "rate_max is 'fast', but must be a number"),
+        bad_starts()['missing'],
+    ],
+    ids=['no model', 'choice', 'range', 'type', 'missing'],
+)
+def test_startup_errors_are_reported_without_a_traceback(changes, said, processes, model):
+    node = start(processes, **{'model': str(model)} | changes)
     assert node.wait() == EXIT_CONFIGURATION
     assert said in node.output
     assert 'Traceback' not in node.output

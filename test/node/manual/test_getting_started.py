@@ -37,7 +37,7 @@ def test_getting_started_guide_leads_to_a_decision_of_three_robots(
     printed = subprocess.check_output(command(here), text=True)
     assert [Path('swarm.yaml').read_text()] == list(examples(page, 'yaml'))
     check, up, top = (command(line) for line in printed.splitlines() if line.startswith('  '))
-    subprocess.run(check, check=True)
+    assert processes.start(check).wait() == 0
     swarm = processes.start(up, 'swarm up')
     assert '3 of 3 robots' in swarm.wait_for_output('ready after')
     processes.start([sys.executable, 'cameras.py'], 'cameras')
@@ -45,5 +45,5 @@ def test_getting_started_guide_leads_to_a_decision_of_three_robots(
     behaviour.wait_for_output('the swarm sees red')
     assert processes.start(top, 'swarm top').wait() == 0
     Path('swarm.yaml').unlink()
-    subprocess.run(command(on_robots), check=True)
+    assert processes.start(command(on_robots)).wait() == 0
     assert load_swarm('swarm.yaml').network.discovery == 'subnet'

@@ -5,6 +5,7 @@ namespace and directory. No systemd runs here, so the test starts the command of
 
 from __future__ import annotations
 
+from contextlib import chdir
 from pathlib import Path
 import re
 import shlex
@@ -65,11 +66,9 @@ class Depot:
             'ROS_LOG_DIR': str(home / 'log'),
             **dict(variables),
         }
-        there = ['env', '-C', str(self.directory(machine)), *command]
-        with self.hosts.entered(MACHINES.index(machine)):
-            return self.processes.start(
-                there, f'{machine}: {shlex.join(command)}'[:99], environment
-            )
+        with self.hosts.entered(MACHINES.index(machine)), chdir(self.directory(machine)):
+            name = f'{machine}: {shlex.join(command)}'[:99]
+            return self.processes.start(command, name, environment)
 
     def copy(self, *names, to=ROBOTS):
         for robot in to:

@@ -42,7 +42,7 @@ def test_detector_guide_leads_to_an_object_map_on_three_robots(
     check, look, sim, check_robot = (
         [*COMMAND, *shlex.split(line)[1:]] for line in lines if line.startswith('swarm ')
     )
-    subprocess.run(check, check=True)
+    assert processes.start(check).wait() == 0
     seen = subprocess.run(look, check=True, capture_output=True, text=True).stdout
     assert 'sees' in seen and ' ball, pixels ' in seen
     swarm = processes.start(sim, 'swarm sim')
@@ -50,5 +50,5 @@ def test_detector_guide_leads_to_an_object_map_on_three_robots(
     things = processes.start([sys.executable, 'things.py'], 'things')
     for robot in ('robot_1', 'robot_2', 'robot_3'):
         things.wait_for_output(f'{robot}: ')
-    subprocess.run(check_robot, check=True)
+    assert processes.start(check_robot).wait() == 0
     assert parse_swarm(whole + network, tmp_path / 'swarm.yaml').network.discovery == 'subnet'

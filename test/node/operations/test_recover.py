@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import re
-import subprocess
 import sys
 import time
 
@@ -19,17 +18,8 @@ FENCED = 'the swarm was recovered without'
 
 def command(processes, *words):
     """Run `swarm`; return its exit code and all of its output."""
-    done = subprocess.run(
-        [sys.executable, '-m', 'swarm_consensus.cli.main', *map(str, words)],
-        env=processes.environment,
-        stdin=subprocess.DEVNULL,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT,
-        text=True,
-        timeout=WAIT_S,
-        check=False,
-    )
-    return done.returncode, done.stdout
+    done = processes.start([sys.executable, '-m', 'swarm_consensus.cli.main', *map(str, words)])
+    return done.wait(), done.output
 
 
 def repeated(run, expected):

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from contextlib import ExitStack
 import json
-from pathlib import Path
 import shutil
 import sys
 
@@ -13,7 +12,7 @@ from swarm_testing.fleet import on_hosts
 from swarm_testing.namespaces import Namespaces, bring_up, ip
 from swarm_testing.zenoh_network import COMMAND, make_certificates
 
-SWARM = str(Path(sys.executable).with_name('swarm'))
+SWARM = (sys.executable, '-m', 'swarm_consensus.cli.main')
 ROUTER = '10.77.0.1'
 VALUE = 'a_secret_goal'
 
@@ -60,7 +59,7 @@ def test_zenoh_traffic_crosses_a_router_encrypted_and_rejects_unknown_peers(proc
 
         capture = start(0, 'tcpdump', '-i', 'any', '-lnA')
         capture.wait_for_output('listening on')
-        robots = [start(n, SWARM, 'up', str(file), '--robots', f'robot_{n}') for n in (1, 2, 3)]
+        robots = [start(n, *SWARM, 'up', str(file), '--robots', f'robot_{n}') for n in (1, 2, 3)]
         robots[2].wait_for_output(f'router tls/{ROUTER}:7447 cannot be reached')
         start(0, *COMMAND, 'router', str(tmp_path))
         stranger = start(4, *COMMAND, 'member', 'stranger', json.dumps({'routers': [ROUTER]}))
@@ -69,9 +68,9 @@ def test_zenoh_traffic_crosses_a_router_encrypted_and_rejects_unknown_peers(proc
 
         patient = ('--timeout', '120')
         assert (
-            start(1, SWARM, 'kv', 'put', 'goal', VALUE, '--robot', 'robot_1', *patient).wait() == 0
+            start(1, *SWARM, 'kv', 'put', 'goal', VALUE, '--robot', 'robot_1', *patient).wait() == 0
         )
-        start(3, SWARM, 'kv', 'get', 'goal', '--robot', 'robot_3', *patient).wait_for_output(VALUE)
+        start(3, *SWARM, 'kv', 'get', 'goal', '--robot', 'robot_3', *patient).wait_for_output(VALUE)
 
         stranger.wait_for_output('if it requires TLS, set network.certificates')
         assert 'hears' not in stranger.output
