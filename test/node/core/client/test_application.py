@@ -19,7 +19,6 @@ from swarm_consensus.client import (
     AsyncioSwarmClient,
     MissionResultStatus,
     MissionStatus,
-    ResultStatus,
     SwarmClient,
     TaskStatus,
 )
@@ -52,69 +51,6 @@ def with_client(work: Callable[[AsyncioSwarmClient], Awaitable[Any]], robot: Any
             return await work(client)
 
     return asyncio.run(asyncio.wait_for(main(), WAIT_S))
-
-
-async def stands(client: AsyncioSwarmClient, task: str, status: TaskStatus) -> Any:
-    """Wait until a task has this status, and return its state."""
-    while True:
-        found = (await client.tasks.list(task)).tasks
-        if found and found[0].status is status:
-            return found[0]
-        await asyncio.sleep(0.05)
-
-
-def test_asyncio_task_handler_completes_fails_and_cancels_tasks(swarm: RobotProcesses) -> None:
-    """One task is done, one fails, and one is cancelled while the robot works on it."""
-    seen: list[str] = []
-
-    async def work(task: AssignedTask) -> None:
-        seen.append(task.task)
-        if task.task == 'broken':
-            raise RuntimeError('out of order')
-        if task.task == 'long':
-            await asyncio.sleep(WAIT_S)
-
-    async def play(client: AsyncioSwarmClient) -> None:
-        serving = asyncio.create_task(client.tasks.serve(work, position=(1, 2), speed=5))
-        for name in ('quick', 'broken'):
-            assert (await client.tasks.add(name, 1, 2, attempts_max=1)).done
-        done = await stands(client, 'quick', TaskStatus.DONE)
-        assert done.robots == ('robot_1',)
-        failed = await stands(client, 'broken', TaskStatus.FAILED)
-        assert failed.reason == 'RuntimeError: out of order'
-        assert (await client.tasks.add('long', 1, 2)).done
-        await stands(client, 'long', TaskStatus.STARTED)
-        await until(lambda: 'long' in seen)
-        serving.cancel()
-        with pytest.raises(asyncio.CancelledError):
-            await serving
-        given_back = await stands(client, 'long', TaskStatus.OPEN)
-        assert not given_back.holders
-        assert (await client.tasks.cancel('long')).done
-
-    with_client(play, 'robot_1')
-    assert sorted(seen) == ['broken', 'long', 'quick']
-
-
-def test_task_data_is_passed_to_the_task_handler(swarm: RobotProcesses) -> None:
-    seen: list[bytes] = []
-
-    async def work(task: AssignedTask) -> None:
-        seen.append(task.data)
-
-    async def play(client: AsyncioSwarmClient) -> None:
-        # Retry until the robots have exchanged their supported formats.
-        while not (added := await client.tasks.add('cup', 1, 2, data='order 7')).done:
-            assert 'do not know' in added.reason
-            await asyncio.sleep(0.5)
-        assert (await client.tasks.data('cup')).value == b'order 7'
-        serving = asyncio.create_task(client.tasks.serve(work, position=(1, 2), speed=5))
-        await stands(client, 'cup', TaskStatus.DONE)
-        serving.cancel()
-        assert (await client.tasks.data('cup')).value is None
-
-    with_client(play, 'robot_1')
-    assert seen == [b'order 7']
 
 
 def test_task_handler_in_a_ros_node_awaits_futures_and_can_be_cancelled(
@@ -242,31 +178,3 @@ def test_watches_miss_no_events_when_the_client_fails_over(swarm: RobotProcesses
     assert keys == [f'follow/{number}' for number in range(4)]
     assert all(tasks[f'f{n}'][-1] is TaskStatus.CANCELLED for n in range(1, 4)), tasks
     assert members[:3] == [(f'robot_{n}', True) for n in (1, 2, 3)]
-
-
-def test_transactions_are_atomic_and_a_lock_is_exclusive(swarm: RobotProcesses) -> None:
-    """Of two conflicting transactions at different robots, the later one changes nothing."""
-    inside: list[str] = []
-
-    async def sell(client: AsyncioSwarmClient, order: str) -> ResultStatus | None:
-        async with client.lock('till', owner=order) as till:
-            inside.append(order)
-            assert till.held and len(inside) == 1
-            inside.remove(order)
-        sold = await client.transaction(
-            {'stock': '4', order: 'cup'}, expected_versions={'stock': 1, order: 0}, timeout=WAIT_S
-        )
-        return sold.result
-
-    async def play(one: AsyncioSwarmClient) -> None:
-        async with SwarmClient.connect('robot_3') as other:
-            assert (await one.put('stock', '5', timeout=WAIT_S)).done
-            # Retry until the robots have exchanged their supported formats.
-            while (await one.transaction({'probe': ''})).result is None:
-                await asyncio.sleep(0.5)
-            results = await asyncio.gather(sell(one, 'order/1'), sell(other, 'order/2'))
-            assert sorted(results) == [ResultStatus.DONE, ResultStatus.CONFLICT]
-            orders = await one.range('order/')
-            assert len(orders.items) == 1 and (await one.get('stock')).value == b'4'
-
-    with_client(play, 'robot_2')

@@ -11,7 +11,6 @@ import rclpy
 from rclpy.context import Context
 from rclpy.executors import Executor, MultiThreadedExecutor, SingleThreadedExecutor
 from rclpy.node import Node
-from swarm_testing.client_paths import CHANNEL
 from swarm_testing.executors import shut_down
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
@@ -28,8 +27,6 @@ from swarm_consensus.core.client.discovery import robots_there
 from swarm_consensus.core.ros.context import make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 
-pytestmark = pytest.mark.usefixtures('each_path')
-
 YAML = """
 swarm: client_in_nodes_test
 robots: 3
@@ -39,7 +36,7 @@ subjects:
 
 
 @pytest.fixture(scope='module')
-def swarm(tmp_path_factory: pytest.TempPathFactory, client_path: str) -> Iterator[RobotProcesses]:
+def swarm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[RobotProcesses]:
     """Three robots shared by the tests of this module that do not kill them."""
     with shared_swarm(tmp_path_factory.mktemp('swarm'), YAML) as robots:
         yield robots
@@ -104,7 +101,7 @@ def test_object_query_with_the_map_disabled_names_the_setting(home: Home) -> Non
     client.close()
 
 
-def test_client_subscriptions_have_no_qos_event_handlers(home: Home, client_path: str) -> None:
+def test_client_subscriptions_have_no_qos_event_handlers(home: Home) -> None:
     """Subscriptions have no event handlers, whose destruction can make spin() raise."""
     client = SwarmClient(home.node)
     status = client.status()
@@ -113,7 +110,7 @@ def test_client_subscriptions_have_no_qos_event_handlers(home: Home, client_path
     subscriptions = list(home.node.subscriptions)
     # There is one for each of the four calls, plus one with which on_decision detects a lagging
     # robot, one for refused topics, and one for the offer of the local channel.
-    assert len(subscriptions) == (7 if client_path == CHANNEL else 6)
+    assert len(subscriptions) == 7
     assert not [each.topic_name for each in subscriptions if each.event_handlers]
     home.turn(status.done)
     client.close()

@@ -29,8 +29,6 @@ from swarm_consensus.client import LoadResolution, NoAnswerError, Status, SwarmC
 from swarm_consensus.client.reference import GROUPS
 from swarm_consensus.features.recall.store.sharing import stored_kind
 
-pytestmark = pytest.mark.usefixtures('each_path')
-
 NEW = object()  # Replaced by a name that no earlier call has used.
 NUMBERS = count()
 Check = Callable[[Any, SimpleNamespace, Any], Awaitable[None]]
@@ -269,7 +267,7 @@ def test_every_client_method_with_a_text_argument_is_covered():
 
 
 @pytest.fixture(scope='module')
-def robot(tmp_path_factory, client_path):
+def robot(tmp_path_factory):
     with unicode_robot(tmp_path_factory.mktemp('unicode')) as process:
         yield process
 

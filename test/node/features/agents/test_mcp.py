@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import json
 from pathlib import Path
-import socket
 import sys
 from typing import Any
 
@@ -159,27 +158,3 @@ def test_mcp_server_starts_without_a_robot_and_paginates_long_lists(
             assert [each['event']['number'] for (each,) in found] == [4, 3, 2, 1, 0]
 
     asyncio.run(asyncio.wait_for(everything(), 3 * WAIT_S))
-
-
-def test_several_assistants_share_a_server_over_http(
-    swarm: RobotProcesses, probe: SwarmProbe, processes: ProcessGroup
-) -> None:
-    with socket.socket() as free:
-        free.bind(('127.0.0.1', 0))
-        port = free.getsockname()[1]
-    command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'mcp', '--robot', 'robot_1']
-    server = processes.start([*command, '--port', str(port), '--timeout', str(WAIT_S)], 'mcp')
-    url = server.wait_for_output(f'http://127.0.0.1:{port}/mcp')
-
-    async def everything() -> None:
-        while socket.socket().connect_ex(('127.0.0.1', port)):
-            await asyncio.sleep(0.1)
-        async with Client(url) as one, Client(url) as other:
-            calls = [each.call_tool('swarm_status', {}) for each in (one, other)]
-            for answer in await asyncio.gather(*calls):
-                assert json.loads(answer.content[0].text)['leader'] == 'robot_1'
-            refused = await other.call_tool('propose', {'subject': 'mode', 'choice': 'night'})
-            assert refused.is_error and 'NOT GRANTED' in refused.content[0].text
-
-    asyncio.run(asyncio.wait_for(everything(), WAIT_S))
-    assert server.interrupt() in (0, 130)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 
+import pytest
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import LABELS, SWARM, RobotProcesses, names
 from swarm_testing.swarm_probe import DECIDED, LATCHED, SwarmProbe
@@ -14,7 +15,6 @@ from swarm_consensus.msg import Decision, Misbehaviour
 
 LIAR = 'robot_4'
 BATCH = 25
-DECISIONS = 200
 
 
 def agreed(tmp_path, robots: int, **parameters):
@@ -56,8 +56,9 @@ def decide_all(probe: SwarmProbe, robots: list[str], subjects: list[str]) -> Non
         assert decisions[robots[0]].level == Decision.LEVEL_AGREED
 
 
+@pytest.mark.parametrize('count', [2 * BATCH, pytest.param(8 * BATCH, marks=pytest.mark.soak)])
 def test_three_honest_robots_agree_repeatedly_despite_a_byzantine_robot(
-    processes, repository, tmp_path
+    processes, repository, tmp_path, count
 ):
     robots = RobotProcesses(processes, 4, agreed(tmp_path, 4))
     honest = [name for name in robots.names if name != LIAR]
@@ -72,13 +73,13 @@ def test_three_honest_robots_agree_repeatedly_despite_a_byzantine_robot(
     with SwarmProbe(honest) as probe:
         lies = {x: probe.collect(Misbehaviour, f'/{x}/misbehaviour', LATCHED) for x in honest}
         probe.wait_until_ready(alive=robots.names)
-        for first in range(0, DECISIONS, BATCH):
+        for first in range(0, count, BATCH):
             subjects = [f'animal/{number}' for number in range(first, first + BATCH)]
             decide_all(probe, honest, subjects)
         # No robot published a duplicate or an extra decision.
         for name in honest:
             told = [d.subject for d in probe.decisions[name] if d.status == DECIDED]
-            assert len(told) == len(set(told)) == DECISIONS, name
+            assert len(told) == len(set(told)) == count, name
         probe.wait_for(lambda: all(s.accused == [LIAR] for s in probe.statuses.values()))
         probe.wait_for(lambda: all(lies.values()))
         for told in lies.values():

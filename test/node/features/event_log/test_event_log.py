@@ -23,8 +23,6 @@ from swarm_consensus.client import Status, SwarmClient
 from swarm_consensus.core.ros.definitions import definition
 from swarm_consensus.msg import Decision
 
-pytestmark = pytest.mark.usefixtures('each_path')
-
 # All tests share one swarm. Each uses its own streams, and the last one kills a robot.
 PARAMETERS = {
     'streams': ['orders', 'words', 'notes', 'lines', 'shared', 'song', 'maps'],
@@ -43,7 +41,7 @@ PARAMETERS = {
 
 
 @pytest.fixture(scope='module')
-def group(tmp_path_factory, client_path) -> Iterator[ProcessGroup]:
+def group(tmp_path_factory) -> Iterator[ProcessGroup]:
     with shared_processes(tmp_path_factory.mktemp('event_log')) as processes:
         yield processes
 

@@ -12,8 +12,6 @@ from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.client import SwarmClient
 
-pytestmark = pytest.mark.usefixtures('each_path')
-
 PARAMETERS = {'streams': ['orders'], 'stream.orders.copies': 3, 'stream.orders.acks': 2}
 COUNT = 12
 

@@ -16,8 +16,6 @@ from swarm_consensus.client import AsyncioSwarmClient, LockLostError, SwarmClien
 from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.participant import destroy_last_node
 
-pytestmark = pytest.mark.usefixtures('each_path')
-
 YAML = """
 swarm: blocking_test
 robots: 1
@@ -28,7 +26,7 @@ TTL_S = 3.0
 
 
 @pytest.fixture(scope='module', autouse=True)
-def swarm(tmp_path_factory: pytest.TempPathFactory, client_path: str) -> Iterator[None]:
+def swarm(tmp_path_factory: pytest.TempPathFactory) -> Iterator[None]:
     with shared_swarm(tmp_path_factory.mktemp('swarm'), YAML):
         yield
 

@@ -12,6 +12,7 @@ from swarm_testing.action_server import BRAKE_S
 from swarm_testing.mission_robots import PARAMETERS, begun, ended
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import SUPPORT, RobotProcesses
+from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.client import MissionStatus, SwarmClient
 
@@ -21,8 +22,10 @@ ROBOT = 'robot_1'
 class Works:
     """One robot with a server for the action `work`, and helpers for its missions."""
 
-    def __init__(self, processes, folder):
-        self.processes, self.folder = processes, folder
+    def __init__(self, processes):
+        self.processes = processes
+        # Each test has its own directory, in which the server and the steps log what they do.
+        self.folder = None
         # A lease that expires during a stall would restart the activities.
         self.robots = RobotProcesses(processes, 1, {**PARAMETERS, 'mission_lease': 60.0})
         self.robots.start_all()
@@ -61,9 +64,25 @@ class Works:
         return len(list(self.folder.glob('effect *')))
 
 
+@pytest.fixture(scope='module')
+def shared_works(tmp_path_factory):
+    with shared_processes(tmp_path_factory.mktemp('works')) as group:
+        yield Works(group)
+
+
 @pytest.fixture
-def works(processes, tmp_path):
-    return Works(processes, tmp_path)
+def works(shared_works, tmp_path):
+    """The robot and the server of this module, for a test that kills neither."""
+    shared_works.folder = tmp_path
+    return shared_works
+
+
+@pytest.fixture
+def own_works(processes, tmp_path):
+    """A robot and a server that the test may kill."""
+    it = Works(processes)
+    it.folder = tmp_path
+    return it
 
 
 def kinds_of(found):
@@ -129,12 +148,12 @@ def test_action_without_feedback_times_out(works):
 
     async def go(client):
         # The heartbeat timeout is far longer than any delay of 10 Hz feedback on a busy machine.
-        await works.begin(client, 'well', 'well', takes=12.0, heartbeat=8.0)
+        await works.begin(client, 'talkative', 'well', takes=12.0, heartbeat=8.0)
         await works.begin(client, 'loud', 'loud', takes=12.0, heartbeat=8.0)
         await works.begin(
             client, 'silent', 'silent', takes=60.0, heartbeat=8.0, retry={'attempts_max': 1}
         )
-        for mission in ('well', 'loud'):
+        for mission in ('talkative', 'loud'):
             found = await ended(client, mission)
             assert found.missions[0].status is MissionStatus.COMPLETED, found.missions
             assert not kinds_of(found)['ActivityTimedOut']
@@ -159,19 +178,19 @@ def test_mission_cancellation_waits_for_the_action_to_end(works):
         }
         for what, (_, _, options) in cases.items():
             takes = 6.0 if what == 'stubborn' else 60.0
-            await works.begin(client, what, what, takes=takes, **options)
-            await works.until(what, 'begun')
-            assert (await client.cancel_mission(what, 'enough')).done
+            await works.begin(client, f'cancel_{what}', what, takes=takes, **options)
+            await works.until(f'cancel_{what}', 'begun')
+            assert (await client.cancel_mission(f'cancel_{what}', 'enough')).done
         while True:
             # Count before reading the server's log, which records the end before it is reported.
             undone = works.undone
-            if works.said('well') != ['begun']:
+            if works.said('cancel_well') != ['begun']:
                 break
             assert undone == 0, 'the action is still under way'
             await asyncio.sleep(0.05)
         for what, (status, said, _) in cases.items():
-            found = await ended(client, what)
-            assert (found.missions[0].status, works.said(what)) == (status, said), found
+            found = await ended(client, f'cancel_{what}')
+            assert (found.missions[0].status, works.said(f'cancel_{what}')) == (status, said), found
             kinds = [event.kind for event in found.history]
             if status is MissionStatus.CANCELLED:
                 end = kinds.index('ActivityCancelled')
@@ -181,30 +200,6 @@ def test_mission_cancellation_waits_for_the_action_to_end(works):
             else:
                 assert kinds.count('ActivityCompleted') >= 1
         assert works.undone == 1
-
-    run(works, go)
-
-
-def test_activity_is_retried_after_action_server_crash_only_if_allowed(works):
-    """After the server dies, the activity is retried only if allowed, and the retry is recorded."""
-
-    async def go(client):
-        await works.begin(client, 'again', 'dies', takes=1.0, times=1)
-        await works.until('again', 'begun', 'dies')
-        works.server.wait()
-        works.serve()
-        found = await ended(client, 'again')
-        assert found.missions[0].status is MissionStatus.COMPLETED, found
-        assert kinds_of(found)['ActivityLost'] == 1 and not kinds_of(found)['ActivityFailed']
-        assert works.said('again') == ['begun', 'dies', 'begun', 'succeeded']
-        await works.begin(client, 'once', 'dies', takes=1.0, times=1, delivery='AT_MOST_ONCE')
-        await works.until('once', 'begun', 'dies')
-        works.server.wait()
-        works.serve()
-        found = await ended(client, 'once')
-        assert found.missions[0].status is MissionStatus.FAILED, found
-        assert found.missions[0].error == 'ActivityUnknownError'
-        assert works.said('once') == ['begun', 'dies'] and works.undone == 1
 
     run(works, go)
 
@@ -230,23 +225,49 @@ def test_invalid_action_goals_are_rejected_with_a_reason(works):
     run(works, go)
 
 
-def test_a_goal_is_cancelled_at_a_stop_after_a_crash_and_at_shutdown(works):
+def test_activity_is_retried_after_action_server_crash_only_if_allowed(own_works):
+    """After the server dies, the activity is retried only if allowed, and the retry is recorded."""
+
+    async def go(client):
+        await own_works.begin(client, 'again', 'dies', takes=1.0, times=1)
+        await own_works.until('again', 'begun', 'dies')
+        own_works.server.wait()
+        own_works.serve()
+        found = await ended(client, 'again')
+        assert found.missions[0].status is MissionStatus.COMPLETED, found
+        assert kinds_of(found)['ActivityLost'] == 1 and not kinds_of(found)['ActivityFailed']
+        assert own_works.said('again') == ['begun', 'dies', 'begun', 'succeeded']
+        await own_works.begin(client, 'once', 'dies', takes=1.0, times=1, delivery='AT_MOST_ONCE')
+        await own_works.until('once', 'begun', 'dies')
+        own_works.server.wait()
+        own_works.serve()
+        found = await ended(client, 'once')
+        assert found.missions[0].status is MissionStatus.FAILED, found
+        assert found.missions[0].error == 'ActivityUnknownError'
+        assert own_works.said('once') == ['begun', 'dies'] and own_works.undone == 1
+
+    run(own_works, go)
+
+
+def test_a_goal_is_cancelled_at_a_stop_after_a_crash_and_at_shutdown(own_works):
     """A stop, crash or shutdown cancels the running goal before the next one starts."""
     ran = ('begun', 'cancelled')
 
     async def go():
         async with SwarmClient.connect(ROBOT) as client:
-            await works.begin(client, 'm', 'well', takes=10 * WAIT_S, retry={'attempts_max': 20})
-            await works.until('m', 'begun')
+            await own_works.begin(
+                client, 'm', 'well', takes=10 * WAIT_S, retry={'attempts_max': 20}
+            )
+            await own_works.until('m', 'begun')
             stop = await client.fleet.stop(timeout=0.1)
-            await works.until('m', *ran)
+            await own_works.until('m', *ran)
             await client.fleet.release(stop.stops, timeout=30.0)
-        await works.until('m', *ran, 'begun')
-        works.robots.kill([ROBOT])
-        works.robots.start(ROBOT)
-        await works.until('m', *ran, *ran, 'begun')
-        assert works.robots[ROBOT].interrupt() == 0
-        await works.until('m', *ran, *ran, *ran)
+        await own_works.until('m', *ran, 'begun')
+        own_works.robots.kill([ROBOT])
+        own_works.robots.start(ROBOT)
+        await own_works.until('m', *ran, *ran, 'begun')
+        assert own_works.robots[ROBOT].interrupt() == 0
+        await own_works.until('m', *ran, *ran, *ran)
 
     asyncio.run(go())
-    assert 'Traceback' not in works.robots[ROBOT].output
+    assert 'Traceback' not in own_works.robots[ROBOT].output

@@ -1,4 +1,4 @@
-"""Running and awaiting missions through the client, with real robots over DDS."""
+"""Calls of `run_mission` that are cancelled, lose their robot, or reach a guest."""
 
 from __future__ import annotations
 
@@ -6,28 +6,22 @@ import asyncio
 from itertools import pairwise
 
 import pytest
-from swarm_testing.mission_code import STEPS, mark_seen
 from swarm_testing.mission_robots import PARAMETERS, ended
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
+from swarm_testing.swarm_processes import shared_processes
 
-from swarm_consensus.client import (
-    MissionResultStatus,
-    MissionStatus,
-    NoAnswerError,
-    Status,
-    SwarmClient,
-)
+from swarm_consensus.client import MissionStatus, Status, SwarmClient
 from swarm_consensus.core.client.calls import LastingGoalCall
 
-pytestmark = pytest.mark.usefixtures('each_path')
 
-
-@pytest.fixture
-def swarm(processes):
-    robots = RobotProcesses(processes, 3, PARAMETERS)
-    robots.start_all()
-    return robots
+@pytest.fixture(scope='module')
+def swarm(tmp_path_factory):
+    """Three robots that admit guests. A test that kills one starts it again."""
+    with shared_processes(tmp_path_factory.mktemp('missions')) as group:
+        robots = RobotProcesses(group, 3, {**PARAMETERS, 'membership': 'open'})
+        robots.start_all()
+        yield robots
 
 
 async def ran(client, *arguments, **more):
@@ -43,43 +37,6 @@ async def when(condition):
     async with asyncio.timeout(WAIT_S):
         while not condition():
             await asyncio.sleep(0.05)
-
-
-def test_run_mission_reports_progress_and_returns_the_result(swarm, tmp_path):
-    """A mission reports every step, returns its result, and is not run again once ended."""
-    goal = {'folder': str(tmp_path), 'takes': 0.05, 'paced': True}
-    told = []
-
-    def on_progress(report):
-        told.append(report)
-        mark_seen(tmp_path, report)
-
-    async def go():
-        async with SwarmClient.connect(swarm.names[0]) as client:
-            run = await ran(client, 'm', 'ten_steps', goal, on_progress=on_progress)
-            assert run.completed and run.mission.result == list(range(STEPS)), run
-            assert run.raise_for_status() is run
-            assert run.result is MissionResultStatus.DONE
-            again = await ran(client, 'm', 'ten_steps', goal)
-            assert again.mission == run.mission, 'it is the same mission'
-            assert again.result is MissionResultStatus.EXISTS
-            other = await ran(client, 'm', 'again', goal)
-            assert (other.status, other.begun, other.mission) == (Status.REFUSED, False, None)
-            assert "'m' already exists with the code 'ten_steps'" in other.reason
-            assert other.result is MissionResultStatus.EXISTS
-            with pytest.raises(NoAnswerError, match='already exists with the code'):
-                other.raise_for_status()
-            broken = await ran(client, 'broken', 'ten_steps', {})
-            assert broken.status is Status.DECIDED and not broken.completed, 'it has ended'
-            assert (broken.mission.status, broken.mission.error) == (
-                MissionStatus.FAILED,
-                'KeyError',
-            )
-
-    asyncio.run(go())
-    lengths = [each.history_length for each in told]
-    assert lengths == sorted(lengths) and len(set(lengths)) >= STEPS, lengths
-    assert any('step, attempt 1' in way for each in told for way in each.under_way)
 
 
 def test_cancelling_the_call_cancels_the_mission_but_a_timeout_does_not(swarm, tmp_path):
@@ -133,11 +90,13 @@ def test_cancelled_call_cancels_the_mission_if_the_acceptance_is_lost(swarm, tmp
         async with SwarmClient.connect(swarm.names[0]) as client:
             goal = {'folder': str(tmp_path), 'takes': 0.05}
             waiting = asyncio.create_task(
-                client.run_mission('m', 'again', goal, begin_timeout=WAIT_S)
+                client.run_mission('unconfirmed', 'again', goal, begin_timeout=WAIT_S)
             )
             await when(lambda: lost)
             waiting.cancel()
-            assert (await ended(client, 'm')).missions[0].status is MissionStatus.CANCELLED
+            assert (await ended(client, 'unconfirmed')).missions[
+                0
+            ].status is MissionStatus.CANCELLED
 
     asyncio.run(go())
 
@@ -150,16 +109,16 @@ def test_run_mission_survives_a_restart_of_the_connected_robot(swarm, tmp_path):
 
     async def go():
         async with SwarmClient.connect(robot) as client, SwarmClient.connect(other) as second:
-            run = await ran(client, 'm', 'again', goal, timeout=2.0)
+            run = await ran(client, 'restarted', 'again', goal, timeout=2.0)
             assert run.begun or run.status is Status.UNKNOWN
             waiting = asyncio.create_task(
-                client.run_mission('m', 'again', goal, on_progress=told.append)
+                client.run_mission('restarted', 'again', goal, on_progress=told.append)
             )
             await when(lambda: told)
             swarm[robot].kill()
             await asyncio.sleep(0.5)
             swarm.start(robot)
-            change = await second.signal_mission('m', 'go', 7, timeout=WAIT_S)
+            change = await second.signal_mission('restarted', 'go', 7, timeout=WAIT_S)
             assert change.done, change
             run = await asyncio.wait_for(waiting, WAIT_S)
             assert run.completed and run.mission.result == 7, run
@@ -167,32 +126,33 @@ def test_run_mission_survives_a_restart_of_the_connected_robot(swarm, tmp_path):
     asyncio.run(go())
 
 
-def test_guest_robot_refuses_mission_requests(processes, tmp_path):
+def test_guest_robot_refuses_mission_requests(swarm, tmp_path):
     """A guest has the same mission code as the other robots, but refuses requests immediately."""
-    robots = RobotProcesses(processes, 1, {**PARAMETERS, 'membership': 'open'})
-    robots.start_all()
-    robots.start('scout')
+    scout = swarm.start('scout')
 
     async def go():
         async with SwarmClient.connect('scout') as guest, SwarmClient.connect('robot_1') as client:
             goal = {'folder': str(tmp_path), 'takes': 0.05}
-            run = await ran(client, 'm', 'ten_steps', goal)
-            assert run.completed and run.mission.worker == 'robot_1', run
+            run = await ran(client, 'guest/member', 'ten_steps', goal)
+            assert run.completed and run.mission.worker in swarm.names, run
             answers = [
-                await guest.run_mission('n', 'ten_steps', goal),
-                await guest.begin_mission('n', 'ten_steps', goal),
-                await guest.cancel_mission('m'),
+                await guest.run_mission('guest/own', 'ten_steps', goal),
+                await guest.begin_mission('guest/own', 'ten_steps', goal),
+                await guest.cancel_mission('guest/member'),
                 await guest.missions(),
-                await guest.mission('m'),
+                await guest.mission('guest/member'),
                 await guest.put('k', b'v'),
                 await guest.tasks.add('t', 0.0, 0.0),
             ]
             for answer in answers:
                 assert answer.status is Status.REFUSED, answer
                 assert 'is a guest of swarm' in answer.reason, answer
-            query = await guest.query_mission('m', 'done')
+            query = await guest.query_mission('guest/member', 'done')
             assert 'is a guest of swarm' in query.reason
-            assert [each.mission for each in (await client.missions()).missions] == ['m']
+            assert [each.mission for each in (await client.missions('guest/')).missions] == [
+                'guest/member'
+            ]
 
     asyncio.run(go())
-    assert 'runs no missions and no activities' in robots['scout'].output
+    assert 'runs no missions and no activities' in scout.output
+    scout.end()

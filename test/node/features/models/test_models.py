@@ -147,6 +147,22 @@ def fleet(
         yield Fleet(tmp_path, processes, probe)
 
 
+def check_that_a_less_accurate_version_is_not_proposed(fleet: Fleet) -> None:
+    """Revision 1, which is accurate, must be in force."""
+    fleet.probe.wait_for(
+        lambda: any(not each.candidate and each.accepted for each in fleet.trials['robot_1'])
+    )
+    bad = fleet.contribute('robot_1', -TRUTH)
+    assert bad.accepted
+    refused = fleet.merge('robot_1', 1).decision
+    assert refused.status is Status.REFUSED
+    assert 'refuses it: accuracy' in refused.reason
+    reading = fleet.ask(fleet.clients['robot_1'].read('model/signs'))
+    assert reading.decision is not None and reading.decision.revision == 1
+    nothing = fleet.ask(fleet.clients['robot_2'].merge('stones'))
+    assert "no model 'stones'" in nothing.decision.reason
+
+
 def test_all_robots_adopt_the_decided_model_without_dropping_frames(fleet: Fleet):
     probe = fleet.probe
     fleet.robots.start_all()
@@ -226,6 +242,8 @@ def test_all_robots_adopt_the_decided_model_without_dropping_frames(fleet: Fleet
     # -- a contribution based on old parameters is refused with advice -----------------------------
     late = fleet.contribute('robot_1', TRUTH, base=before.parameters_hash)
     assert not late.accepted and 'continue training from those' in late.reason
+    check_that_a_less_accurate_version_is_not_proposed(fleet)
+    assert [process.interrupt() for process in fleet.robots.nodes.values()] == [0] * 6
 
 
 def test_restarted_robot_fetches_the_current_model_version(fleet: Fleet):
@@ -276,25 +294,3 @@ def test_restarted_robot_fetches_the_current_model_version(fleet: Fleet):
     probe.wait_for(
         lambda: (fleet.send('robot_3'), probe.turn(0.1), fleet.in_use('robot_3') == wanted)[-1]
     )
-
-
-def test_less_accurate_model_version_is_not_proposed(fleet: Fleet):
-    fleet.robots.start_all()
-    for robot in ROBOTS:
-        fleet.ready(robot)
-    good = fleet.contribute('robot_1', TRUTH)
-    assert good.accepted
-    assert fleet.merge('robot_1', 1).decision.status is Status.DECIDED
-    fleet.probe.wait_for(
-        lambda: any(not each.candidate and each.accepted for each in fleet.trials['robot_1'])
-    )
-    bad = fleet.contribute('robot_1', -TRUTH)
-    assert bad.accepted
-    refused = fleet.merge('robot_1', 1).decision
-    assert refused.status is Status.REFUSED
-    assert 'refuses it: accuracy' in refused.reason
-    reading = fleet.ask(fleet.clients['robot_1'].read('model/signs'))
-    assert reading.decision is not None and reading.decision.revision == 1
-    nothing = fleet.ask(fleet.clients['robot_2'].merge('stones'))
-    assert "no model 'stones'" in nothing.decision.reason
-    assert [process.interrupt() for process in fleet.robots.nodes.values()] == [0] * 6

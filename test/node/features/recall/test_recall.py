@@ -50,7 +50,6 @@ def swarm(processes: ProcessGroup) -> RobotProcesses:
     return robots
 
 
-@pytest.mark.usefixtures('each_path')
 def test_recall_merges_results_across_robots_and_hides_private_memories(
     swarm, probe, capsys, tmp_path
 ):

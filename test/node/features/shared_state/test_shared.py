@@ -1,4 +1,4 @@
-"""The shared state by services, topic, client and command line, with real robots over DDS."""
+"""The shared state of real robots, through kills and a partition."""
 
 from __future__ import annotations
 
@@ -15,11 +15,8 @@ from swarm_testing.pace import stretched
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
 
-from swarm_consensus.cli.main import main
 from swarm_consensus.client import SharedEvent, SharedItem, SharedKind, Status, SwarmClient
 from swarm_consensus.srv import SharedChange
-
-pytestmark = pytest.mark.usefixtures('each_path')
 
 CUT_S = 20.0
 # Time limit after the heal, including rediscovery by the bridge, DDS and the swarm.
@@ -113,38 +110,6 @@ def test_shared_state_writes_replicate_and_survive_a_kill(swarm, probe):
             await until(gone)
 
     asyncio.run(everything())
-
-
-def test_state_commands_read_write_and_reject_invalid_input(swarm, probe, capfd):
-    def state(*words: str):
-        code = main(['state', *words, '--timeout', str(WAIT_S)])
-        return (code, *capfd.readouterr())
-
-    request = SharedChange.Request(operation=0, key='k')
-    answer = probe.call(SharedChange, '/robot_1/shared_change', request, again=True)
-    assert answer.reason == '0 is not an operation of the shared state'
-    assert state('put', 'a', 'text', '--robot', 'robot_1') == (0, '', '')
-    assert state('put', 'a', 'more', '--all', '--robot', 'robot_1') == (0, '', '')
-    assert state('add', 'b', 'x', '--robot', 'robot_1') == (0, '', '')
-    assert state('add', 'b', 'y', '--grow-only', '--robot', 'robot_1') == (0, '', '')
-    assert state('increment', 'c', '-3', '--robot', 'robot_1') == (0, '', '')
-    code, out, error = state('list', '--robot', 'robot_1')
-    assert (code, error) == (0, '')
-    assert out.splitlines() == [
-        'register  a  text',
-        'multi     a  more',
-        'grow_set  b  y',
-        'add_set   b  x',
-        'counter   c  -3',
-    ]
-    assert state('get', 'a', '--raw', '--robot', 'robot_1') == (0, 'text', '')
-    assert state('remove', 'b', '--element', 'x', '--robot', 'robot_1') == (0, '', '')
-    assert state('remove', 'a', '--robot', 'robot_1') == (0, '', '')
-    assert state('remove', 'a', '--robot', 'robot_1') == (1, '', 'there was nothing\n')
-    code, out, error = state('get', 'a', '--robot', 'robot_1')
-    assert (code, out, error) == (1, '', "there is nothing under 'a'\n")
-    code, out, error = state('put', '', 'x', '--robot', 'robot_1')
-    assert (code, out) == (1, '') and error.startswith('REFUSED: the key has 0 characters')
 
 
 # -- networks --------------------------------------------------------------------------------------

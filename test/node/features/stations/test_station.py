@@ -19,6 +19,7 @@ from rclpy.node import Node
 from std_msgs.msg import Bool
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, secret_of, write_keys_section
+from swarm_testing.monitoring import eventually
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
@@ -92,50 +93,50 @@ def is_running(pid: int) -> bool:
         return False
 
 
-def test_the_client_and_the_commands_work_through_a_running_station(yard):
-    async def use() -> None:
-        async with SwarmClient.connect('r1') as client:
-            assert (await client.propose('mode', 'a')).status is Status.DECIDED
-            fresh = client.decisions('mode', past=False)
-            await client.read('mode')
-            # The watch misses decisions until the station has subscribed for it.
-            heard = asyncio.ensure_future(anext(fresh))
-            while not heard.done():
-                await client.propose('mode', 'b')
-                await asyncio.wait([heard], timeout=1.0)
-            assert heard.result().choice == 'b'
-            assert (await client.decide('mode', revision_min=2)).choice == 'b'
-            await client.put('door', 'open')
-            assert (await anext(client.key_events('door'))).value == b'open'
-            async with client.lock('shelf'):
-                assert (await client.status()).robot == 'r1'
+@contextmanager
+def user_node():
+    context = make_context()
+    executor, node = make_executor(context), Node('user', context=context)
+    executor.add_node(node)
 
-    with yard.station(OPERATOR) as station:
-        asyncio.run(asyncio.wait_for(use(), 2 * WAIT_S))
-        # The key directory has two stations, so these commands could not start their own.
-        where = ('--robot', 'r2', '--swarm-file', yard.file, *PATIENT)
-        assert 'door' in run_swarm('kv', 'list', *where)[1]
-        # `top` listens only for a few seconds, and discovery may take longer.
-        code, out, end = 1, '', time.monotonic() + WAIT_S
-        while not (code == 0 and all(robot in out for robot in ROBOTS) and 'mode' in out):
-            assert time.monotonic() < end, out
-            code, out, _ = run_swarm('top', '--once', yard.file)
-        assert 'acts with the key of olga' in station.output
+    def until(condition):
+        end = time.monotonic() + WAIT_S
+        while not condition():
+            assert time.monotonic() < end
+            executor.spin_once(timeout_sec=0.05)
+
+    try:
+        yield node, until
+    finally:
+        executor.shutdown()
+        destroy_last_node(node)
+        context.shutdown()
 
 
-def test_observer_refusal_names_the_missing_permission(yard):
-    async def use() -> None:
-        async with SwarmClient.connect('r1') as client:
-            refused = await client.propose('mode', 'a')
-            assert refused.status is Status.REFUSED and '`propose:mode`' in refused.reason
-            run = await client.run_mission('m', 'patrol')
-            assert run.status is Status.REFUSED and 'lacks the right' in run.reason
-            with pytest.raises(TopicRefusedError, match='lacks the right'):
-                await anext(client.key_events())
+async def ask_as_an_observer() -> None:
+    async with SwarmClient.connect('r1') as client:
+        refused = await client.propose('mode', 'a')
+        assert refused.status is Status.REFUSED and '`propose:mode`' in refused.reason
+        run = await client.run_mission('m', 'patrol')
+        assert run.status is Status.REFUSED and 'lacks the right' in run.reason
+        with pytest.raises(TopicRefusedError, match='lacks the right'):
+            await anext(client.key_events())
 
-    with yard.station(OBSERVER) as station:
-        asyncio.run(asyncio.wait_for(use(), 2 * WAIT_S))
+
+def test_observer_can_only_press_the_stop_button_and_refusals_name_the_right(yard):
+    with yard.station(OBSERVER) as station, user_node() as (node, until):
+        asyncio.run(asyncio.wait_for(ask_as_an_observer(), 2 * WAIT_S))
         station.wait_for_output('lacks the right')
+
+        states = []
+        node.create_subscription(StopState, '/r2/stop_state', states.append, latched_qos(1))
+        button = node.create_publisher(Bool, '/r1/stop_button', 10)
+        until(button.get_subscription_count)
+        for pressed in (False, False, True, False):
+            button.publish(Bool(data=pressed))
+        until(lambda: states and states[-1].stops)
+        station.wait_for_output('lacks the right `publish_button`')
+    assert run_swarm('stop', '--release', '--as', OPERATOR, yard.file, *PATIENT)[0] == 0
 
 
 def test_concurrent_commands_start_their_own_stations_and_leave_no_process(yard):
@@ -154,7 +155,7 @@ def test_concurrent_commands_start_their_own_stations_and_leave_no_process(yard)
 
 
 def test_mcp_server_and_views_work_through_a_station(yard, tmp_path):
-    # Imported late: this takes seconds, and the test is a long one.
+    # These imports take seconds, which only this test should pay.
     import aiohttp
     from mcap.reader import make_reader
     from mcp import Client, StdioServerParameters
@@ -216,27 +217,12 @@ def test_the_stop_works_with_and_without_a_station(yard):
     assert run_swarm('stop', '--release', '--timeout', str(WAIT_S))[0] == 0
 
 
-@contextmanager
-def user_node():
-    context = make_context()
-    executor, node = make_executor(context), Node('user', context=context)
-    executor.add_node(node)
-
-    def until(condition):
-        end = time.monotonic() + WAIT_S
-        while not condition():
-            assert time.monotonic() < end
-            executor.spin_once(timeout_sec=0.05)
-
-    try:
-        yield node, until
-    finally:
-        executor.shutdown()
-        destroy_last_node(node)
-        context.shutdown()
+def top_shows(yard: Yard, *words: str) -> bool:
+    code, out, _ = run_swarm('top', '--once', yard.file)
+    return code == 0 and all(word in out for word in words)
 
 
-def test_beliefs_published_at_a_station_count_and_are_not_echoed_back(yard):
+def test_beliefs_published_at_a_station_count_are_not_echoed_and_show_in_top(yard):
     with yard.station(OPERATOR), user_node() as (node, until):
         decisions, seen = [], []
         node.create_subscription(Decision, '/r3/decision', decisions.append, latched_qos(100))
@@ -258,6 +244,9 @@ def test_beliefs_published_at_a_station_count_and_are_not_echoed_back(yard):
         where = ('--robot', 'r1', '--swarm-file', yard.file, *PATIENT)
         audit = run_swarm('log', 'read', 'audit', *where)[1]
         assert audit.count('publish_beliefs:sign') == 1
+
+        # `top` listens only for a few seconds, and discovery may take longer.
+        eventually(lambda: top_shows(yard, *ROBOTS, 'sign'))
 
 
 def test_a_latched_button_at_a_station_stops_until_it_is_released(yard):
@@ -283,19 +272,6 @@ def test_a_latched_button_at_a_station_stops_until_it_is_released(yard):
         assert stopped_again() and stopped_again()
         button.publish(Bool(data=False))
         until(lambda: not stopped_again())
-
-
-def test_observer_can_press_the_stop_button_but_not_release_it(yard):
-    with yard.station(OBSERVER) as station, user_node() as (node, until):
-        states = []
-        node.create_subscription(StopState, '/r2/stop_state', states.append, latched_qos(1))
-        button = node.create_publisher(Bool, '/r1/stop_button', 10)
-        until(button.get_subscription_count)
-        for pressed in (False, False, True, False):
-            button.publish(Bool(data=pressed))
-        until(lambda: states and states[-1].stops)
-        station.wait_for_output('lacks the right `publish_button`')
-    assert run_swarm('stop', '--release', '--as', OPERATOR, yard.file, *PATIENT)[0] == 0
 
 
 def test_station_reports_a_killed_robot_as_unreachable_until_it_restarts(yard):

@@ -60,20 +60,25 @@ def press(robot: str) -> None:
         assert button.wait_for_all_acked(rclpy.duration.Duration(seconds=WAIT_S))
 
 
-@pytest.mark.usefixtures('each_path')
-def test_retry_at_the_deadline_does_not_report_reachable_robots_as_unreachable(swarm):
+@pytest.mark.parametrize(
+    'delays_ms',
+    [
+        pytest.param((0, 2, 5, 10, 20, 39), id='some delays'),
+        pytest.param(range(40), id='every delay', marks=pytest.mark.soak),
+    ],
+)
+def test_retry_at_the_deadline_does_not_report_reachable_robots_as_unreachable(swarm, delays_ms):
     async def stop_repeatedly():
         async with SwarmClient.connect('robot_1') as client:
             await client.fleet.motion(timeout=WAIT_S)
             # Without gates, each stop waits for its deadline, which is close to the first retry.
-            timeouts = [RESEND_S + number * 0.001 for number in range(40)]
+            timeouts = [RESEND_S + each / 1000 for each in delays_ms]
             return [await client.fleet.stop(timeout=each) for each in timeouts]
 
     for stopped in asyncio.run(stop_repeatedly()):
         assert [each.motion for each in stopped.robots] == [Motion.UNKNOWN] * 3
 
 
-@pytest.mark.usefixtures('each_path')
 def test_stop_and_release_work_by_service_button_and_cli(swarm, monkeypatch):
     # Without gates, the robot responds to a stop only at its deadline, and may stall just then.
     monkeypatch.setattr('swarm_consensus.core.client.calls.GRACE_S', WAIT_S)

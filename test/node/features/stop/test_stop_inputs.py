@@ -167,12 +167,7 @@ def test_latched_stop_button_holds_from_startup_until_released(processes, robot)
     robot.wait_for(lambda: other.publish(Bool(data=True)) or states[-1].stops)
 
 
-def test_worker_state_is_accepted_with_best_effort_qos(processes, robot):
-    RobotProcesses(processes, 1).start_all()
-    robot.wait_for_subscriber(robot.publisher(WorkerState, 'worker', BEST_EFFORT))
-
-
-def test_stop_button_timeout_triggers_a_stop(processes, robot):
+def test_stop_button_timeout_triggers_a_stop_and_the_worker_may_be_best_effort(processes, robot):
     states = robot.collect(StopState, 'stop_state', LATCHED)
     node = RobotProcesses(processes, 1, {'stop_button_timeout': 0.5}).start('robot_1')
     robot.wait_for(lambda: states and states[-1].held)
@@ -188,3 +183,4 @@ def test_stop_button_timeout_triggers_a_stop(processes, robot):
     robot.wait_for(may_move)
     robot.wait_for(lambda: states[-1].stops)
     node.wait_for_output('stop_button has been silent for 0.5 s')
+    robot.wait_for_subscriber(robot.publisher(WorkerState, 'worker', BEST_EFFORT))

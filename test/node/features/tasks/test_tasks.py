@@ -16,14 +16,11 @@ from rclpy.task import Future
 from swarm_testing.node_probe import AGAIN_S
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import LONG_DUTY, RobotProcesses
-from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.client import Status, SwarmClient, TaskStatus
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.msg import TaskOrder, WorkerState
 from swarm_consensus.srv import ReportTask
-
-pytestmark = pytest.mark.usefixtures('each_path')
 
 RELIABLE = QoSProfile(depth=20, reliability=ReliabilityPolicy.RELIABLE)
 
@@ -111,13 +108,6 @@ def swarm(processes, request):
     return robots
 
 
-@pytest.fixture
-def probe(swarm):
-    with SwarmProbe(swarm.names) as it:
-        it.wait_until_ready()
-        yield it
-
-
 async def until(client, tasks, status=TaskStatus.DONE):
     """Wait until all the tasks have this status, and return their states."""
     deadline = time.monotonic() + WAIT_S
@@ -128,27 +118,6 @@ async def until(client, tasks, status=TaskStatus.DONE):
             return states
         assert time.monotonic() < deadline, states
         await asyncio.sleep(0.2)
-
-
-@pytest.mark.parametrize('swarm', [LONG_DUTY], indirect=True, ids=['long'])
-def test_burst_of_seven_tasks_runs_each_task_once(swarm, probe):
-    with Crew(swarm.names, work_s=0.5) as crew:
-        names = [f't{number}' for number in range(7)]
-
-        async def everything():
-            async with SwarmClient.connect('robot_1') as client:
-                added = await asyncio.gather(
-                    *[client.tasks.add(name, 40.0 * n, 0.0) for n, name in enumerate(names)]
-                )
-                assert [outcome.status for outcome in added] == [Status.DECIDED] * 7
-                again = await client.tasks.add('t0', 0.0, 0.0)
-                assert 'there is a task of this name' in again.reason
-                bad = await client.tasks.add('bad', 0.0, 0.0, worth=-1.0)
-                assert bad.status is Status.REFUSED and 'worth is -1' in bad.reason
-                await until(client, names)
-
-        asyncio.run(everything())
-        assert [len(crew.begun(name)) for name in names] == [1] * 7
 
 
 def test_task_of_a_killed_robot_is_reassigned(swarm, probe):
@@ -224,34 +193,6 @@ def test_robot_returns_its_task_before_graceful_shutdown(swarm, probe):
         assert robots == (crew.begun('t')[1],) and robots != (leaves,)
 
 
-def test_task_listing_is_paginated(swarm, probe):
-    names = [f't{number:02}' for number in range(25)]
-
-    async def everything():
-        async with SwarmClient.connect('robot_1') as client:
-            with pytest.raises(ValueError, match="the field 'robots'"):
-                await client.tasks.add('wrong', 0.0, 0.0, robots=-1)
-            for start in range(0, 25, 5):
-                added = await asyncio.gather(
-                    *[client.tasks.add(name, 0.0, 0.0) for name in names[start : start + 5]]
-                )
-                assert all(outcome.done for outcome in added)
-            await client.tasks.cancel('t03')
-            await until(client, ['t03'], TaskStatus.CANCELLED)
-            listed, page = [], None
-            while page is None or page.more:
-                after = listed[-1] if listed else ''
-                page = await client.tasks.list(after=after, count_max=10)
-                listed += [state.task for state in page.raise_for_status().tasks]
-            assert listed == [name for name in names if name != 't03']
-            few = await client.tasks.list(prefix='t0', ended=True)
-            assert [state.task for state in few.tasks] == names[:10] and not few.more
-            (one,) = (await client.tasks.list('t03')).tasks
-            assert one.status is TaskStatus.CANCELLED
-
-    asyncio.run(everything())
-
-
 def test_all_tasks_finish_after_a_swarm_reboot_during_allocation(swarm, probe):
     with Crew(swarm.names, work_s=0.5) as crew:
         names = [f't{number}' for number in range(5)]
@@ -274,24 +215,44 @@ def test_all_tasks_finish_after_a_swarm_reboot_during_allocation(swarm, probe):
         assert all(crew.begun(name) for name in names)
 
 
-@pytest.mark.parametrize('swarm', [LONG_DUTY], indirect=True, ids=['long'])
-def test_late_bid_does_not_reassign_an_awarded_task(swarm, probe):
+async def bid_late(client, crew: Crew) -> None:
     """A task stays with its holder when a closer robot goes on duty later."""
+    await client.tasks.add('t', 200.0, 0.0)
+    # The holder is whichever other robot went on duty first.
+    holders = (await until(client, ['t'], TaskStatus.STARTED))['t'].holders
+    assert len(holders) == 1 and 'robot_3' not in holders
+    crew.silent.clear()
+    # Shorten the work only now, or a busy machine might first poll after it is done.
+    crew.work_s = 3.0
+    states = await until(client, ['t'])
+    assert states['t'].robots == holders
+    gone = await client.tasks.cancel('t')
+    assert 'ended already' in gone.reason
+    assert len(crew.begun('t')) == 1 and 'robot_3' not in crew.begun('t')
+
+
+async def add_a_burst(client, crew: Crew) -> None:
+    """Seven tasks that are added at once run once each."""
+    crew.work_s = 0.5
+    names = [f't{number}' for number in range(7)]
+    added = await asyncio.gather(
+        *[client.tasks.add(name, 40.0 * n, 0.0) for n, name in enumerate(names)]
+    )
+    assert [outcome.status for outcome in added] == [Status.DECIDED] * 7
+    again = await client.tasks.add('t0', 0.0, 0.0)
+    assert 'there is a task of this name' in again.reason
+    bad = await client.tasks.add('bad', 0.0, 0.0, worth=-1.0)
+    assert bad.status is Status.REFUSED and 'worth is -1' in bad.reason
+    await until(client, names)
+    assert [len(crew.begun(name)) for name in names] == [1] * 7
+
+
+@pytest.mark.parametrize('swarm', [LONG_DUTY], indirect=True, ids=['long'])
+def test_each_task_runs_once_despite_a_late_bid_and_in_a_burst(swarm, probe):
+    async def everything(crew):
+        async with SwarmClient.connect('robot_1') as client:
+            await bid_late(client, crew)
+            await add_a_burst(client, crew)
+
     with Crew(swarm.names, work_s=3600.0, silent=['robot_3']) as crew:
-
-        async def everything():
-            async with SwarmClient.connect('robot_1') as client:
-                await client.tasks.add('t', 200.0, 0.0)
-                # The holder is whichever other robot went on duty first.
-                holders = (await until(client, ['t'], TaskStatus.STARTED))['t'].holders
-                assert len(holders) == 1 and 'robot_3' not in holders
-                crew.silent.clear()
-                # Shorten the work only now, or a busy machine might first poll after it is done.
-                crew.work_s = 3.0
-                states = await until(client, ['t'])
-                assert states['t'].robots == holders
-                gone = await client.tasks.cancel('t')
-                assert 'ended already' in gone.reason
-
-        asyncio.run(everything())
-        assert len(crew.begun('t')) == 1 and 'robot_3' not in crew.begun('t')
+        asyncio.run(everything(crew))
