@@ -33,7 +33,7 @@ memories:
   secret: {shared: false}
 
 schedules:
-  new_year: {cron: '0 0 1 1 *', at: '5, 5'}
+  new_year: {cron: '0 0 1 1 *', mission: fireworks}
 
 agents:
   grants: ["propose:lights"]

@@ -8,7 +8,7 @@ from swarm_testing.smoke_swarms import run_command
 
 def test_the_schedule_of_swarm_yaml_is_listed(runner, robot_2):
     runner.run(until(robot_2.schedules.list, lambda x: 'new_year' in [y.name for y in x.schedules]))
-    assert 'task at (5.0, 5.0)' in run_command('swarm schedules --robot robot_2')
+    assert 'fireworks' in run_command('swarm schedules --robot robot_2')
 
 
 async def test_a_schedule_begins_a_mission_at_each_occurrence(robot_1, robot_2):

@@ -1,4 +1,8 @@
-"""Tasks: the robots bid for them, and the log awards each to one robot."""
+"""
+Tasks: the robots bid for them, and the log awards each to one robot.
+
+Each test has its own capabilities, so that no worker takes the task of another test.
+"""
 
 from __future__ import annotations
 
@@ -12,9 +16,10 @@ from swarm_consensus.client import AssignedTask, TaskStatus
 
 
 @asynccontextmanager
-async def serving(client, handler, **options):
+async def serving(client, handler, capability: str):
     """Let a robot work on tasks, as a user's program does."""
-    worker = asyncio.create_task(client.tasks.serve(handler, position=(1, 2), speed=5, **options))
+    serve = client.tasks.serve(handler, position=(1, 2), speed=5, capabilities=[capability])
+    worker = asyncio.create_task(serve)
     try:
         yield
     finally:
@@ -40,10 +45,7 @@ async def test_each_task_runs_once_on_the_robot_that_has_the_capability(robot_1,
     async def sweep(task: AssignedTask) -> None:
         done['robot_3'].append(task.task)
 
-    async with (
-        serving(robot_2, lift, capabilities=['fork']),
-        serving(robot_3, sweep, capabilities=['broom']),
-    ):
+    async with serving(robot_2, lift, 'fork'), serving(robot_3, sweep, 'broom'):
         assert (await robot_1.tasks.add('pallet', 3, 4, capabilities=['fork'])).done
         assert (await robot_1.tasks.add('dust', 3, 4, capabilities=['broom'])).done
         assert (await reached(robot_1, 'pallet', TaskStatus.DONE)).robots == ('robot_2',)
@@ -64,13 +66,13 @@ async def test_task_handler_completes_fails_and_returns_tasks(robot_1):
             working.set()
             await asyncio.Event().wait()
 
-    async with serving(robot_1, work):
+    async with serving(robot_1, work, 'hand'):
         for name in ('quick', 'broken'):
-            assert (await robot_1.tasks.add(name, 1, 2, attempts_max=1)).done
+            assert (await robot_1.tasks.add(name, 1, 2, capabilities=['hand'], attempts_max=1)).done
         assert (await reached(robot_1, 'quick', TaskStatus.DONE)).robots == ('robot_1',)
         failed = await reached(robot_1, 'broken', TaskStatus.FAILED)
         assert failed.reason == 'RuntimeError: out of order'
-        assert (await robot_1.tasks.add('long', 1, 2)).done
+        assert (await robot_1.tasks.add('long', 1, 2, capabilities=['hand'])).done
         await reached(robot_1, 'long', TaskStatus.STARTED)
         await working.wait()
     assert not (await reached(robot_1, 'long', TaskStatus.OPEN)).holders
@@ -84,9 +86,9 @@ async def test_task_data_is_passed_to_the_task_handler(robot_1):
     async def work(task: AssignedTask) -> None:
         seen.append(task.data)
 
-    assert (await robot_1.tasks.add('cup', 1, 2, data='order 7')).done
+    assert (await robot_1.tasks.add('cup', 1, 2, capabilities=['tray'], data='order 7')).done
     assert (await robot_1.tasks.data('cup')).value == b'order 7'
-    async with serving(robot_1, work):
+    async with serving(robot_1, work, 'tray'):
         await reached(robot_1, 'cup', TaskStatus.DONE)
     assert (await robot_1.tasks.data('cup')).value is None
     assert seen == [b'order 7']
