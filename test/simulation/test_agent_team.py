@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
+import pytest
 from swarm_testing import agent_script
 from swarm_testing.mission_driver import MissionDriver
 from swarm_testing.virtual_swarm import VirtualSwarm
@@ -55,6 +56,7 @@ class Hall:
         return asyncio.run(agent_script.model(given['turns'], given['tools']))._asdict()
 
 
+@pytest.mark.slow
 def test_replacement_agent_receives_the_task_history_of_a_lost_robot() -> None:
     hall = Hall()
     hall.missions.begin('r1', 'boxes', 'team', {'goal': 'Bring a robot to each red box.'})

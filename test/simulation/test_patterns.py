@@ -104,6 +104,7 @@ def test_area_search_rejects_a_nonpositive_lane_width() -> None:
         lanes({'x': [0, 10], 'y': [0, 6], 'width': 0})
 
 
+@pytest.mark.slow
 def test_patrol_continues_while_robots_charge() -> None:
     team = Team()
     route = [[0, 0], [8, 0], [8, 8]]
@@ -113,6 +114,7 @@ def test_patrol_continues_while_robots_charge() -> None:
     assert min(team.charge.values()) > 0.0 and LOW > 2 * LEG_COSTS
 
 
+@pytest.mark.slow
 def test_patrol_continues_after_a_robot_is_lost() -> None:
     team = Team()
     team.missions.begin('r1', 'night', 'patrol', {'route': [[0, 0], [8, 0]], 'legs': 12})
@@ -121,6 +123,7 @@ def test_patrol_continues_after_a_robot_is_lost() -> None:
     assert team.result('night') >= 2
 
 
+@pytest.mark.slow
 def test_rendezvous_replaces_a_lost_robot() -> None:
     team = Team()
     team.missions.begin('r1', 'meeting', 'gather', {'at': [5, 5], 'robots': 3, 'radius': 1})

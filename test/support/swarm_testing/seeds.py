@@ -7,7 +7,7 @@ different ones in `make soak`.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from functools import wraps
 from itertools import pairwise
 import os
@@ -21,7 +21,7 @@ QUICK_DIVISOR = 10
 
 
 def seeds(
-    count: int, *, groups: int = 4, soak: int = 1
+    count: int, *, groups: int = 4, soak: int = 1, costly: bool = False
 ) -> Callable[[Callable[..., None]], Callable[..., None]]:
     """
     Run a test with each of `count` seeds, or half as many in a regular test run.
@@ -31,6 +31,7 @@ def seeds(
 
     :param groups: number of parts into which the seeds are cut; they can run in parallel.
     :param soak: extra factor for this test's seed count in a soak run.
+    :param costly: mark the cases of the second half of the seeds `soak` instead of `slow`.
     """
     if TIMES > 1:
         count *= soak
@@ -40,9 +41,10 @@ def seeds(
     quick = max(1, min(size, count // QUICK_DIVISOR))
     end = BASE + count * TIMES
     end_of_case = dict(pairwise(sorted({BASE + quick, *range(BASE, end, size), end})))
-    cases = [
-        pytest.param(first, marks=() if first == BASE else pytest.mark.slow)
-        for first in end_of_case
+    soak_from = BASE + count / 2 if costly else end
+    cases = [pytest.param(BASE)] + [
+        pytest.param(first, marks=pytest.mark.soak if first >= soak_from else pytest.mark.slow)
+        for first in list(end_of_case)[1:]
     ]
 
     def decorate(test: Callable[..., None]) -> Callable[..., None]:
@@ -60,3 +62,9 @@ def seeds(
         return each
 
     return decorate
+
+
+def half_in_soak(chosen: Sequence[int]) -> list[object]:
+    """Return fixed seeds for `parametrize`, with the second half marked `soak`."""
+    kept = -(-len(chosen) // 2)
+    return [*chosen[:kept], *(pytest.param(x, marks=pytest.mark.soak) for x in chosen[kept:])]

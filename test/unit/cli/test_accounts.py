@@ -58,6 +58,7 @@ def refused(reason, *commands):
     assert not Path('state/swarm_consensus').exists()
 
 
+@pytest.mark.slow
 def test_sudo_writes_storage_only_for_a_robot_that_runs_as_root(restore, monkeypatch):
     monkeypatch.setenv('SUDO_USER', 'nobody')
     refused('--as-root', restore, JOIN)
@@ -67,6 +68,7 @@ def test_sudo_writes_storage_only_for_a_robot_that_runs_as_root(restore, monkeyp
     assert swarm(*JOIN)[0] == 0
 
 
+@pytest.mark.slow
 def test_sudo_does_not_start_an_empty_copy_of_the_users_robot(tmp_path, monkeypatch):
     monkeypatch.setenv('SUDO_USER', 'nobody')
     account = pwd.struct_passwd((*NOBODY[:5], str(tmp_path / 'home'), ''))
@@ -75,6 +77,7 @@ def test_sudo_does_not_start_an_empty_copy_of_the_users_robot(tmp_path, monkeypa
     refused('without sudo', ('up', 's.yaml'))
 
 
+@pytest.mark.slow
 def test_systemd_unit_determines_account_and_state_directory(restore, tmp_path, monkeypatch):
     install = ('service', 'install', 's.yaml', '--output', 'system', '--force')
     assert swarm(*install, '--run-as', 'nobody')[0] == 0
@@ -88,6 +91,7 @@ def test_systemd_unit_determines_account_and_state_directory(restore, tmp_path, 
     assert swarm(*restore)[0] == 0
 
 
+@pytest.mark.slow
 def test_root_cannot_write_storage_owned_by_another_account(restore, monkeypatch):
     Path('s.yaml').write_text('swarm: zoo\nrobots: 1\nstorage: {folder: home}\n')
     with monkeypatch.context() as patch:
@@ -107,6 +111,7 @@ def test_root_cannot_write_storage_owned_by_another_account(restore, monkeypatch
     assert owners('home') == {NOBODY.pw_uid}
 
 
+@pytest.mark.slow
 def test_keys_created_by_root_belong_to_the_directory_owner():
     file = 'home/new/fleet/swarm.yaml'
     for words in (

@@ -45,6 +45,7 @@ def test_bash_completes_verbs_options_and_files(
     assert output.splitlines() == list(wanted.values())
 
 
+@pytest.mark.slow
 def test_help_groups_the_verbs_without_importing_them() -> None:
     *sections, last = subprocess.check_output([sys.executable, '-c', HELP], text=True).split('\n\n')
     assert last.startswith('For developers:') and '  simulate ' in last

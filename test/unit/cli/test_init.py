@@ -38,6 +38,7 @@ def files() -> set[str]:
     return {str(path) for path in Path().rglob('*')} - {'objects.onnx'}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('nav2', [[], ['--nav2']])
 @pytest.mark.parametrize('model', [[], CLASSIFIER, DETECTOR])
 @pytest.mark.parametrize(
@@ -121,6 +122,7 @@ def test_failed_init_leaves_no_partial_files(step, error, monkeypatch: pytest.Mo
     assert not files()
 
 
+@pytest.mark.slow
 @settings(max_examples=20, deadline=None)
 @given(
     st.lists(

@@ -90,6 +90,7 @@ def machine(tmp_path):
     return Machine(tmp_path)
 
 
+@pytest.mark.slow
 def test_the_most_advanced_log_is_recovered_once_and_a_copy_is_kept(machine):
     longer, later = machine.store('r1', (1, 1, 1, 1)), machine.store('r2', (1, 2, 2))
     code, text, _ = machine.recover('--yes')
@@ -203,6 +204,7 @@ def test_joining_fenced_robot_keeps_agreements_and_drops_state_and_stop_records(
     assert machine.copies('r1') == [before]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('action', ['recover', 'join', 'follow'])
 def test_interrupted_recovery_loses_nothing_and_resumes_on_the_next_run(tmp_path, action):
     following = GenerationRecord(Generation(70), Standing.FOLLOWING).record()

@@ -70,6 +70,7 @@ def test_replay_rejects_files_that_are_not_recordings(
     assert set(error.splitlines()[:3]) == set(capsys.readouterr().err.splitlines())
 
 
+@pytest.mark.slow
 def test_a_replay_needs_no_ros(tmp_path: Path) -> None:
     """Without ROS, the command runs until it finds that the file is missing."""
     code = (

@@ -39,6 +39,7 @@ def verify(unit: Path, *options: str, level: str = 'info') -> str:
     return done.stdout + done.stderr
 
 
+@pytest.mark.slow
 @needs_systemd
 @pytest.mark.parametrize('name', ['plain', 'a b %h $HOME ${X} ; "q\' é\\', 'space '])
 def test_systemd_parses_unit_paths_with_special_characters(name, tmp_path, monkeypatch) -> None:

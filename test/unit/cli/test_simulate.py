@@ -12,6 +12,7 @@ from swarm_consensus.simulation.adversary.checks import Validity
 from swarm_consensus.simulation.checks.invariants import LogMatching
 
 
+@pytest.mark.slow
 def test_simulate_prints_summary_and_trace_of_a_seed(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(['simulate', '--seed', '9', '--trace']) == 0
     said = capsys.readouterr().out
@@ -19,6 +20,7 @@ def test_simulate_prints_summary_and_trace_of_a_seed(capsys: pytest.CaptureFixtu
     assert 'all is healed' in said and 'AppendEntries' in said
 
 
+@pytest.mark.slow
 def test_simulate_counts_results_of_several_seeds(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(['simulate', '--seeds', '3', '--base', '8', '--jobs', '2']) == 0
     assert '3 seeds from 8: 0 failed' in capsys.readouterr().out
@@ -35,6 +37,7 @@ def test_simulate_failure_prints_trace_and_replay_command(
     assert ' ms  r' in said
 
 
+@pytest.mark.slow
 def test_simulate_agreed_prints_summary_and_trace_of_a_seed(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
@@ -44,6 +47,7 @@ def test_simulate_agreed_prints_summary_and_trace_of_a_seed(
     assert 'Statement' in said and 'ends epoch 1' in said
 
 
+@pytest.mark.slow
 def test_simulate_agreed_counts_results_of_several_seeds(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
@@ -52,6 +56,7 @@ def test_simulate_agreed_counts_results_of_several_seeds(
     assert '3 seeds from 8: 0 failed' in said and 'epochs agreed' in said
 
 
+@pytest.mark.slow
 def test_simulate_agreed_failure_prints_the_replay_command(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -65,6 +70,7 @@ def test_simulate_agreed_failure_prints_the_replay_command(
     assert 'step ' in said
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('mode', 'text'), [([], 'roams for'), (['--agreed'], 'network: wifi')])
 def test_simulate_wifi_uses_that_radio(
     capsys: pytest.CaptureFixture[str], mode: list[str], text: str
@@ -73,6 +79,7 @@ def test_simulate_wifi_uses_that_radio(
     assert text in capsys.readouterr().out
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('flags', ['--wifi', '--agreed --wifi'])
 def test_simulate_wifi_failure_prints_the_flag_in_the_replay_command(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, flags: str
@@ -83,6 +90,7 @@ def test_simulate_wifi_failure_prints_the_flag_in_the_replay_command(
     assert f'swarm simulate {flags} --seed 9 --trace' in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_simulate_reports_a_killed_worker_process(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -54,6 +54,7 @@ async def nothing(_mission: Mission, _argument: Any) -> object:
     return 'done'
 
 
+@pytest.mark.slow
 def test_simulation_dashboard_shows_swarm_state_and_is_read_only() -> None:
     registry = Registry({'nothing': nothing}, {})
     swarm = InProcessSwarm([RobotSettings(each.config, None, registry) for each in SETTINGS])
@@ -89,6 +90,7 @@ def test_simulation_dashboard_shows_a_crashed_robot_as_unreachable() -> None:
     assert [row.heard for row in source.look().robots] == [False, True, True]
 
 
+@pytest.mark.slow
 def test_dashboard_flag_prints_a_url_and_does_not_change_the_result(
     tmp_path: Path, capsys: pytest.CaptureFixture[str], taken_port: int
 ) -> None:
@@ -123,6 +125,7 @@ def test_wall_time_triggers_a_survey_only_on_request(options: Any, surveys: int)
     assert len(calls) == surveys
 
 
+@pytest.mark.slow
 def test_simulation_dashboard_has_the_routes_only_with_right_of_way(repository: Path) -> None:
     site = f'site: {{map: {repository}/worlds/two_rooms/map.yaml, right_of_way: true}}'
     for text, problems in ((FILE, [None, None]), (FILE + site, ['', 'robot_3 has no quorum'])):

@@ -36,6 +36,7 @@ def test_every_verb_has_a_help_line() -> None:
     assert all(text.endswith('.') for text in found.values()), found
 
 
+@pytest.mark.slow
 def test_help_lists_the_verbs(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit) as caught:
         main(['--help'])
@@ -54,6 +55,7 @@ def test_usage_error_exits_with_code_2(
     assert 'usage: swarm' in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_verbs_without_nodes_need_no_ros(good: Path) -> None:
     """`check` and `params` run where rclpy cannot be imported at all."""
     code = (
@@ -379,6 +381,7 @@ def test_params_reports_an_unwritable_output_file(
     assert 'No such file' in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_broken_pipe_is_not_an_error() -> None:
     """`swarm params | head -1` ends without a traceback."""
     done = subprocess.run(
@@ -391,6 +394,7 @@ def test_broken_pipe_is_not_an_error() -> None:
     assert done.stderr == ''
 
 
+@pytest.mark.slow
 def test_characters_outside_the_terminal_encoding_are_escaped(good: Path) -> None:
     good.write_text(GOOD.replace('go]', 'fährt, go]'))
     done = subprocess.run(
@@ -427,6 +431,7 @@ def test_console_gives_each_robot_its_color_only_in_a_terminal(
     assert not Console(['a/x'], Terminal()).color
 
 
+@pytest.mark.slow
 def test_sim_runs_a_swarm_file(good: Path, capsys: pytest.CaptureFixture[str]) -> None:
     arguments = ['--robots', '3', '--seconds', '4', '--loss', '0.1']
     assert main(['sim', str(good), *arguments]) == 0

@@ -35,6 +35,7 @@ def arrivals(hosts, size):
     return count
 
 
+@pytest.mark.slow
 def test_fragments_are_lost_and_counted_separately(hosts):
     assert arrivals(hosts, 48_000) > 15
     lose(hosts, 0, 20)
@@ -44,6 +45,7 @@ def test_fragments_are_lost_and_counted_separately(hosts):
     assert sent(hosts, 1)[0] - before == pytest.approx(40 * 33, abs=20)
 
 
+@pytest.mark.slow
 def test_a_small_mtu_drops_large_packets(hosts):
     ip('-n', hosts.names[0], 'link', 'set', hosts.INTERFACE, 'mtu', '1280')
     assert arrivals(hosts, 1_200) > 15

@@ -46,6 +46,7 @@ def test_switch_delivers_unicast_only_to_its_destination():
     assert switch.wait(1.0 + DELAY) is None
 
 
+@pytest.mark.slow
 def test_datagrams_have_the_configured_loss_and_delay():
     with ExitStack() as stack:
         try:
@@ -79,6 +80,7 @@ def test_datagrams_have_the_configured_loss_and_delay():
             assert min(arrived) >= DELAY
 
 
+@pytest.mark.slow
 def test_line_topology_delivers_only_to_neighbours():
     switch = Switch(5, 0.0, 0.0, Random(1), reach=1)
     switch.send(2, b'\xff' * 6 + address(2) + b'payload', 0.0)

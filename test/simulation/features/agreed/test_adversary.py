@@ -47,7 +47,8 @@ def fought(seed: int) -> tuple[AdversaryReport | None, Exception | None]:
     return report, error
 
 
-@seeds(150)
+@pytest.mark.slow
+@seeds(150, costly=True)
 def test_agreement_invariants_hold_against_an_adversary(seed: int) -> None:
     _, error = fought(seed)
     if error is not None:
@@ -76,6 +77,7 @@ def test_seeds_cover_every_size_strategy_and_style() -> None:
         assert lied[name, True] and lied[name, False], (name, lied)
 
 
+@pytest.mark.slow
 def test_adversary_runs_actually_inject_faults() -> None:
     """The drawn faults really occur, so the guarantees do not hold trivially."""
     reports: list[AdversaryReport] = []
@@ -117,6 +119,7 @@ def test_three_robots_with_one_byzantine_robot_lose_liveness(
         AdversaryRun(1, plan, AgreementTrace()).run()
 
 
+@pytest.mark.slow
 def test_adversary_run_is_deterministic_across_processes() -> None:
     """A seed gives the same digest in processes with different string hashing."""
     program = (

@@ -7,17 +7,20 @@ The seed determines the whole run.
 
 from __future__ import annotations
 
+import pytest
 from swarm_testing.seeds import seeds
 from swarm_testing.simulations.event_log.catching_up import CatchingUp
 from swarm_testing.simulations.event_log.storm import run_seed
 
 
+@pytest.mark.slow
 @seeds(2, soak=20)
 def test_acknowledged_records_survive_robot_losses(seed: int) -> None:
     report = run_seed(seed)
     assert report.records >= 2 * report.robots and report.losses > 0
 
 
+@pytest.mark.slow
 def test_stream_catch_up_uses_spare_bandwidth_and_does_not_delay_commits() -> None:
     report = CatchingUp(1, 100_000, 6).run()
     assert 0.8 < report.share < 1.0

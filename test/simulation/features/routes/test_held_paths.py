@@ -111,6 +111,7 @@ def test_the_path_is_repeated_without_poses_and_names_the_floor_at_rest():
         assert (floor.held[robot].phase, floor.held[robot].floor) == (Phase.NO_POSE, ())
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('fault', [{'uncertainty': 0.4}, {'age': 4.0}])
 def test_an_uncertain_or_old_pose_is_no_pose(fault):
     floor = Floor(r1=WEST)
@@ -119,6 +120,7 @@ def test_an_uncertain_or_old_pose_is_no_pose(fault):
     floor.reach('r1', Phase.NO_POSE, 0.2)
 
 
+@pytest.mark.slow
 def test_a_wait_names_the_robot_and_the_place():
     floor = Floor(r1=WEST, r2=EAST)
     floor.go('r2', DOOR)
@@ -134,6 +136,7 @@ def test_a_wait_names_the_robot_and_the_place():
     assert floor.listing().routes[0].waited >= route.waited and not floor.held['r1'].remaining
 
 
+@pytest.mark.slow
 def test_a_blocked_edge_reopens_by_itself_each_time():
     floor = Floor(r1=WEST)
     for goal in (EAST, WEST):
@@ -147,6 +150,7 @@ def test_a_blocked_edge_reopens_by_itself_each_time():
         floor.reach('r1', Phase.ARRIVED)
 
 
+@pytest.mark.slow
 def test_a_fleet_stop_keeps_all_routes():
     floor = Floor(r1=WEST, r2=EAST)
     floor.go('r1', (11.0, 2.0))
@@ -169,6 +173,7 @@ def test_a_fleet_stop_keeps_all_routes():
     floor.reach('r2', Phase.ARRIVED)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('fault', ['partition', 'stall', 'unheard'])
 def test_a_robot_that_was_cleared_meanwhile_never_gets_its_old_path(fault):
     floor = Floor(r1=WEST, r2=EAST)
@@ -203,6 +208,7 @@ def test_a_robot_that_was_cleared_meanwhile_never_gets_its_old_path(fault):
     floor.reach(robot, Phase.ARRIVED)
 
 
+@pytest.mark.slow
 def test_the_robot_continues_after_each_restart_of_its_runtime():
     floor = Floor(r1=WEST)
     floor.go('r1', EAST)
@@ -213,6 +219,7 @@ def test_the_robot_continues_after_each_restart_of_its_runtime():
     assert floor.held['r1'].goal == 1 and math.dist(floor.at['r1'], EAST) < 0.1
 
 
+@pytest.mark.slow
 def test_others_keep_clear_of_a_robot_that_is_driven_by_hand():
     floor = Floor(r1=WEST, r2=EAST)
     assert 'no such robot' in floor.operate(SetManual('r9', True)).reason
@@ -236,6 +243,7 @@ def test_others_keep_clear_of_a_robot_that_is_driven_by_hand():
     assert len({each.clearance for each in floor.view.routes.values()}) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('robot', 'cleared'), [('r2', False), ('r2', True), ('r3', True)])
 def test_all_wait_while_the_position_of_a_manual_robot_is_unknown(robot, cleared):
     floor = Floor(r1=WEST, r2=(12.0, 7.0))
@@ -256,6 +264,7 @@ def test_all_wait_while_the_position_of_a_manual_robot_is_unknown(robot, cleared
     floor.reach('r1', Phase.ARRIVED)
 
 
+@pytest.mark.slow
 def test_a_restarted_robot_does_not_trust_a_stored_manual_mode():
     floor = Floor(r1=WEST, r2=EAST)
     floor.operate(SetManual('r2', True))
@@ -272,6 +281,7 @@ def test_a_restarted_robot_does_not_trust_a_stored_manual_mode():
     floor.reach('r2', Phase.PARKED)
 
 
+@pytest.mark.slow
 def test_a_robot_that_is_cut_off_can_be_pushed_back_while_all_wait():
     floor = Floor(r1=WEST, r2=EAST)
     floor.swarm.world.network.split([['r2'], ['r1', 'r3']])

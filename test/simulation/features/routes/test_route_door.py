@@ -8,6 +8,7 @@ import pytest
 from swarm_consensus.simulation.embedded import physics
 
 
+@pytest.mark.slow
 def test_ten_bodies_share_one_door_without_contact(monkeypatch):
     if missing := physics.missing(render=False):
         pytest.skip(missing)

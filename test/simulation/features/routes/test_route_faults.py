@@ -17,19 +17,23 @@ from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker
 from swarm_consensus.features.routes.protocol.table import RouteTable
 
 
+@pytest.mark.slow
 def test_promise_holds_with_a_modelled_log():
     assert run_seeds(range(8)).keys() >= {*FAULTS, 'lost', 'cleared', 'arrival'}
 
 
+@pytest.mark.slow
 def test_promise_holds_on_real_runtimes():
     assert run_seeds(range(1), RuntimeRouteRobots)['arrival']
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize('first', range(0, 500, 125))
 def test_five_hundred_seeds(first):
     assert run_seeds(range(first, first + 125)).keys() >= {'lost', 'cleared', 'conflict'}
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize('first', (0, 25))
 def test_fifty_seeds_on_real_runtimes(first):
     assert run_seeds(range(first, first + 25), RuntimeRouteRobots).keys() >= {'lost', 'cleared'}
@@ -43,10 +47,12 @@ def is_found(monkeypatch, pattern):
             run_seeds([seed])
         except AssertionError as error:
             if re.search(pattern, str(error)):
+                print(f'seed {seed}: {error}')
                 return True
     return False
 
 
+@pytest.mark.slow
 def test_checker_finds_a_timeout_that_frees_floor(monkeypatch):
     def execute(table, operation, time_ms, original=RouteTable.execute):
         if isinstance(operation, ops.LoseRobot):
@@ -79,6 +85,7 @@ def test_checker_finds_a_robot_that_drives_one_step_too_far(monkeypatch):
     assert is_found(monkeypatch, 'outside what it holds|overlaps|floor under')
 
 
+@pytest.mark.slow
 def test_checker_finds_a_lost_robot_that_never_continues(monkeypatch):
     def step(batcher, now, view, original=ProgressBatcher.step):
         batcher._reports = {

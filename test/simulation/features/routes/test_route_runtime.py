@@ -114,6 +114,7 @@ class Floor:
         self.run(60, lambda: all(self.held(x).phase is RoutePhase.PARKED for x in ROBOTS))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('distance', 'dock_x'), [(0.7, 1.3), (-0.7, 2.7)])
 def test_drive_to_a_charger_ends_at_its_location_with_the_floor_to_the_dock(distance, dock_x):
     charger = '{c: {at: [2, 4], heading: 180 deg, charger: true}}'
@@ -125,6 +126,7 @@ def test_drive_to_a_charger_ends_at_its_location_with_the_floor_to_the_dock(dist
     floor.settle()
 
 
+@pytest.mark.slow
 def test_robots_cross_during_a_leader_change_and_an_idle_fleet_writes_nothing():
     floor = Floor()
     floor.send(*ROBOTS)
@@ -148,6 +150,7 @@ def test_robots_cross_during_a_leader_change_and_an_idle_fleet_writes_nothing():
     assert not any(row.lost for row in floor.rows().values())
 
 
+@pytest.mark.slow
 def test_a_robot_that_installs_a_snapshot_goes_on():
     floor = Floor(lambda config: replace(config, snapshot_entries=10, trailing_entries=0))
     behind, *others = sorted(ROBOTS, key=lambda name: name == floor.swarm.simulation.leader)
@@ -161,6 +164,7 @@ def test_a_robot_that_installs_a_snapshot_goes_on():
     assert floor.world.runtime(behind).state.of(RouteTable) is not table
 
 
+@pytest.mark.slow
 def test_a_restarted_runtime_claims_anew_and_gets_its_goal_again():
     floor = Floor()
     floor.send(*ROBOTS)
@@ -176,6 +180,7 @@ def test_a_restarted_runtime_claims_anew_and_gets_its_goal_again():
     floor.arrive(*ROBOTS)
 
 
+@pytest.mark.slow
 def test_a_dead_robot_keeps_the_door_and_waiting_for_it_fails_no_task():
     floor = Floor()
     floor.send(A)
@@ -196,6 +201,7 @@ def test_a_dead_robot_keeps_the_door_and_waiting_for_it_fails_no_task():
     assert floor.state().tasks.records()[0].award == task.award
 
 
+@pytest.mark.slow
 def test_a_goal_off_the_map_fails_and_a_closed_door_is_waited_for():
     floor = Floor()
     floor.settle()
@@ -207,6 +213,7 @@ def test_a_goal_off_the_map_fails_and_a_closed_door_is_waited_for():
     floor.arrive(C)
 
 
+@pytest.mark.slow
 def test_an_obstacle_closes_its_edge_and_the_robot_drives_around_it():
     floor = Floor()
     floor.settle()
@@ -222,6 +229,7 @@ def test_an_obstacle_closes_its_edge_and_the_robot_drives_around_it():
     floor.run(40, lambda: not floor.state().of(RouteTable).view.closures)
 
 
+@pytest.mark.slow
 def test_a_stop_keeps_an_idle_robot_from_parking():
     floor = Floor()
     floor.send(A)
@@ -253,6 +261,7 @@ def recover_b(floor, backup):
         recover(storage, stored, plan_recovery(B, stored, (), allowed=ROBOTS, now_ms=2 * 10**12))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('renew', 'back'), [(restore, (B, C)), (recover_b, (B,))])
 def test_after_a_restore_or_recovery_no_robot_moves_until_all_are_accounted_for(renew, back):
     floor = Floor()
@@ -285,6 +294,7 @@ def test_after_a_restore_or_recovery_no_robot_moves_until_all_are_accounted_for(
     floor.arrive(B)
 
 
+@pytest.mark.slow
 def test_routes_are_refused_until_all_robots_have_their_format():
     def old(config):
         off = config.having(replace(config.of(SiteSettings), right_of_way=False))
@@ -313,6 +323,7 @@ def test_routes_are_refused_until_all_robots_have_their_format():
     assert 'is off' in floor.request(C, AREA).reason
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('margin', ['0.3', '0.5'])
 def test_results_warn_of_a_margin_below_the_localization_error(margin):
     site = SITE.replace('right_of', f'margin: {margin}, right_of')
@@ -339,6 +350,7 @@ def test_searches_run_in_a_thread():
         assert isinstance(results.get(timeout=60), AttributeError)
 
 
+@pytest.mark.slow
 def test_robot_with_an_urgent_task_plans_ahead_of_the_others():
     floor = Floor()
     floor.settle()

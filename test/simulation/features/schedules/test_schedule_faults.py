@@ -4,13 +4,15 @@ from random import Random
 
 import pytest
 from swarm_testing.schedule_driver import ROBOTS, ScheduleDriver, ids
+from swarm_testing.seeds import half_in_soak
 
 from swarm_consensus.core.state.snapshots import encode_state
 
 EVERY_SECOND = "round: {every: 1 s, at: '1, 2', overlap: allow_all}"
 
 
-@pytest.mark.parametrize('seed', range(4))
+@pytest.mark.slow
+@pytest.mark.parametrize('seed', half_in_soak(range(4)))
 def test_each_occurrence_begins_exactly_once(seed):
     driver = ScheduleDriver(EVERY_SECOND, 'snapshot_entries: 20, trailing_entries: 0', seed)
     random = Random(seed)

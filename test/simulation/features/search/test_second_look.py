@@ -5,6 +5,7 @@ import math
 from random import Random
 
 import pytest
+from swarm_testing.seeds import half_in_soak
 from swarm_testing.simulations.search import Searchers, scripted
 
 from swarm_consensus.core.decisions.types import Status
@@ -41,6 +42,7 @@ def from_the_start(score, elsewhere):
     return lambda eye: {'crate': score} if math.dist(eye[:2], (2, 4)) < 0.5 else elsewhere
 
 
+@pytest.mark.slow
 def test_another_robot_decides_a_weak_track_from_a_new_angle(tmp_path):
     searchers = watching(tmp_path, from_the_start(0.35, {'crate': 0.95}), 2)
     searchers.until(lambda: searchers.table().looks)
@@ -53,6 +55,7 @@ def test_another_robot_decides_a_weak_track_from_a_new_angle(tmp_path):
     assert not searchers.state().tasks.live and not searchers.fleet.findings()
 
 
+@pytest.mark.slow
 def test_robot_with_another_model_looks_first(tmp_path):
     for other in ('robot_2', 'robot_3'):
         searchers = watching(tmp_path, lambda _: {'crate': 0.6}, 3)
@@ -61,12 +64,14 @@ def test_robot_with_another_model_looks_first(tmp_path):
         assert [each.viewpoint.robot for each in searchers.table().looks.values()] == [other]
 
 
+@pytest.mark.slow
 def test_subject_without_its_quorum_gets_a_second_robot(tmp_path):
     searchers = watching(tmp_path, lambda _: {'crate': 0.95}, 2, 'objects_subject: thing')
     assert settled(searchers).phase is QuestionPhase.DECIDED
     assert len(searchers.trackers['robot_2']) == 1
 
 
+@pytest.mark.slow
 def test_reflection_is_not_there_and_does_not_hide_a_later_object(tmp_path):
     searchers = watching(tmp_path, from_the_start(0.7, None), more='tracks_detected: 0.1')
     question = settled(searchers)
@@ -76,6 +81,7 @@ def test_reflection_is_not_there_and_does_not_hide_a_later_object(tmp_path):
     assert mapped(searchers) == [('crate', True)]
 
 
+@pytest.mark.slow
 def test_person_gets_the_images_and_can_correct_the_answer(tmp_path):
     searchers = watching(tmp_path, lambda _: {'crate': 0.4}, 2, 'second_look_views: 1')
     question = settled(searchers)
@@ -102,6 +108,7 @@ def test_budget_bounds_the_looks_and_the_question_still_ends(tmp_path):
     assert len(searchers.state().tasks.records()) == 1
 
 
+@pytest.mark.slow
 def test_tasks_of_users_go_before_further_looks(tmp_path):
     searchers = watching(tmp_path, lambda _: {'crate': 0.4}, places=((4, 4), (5, 3)))
     searchers.until(lambda: searchers.state().tasks.tasks_of('robot_1'))
@@ -117,7 +124,8 @@ def test_tasks_of_users_go_before_further_looks(tmp_path):
     assert ''.join(done()) in ('labl', 'lbal')
 
 
-@pytest.mark.parametrize('seed', range(3))
+@pytest.mark.slow
+@pytest.mark.parametrize('seed', half_in_soak(range(3)))
 def test_each_question_has_one_task_through_failovers_and_splits(tmp_path, seed):
     more, places = 'snapshot_entries: 30, trailing_entries: 0', ((4, 4), (5, 3))
     searchers, random = (

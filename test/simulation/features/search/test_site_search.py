@@ -34,6 +34,7 @@ def test_search_finds_its_label_and_names_a_closed_room(tmp_path, right_of_way):
     assert searchers.listing(searchers.start()).searches[0].share < 0.5
 
 
+@pytest.mark.slow
 def test_one_robot_fills_the_gaps_of_a_dead_camera_and_a_lost_leader(tmp_path):
     searchers = Searchers(tmp_path, side=7.0, walls=[(3.4, 0, 3.6, 4)])
     name, leader = searchers.start(), searchers.simulation.leader

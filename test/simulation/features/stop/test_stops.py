@@ -16,13 +16,14 @@ from swarm_consensus.features.missions.runtime.goal_journal import GoalJournal
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 
 
-@seeds(10, soak=10)
+@seeds(10, soak=10, costly=True)
 def test_moving_robot_is_never_reported_at_rest_and_only_release_ends_a_stop(seed: int) -> None:
     report = StopStorm(seed).run()
     assert report.stops > 0 and report.at_rest > 0
     assert report.goals > 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('owner', 'method', 'mistake', 'finding'),
     [

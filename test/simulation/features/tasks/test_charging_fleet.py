@@ -75,6 +75,7 @@ class ChargingShift(TransportShift):
         assert until is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('right_of_way', [True, False])
 def test_three_robots_share_one_charger_through_a_kill_a_split_and_a_restart(right_of_way):
     shift = ChargingShift(right_of_way, timeout=60)
@@ -129,6 +130,7 @@ def test_dead_robot_keeps_its_charger_until_a_person_frees_it():
     assert not {each.code for each in shift.fleet.findings()} & {'robot-stranded', 'charger-held'}
 
 
+@pytest.mark.slow
 def test_charger_without_power_is_reported_avoided_and_cleared_after_its_repair():
     shift = ChargingShift(second=True, start=0.3)
     fleet = shift.fleet

@@ -37,6 +37,7 @@ def shift_of(more=''):
     return TransportShift(file, site_settings(file).load())
 
 
+@pytest.mark.slow
 def test_tutorial_leads_to_a_transport_in_four_commands(capsys):
     page = (ROOT / 'docs/first-transport.md').read_text()
     *names, directory = re.search(r'copy `(.+?)` and `(.+?)` from `(.+?)`', page).groups()

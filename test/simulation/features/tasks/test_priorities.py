@@ -45,6 +45,7 @@ def test_urgent_work_goes_first_after_a_restart_and_later_work_does_not_idle_the
     assert done(site) == ['high', 'low', 'plain']
 
 
+@pytest.mark.slow
 def test_priority_counts_from_the_opening_time_and_is_explained():
     site = paused_world()
     site.workers['r1'].paused, site.workers['r1'].frozen = False, 'dropoff'

@@ -152,7 +152,7 @@ def play(seed: int) -> int:
     return late
 
 
-@seeds(4)
+@seeds(4, costly=True)
 def test_task_runs_once_when_consensus_node_is_killed_at_any_step(seed: int) -> None:
     play(seed)
 

@@ -24,6 +24,7 @@ def test_no_load_is_picked_up_twice_or_forgotten(seed):
     run_with_faults(seed)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize('first', range(0, 200, 50))
 def test_two_hundred_seeds(first):
     for seed in range(first, first + 50):
@@ -31,10 +32,12 @@ def test_two_hundred_seeds(first):
         run_with_faults(seed)
 
 
+@pytest.mark.slow
 def test_checker_finds_a_pickup_that_is_not_recorded_before_it_begins(monkeypatch):
     monkeypatch.setattr(Itinerary, 'carried', property(lambda x: x.load is LoadState.ON_ROBOT))
     with pytest.raises(AssertionError, match='is forgotten|picked up twice|while it carries'):
         for seed in range(20):
+            print('seed', seed)
             run_with_faults(seed)
 
 

@@ -82,6 +82,7 @@ def test_a_truncated_video_is_an_error(tmp_path, name):
         played(path)
 
 
+@pytest.mark.slow
 def test_image_files_are_read_in_natural_order_and_upright(tmp_path):
     for number in (10, 2):
         PIL.Image.fromarray(gray(number)).save(tmp_path / f'view{number}.png')
@@ -136,6 +137,7 @@ def test_images_are_converted_to_the_model_input_type():
     assert back.header == image.header and (pixels(back) == 90).all()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('mcap', [True, False], ids=['mcap', 'sqlite'])
 def test_a_recording_offers_its_sensor_topics(tmp_path, mcap):
     messages = {

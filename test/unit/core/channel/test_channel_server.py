@@ -170,6 +170,7 @@ def test_one_large_request_does_not_pause_its_client(served: Served) -> None:
     assert client.call(ECHO, b'small') == (CallStatus.OK, b'small')
 
 
+@pytest.mark.slow
 def test_client_sends_request_larger_than_its_buffer_limit(served: Served) -> None:
     with closing(asyncio.new_event_loop()) as loop:
         client = ChannelSocket(served.server.offer, lambda: loop, lambda: None)

@@ -100,6 +100,7 @@ def test_an_error_in_the_filter_of_an_iterator_fails_only_that_iterator(bridge: 
     asyncio.run(asyncio.wait_for(main(), WAIT_S))
 
 
+@pytest.mark.slow
 def test_client_thread_failure_fails_pending_and_later_calls(bridge: Bridge) -> None:
     def kill(client: SwarmClient) -> Any:
         client.node.create_timer(0.01, lambda: {}['broken'])

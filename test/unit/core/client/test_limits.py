@@ -76,6 +76,7 @@ LIMITS: list[tuple[str, int, Callable[[SwarmClient, str], Future]]] = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('what', 'limit', 'call'), LIMITS)
 def test_input_is_rejected_only_above_its_size_limit(
     client: SwarmClient, what: str, limit: int, call: Callable[[SwarmClient, str], Future]
@@ -94,12 +95,14 @@ def test_character_limit_does_not_count_bytes(client: SwarmClient) -> None:
     assert not client.cancel_mission('m', '\u68da' * 1000).done()
 
 
+@pytest.mark.slow
 def test_a_contribution_larger_than_any_model_is_refused(client: SwarmClient) -> None:
     answer = client.contribute('m', {'weights': np.zeros(145 * MIB, np.uint8)}).result()
     assert not answer.accepted
     assert 'the limit is 150,994,944' in answer.reason
 
 
+@pytest.mark.slow
 def test_robot_limits_total_size_of_an_append() -> None:
     request = AppendRecords.Request(
         stream='s', data=array('B', bytes(64 * MIB)), sizes=[MIB] * 64, keys=['k'] * 64

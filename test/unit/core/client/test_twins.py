@@ -77,6 +77,7 @@ async def ask(client: SwarmClient, twin: AsyncioSwarmClient) -> None:
 """
 
 
+@pytest.mark.slow
 def test_type_checker_flags_wrong_arguments_of_both_clients(tmp_path: Path) -> None:
     program = tmp_path / 'program.py'
     program.write_text(PROGRAM)

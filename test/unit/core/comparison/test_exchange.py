@@ -84,6 +84,7 @@ def sent(monkeypatch: pytest.MonkeyPatch) -> Counter[type]:
     return copies
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('old', 'new', 'named'),
     [
@@ -117,6 +118,7 @@ def test_roles_are_compared_but_member_keys_are_not() -> None:
     assert not {'members', 'members.ann.key'} & compared.keys()
 
 
+@pytest.mark.slow
 def test_finding_clears_when_robot_restarts_with_matching_file(tmp_path) -> None:
     files = {'r1': FILE, 'r2': FILE, 'r3': FILE.replace('0.9', '0.5')}
     swarm = started([config_of(tmp_path, robot, text) for robot, text in files.items()])
@@ -128,6 +130,7 @@ def test_finding_clears_when_robot_restarts_with_matching_file(tmp_path) -> None
     assert not findings(swarm)
 
 
+@pytest.mark.slow
 def test_per_robot_settings_are_neither_reported_nor_sent(tmp_path, sent) -> None:
     own = 'weight: 0.5, priority: 3, election_ticks: 50, tasks_duty: 9, memory: true, tracks: true'
     other = FILE.replace('name_probe: 0', f'name_probe: 0, {own}') + 'storage: {folder: here}\n'
@@ -138,6 +141,7 @@ def test_per_robot_settings_are_neither_reported_nor_sent(tmp_path, sent) -> Non
     assert not sent[ProfileRequest]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('name', 'entry'), [('eye', 'eye.onnx'), ('new', 'inference[0].model')])
 def test_model_hash_mismatch_is_reported(tmp_path, name, entry) -> None:
     configs = [config_of(tmp_path, robot, WITH_MODEL, eye=b'a') for robot in ('r1', 'r2')]
@@ -148,6 +152,7 @@ def test_model_hash_mismatch_is_reported(tmp_path, name, entry) -> None:
     assert found.text == f'the models of r3 differ ({entry} is {hashes})'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('content', [b'big', b'other'])
 def test_models_missing_on_other_robots_are_not_a_mismatch(tmp_path, content) -> None:
     robots = (
@@ -181,6 +186,7 @@ def test_robot_without_profile_is_reported_as_not_compared(format_max: int) -> N
     assert 'r2' in found.text
 
 
+@pytest.mark.slow
 @seeds(8)
 def test_a_large_profile_arrives_despite_loss(seed: int) -> None:
     settings = {f'subjects.subject_{n}.confidence': 0.5 for n in range(1000)}
@@ -191,6 +197,7 @@ def test_a_large_profile_arrives_despite_loss(seed: int) -> None:
     assert all('voters_max is 3' in swarm.status(r).status.findings[0].text for r in swarm.robots)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('size', [8, 16])
 def test_large_swarm_detects_learner_mismatch_with_neighbor_only_traffic(size, sent) -> None:
     own = {f'r{size}': {'profile': Profile(settings={'voters_max': 3})}}

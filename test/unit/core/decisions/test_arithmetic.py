@@ -44,6 +44,7 @@ def test_exp_matches_golden_values() -> None:
     assert exp(-746.5) == exp(-math.inf) == 0.0
 
 
+@pytest.mark.slow
 @given(st.lists(st.floats(-1e308, 1e308), min_size=1, max_size=8), st.randoms())
 def test_normalise_sums_to_one_and_is_order_independent(
     values: list[float], chance: object
@@ -54,6 +55,7 @@ def test_normalise_sums_to_one_and_is_order_independent(
     assert dict(zip(values, normalise(values), strict=True)) == first
 
 
+@pytest.mark.slow
 @given(some)
 def test_median_matches_definition_and_stays_within_inputs(ordered: list[float]) -> None:
     exact = statistics.median(map(Fraction, ordered))
@@ -62,6 +64,7 @@ def test_median_matches_definition_and_stays_within_inputs(ordered: list[float])
     assert ordered[(len(ordered) - 1) // 2] <= median(ordered) <= ordered[half]
 
 
+@pytest.mark.slow
 @given(some)
 def test_mean_matches_definition_and_stays_within_inputs(ordered: list[float]) -> None:
     exact = float(sum(map(Fraction, ordered)) / len(ordered))
@@ -82,6 +85,7 @@ def test_mean_and_median_do_not_overflow() -> None:
     assert mean([-top, top, top]) == pytest.approx(top / 3)
 
 
+@pytest.mark.slow
 @given(some, st.integers(0, 4))
 def test_trimmed_mean_leaves_out_both_ends(ordered: list[float], trim: int) -> None:
     if len(ordered) > 2 * trim:

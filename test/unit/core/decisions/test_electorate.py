@@ -95,6 +95,7 @@ def test_low_confidence_under_majority_policy_is_not_published_as_decided(level:
     assert Status.DECIDED not in {each.status for each in swarm.decisions('r3')}
 
 
+@pytest.mark.slow
 @LEVELS
 @pytest.mark.parametrize(
     ('usual', 'odd', 'believers', 'belief'),
@@ -129,6 +130,7 @@ def test_majority_committed_level_overrides_local_fused_level() -> None:
     }
 
 
+@pytest.mark.slow
 def test_a_final_decision_is_not_revised_by_a_minority() -> None:
     swarm = swarm_of(loose(), loose(), loose(revise=True))
     swarm.run(2)
@@ -146,6 +148,7 @@ def test_proposal_requires_label_from_majority_policy() -> None:
     assert [swarm.decision_for(key).status for key in keys] == [Status.REFUSED, Status.DECIDED]
 
 
+@pytest.mark.slow
 def test_even_policy_split_at_agreed_level_requires_both_policies() -> None:
     swarm = swarm_of(*[strict(Level.AGREED)] * 2, *[loose(Level.AGREED)] * 2)
     swarm.run(2)
@@ -158,6 +161,7 @@ def test_even_policy_split_at_agreed_level_requires_both_policies() -> None:
     assert len(answers(swarm)) == 4
 
 
+@pytest.mark.slow
 def test_agreed_level_decides_once_third_policy_is_known() -> None:
     swarm = swarm_of(loose(Level.AGREED), strict(Level.AGREED), loose(Level.AGREED))
     swarm.world.crash('r1')
@@ -170,6 +174,7 @@ def test_agreed_level_decides_once_third_policy_is_known() -> None:
     assert len(answers(swarm)) == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED])
 def test_robot_with_outdated_policy_decides_nothing_on_return(level) -> None:
     swarm = swarm_of(*[loose(level)] * 3)
@@ -187,6 +192,7 @@ def test_robot_with_outdated_policy_decides_nothing_on_return(level) -> None:
     assert Status.NO_QUORUM in {each.status for each in swarm.decisions('r3')}
 
 
+@pytest.mark.slow
 def test_isolated_robot_fuses_with_last_known_policies() -> None:
     """Without any, it has only its own: the level fused never waits for a majority."""
     swarm = swarm_of(strict(Level.FUSED), strict(Level.FUSED), loose(Level.FUSED))
@@ -215,6 +221,7 @@ def test_robot_decides_among_peers_of_older_releases(level: Level, format_max: i
     assert 'r3' in answers(swarm)
 
 
+@pytest.mark.slow
 @LEVELS
 def test_policy_comparison_does_not_delay_first_decision(level: Level) -> None:
     def first_s(seed: int, format_max: int) -> float:
@@ -229,7 +236,8 @@ def test_policy_comparison_does_not_delay_first_decision(level: Level) -> None:
     assert sum(first_s(seed, 0) - first_s(seed, 16) for seed in range(3)) / 3 <= 0.04
 
 
-@seeds(12)
+@pytest.mark.slow
+@seeds(12, costly=True)
 def test_a_minority_with_a_loose_policy_never_prevails(seed: int) -> None:
     """Loss, reboots, elections and partitions, with weak evidence on new subjects all the time."""
     random = Random(seed)
@@ -260,7 +268,8 @@ def test_a_minority_with_a_loose_policy_never_prevails(seed: int) -> None:
     assert len(answers(swarm)) == size
 
 
-@seeds(12)
+@pytest.mark.slow
+@seeds(12, costly=True)
 def test_decisions_continue_during_rolling_policy_change(seed: int) -> None:
     random = Random(seed)
     level, size = list(Level)[seed % 3], random.choice((3, 4, 5))

@@ -85,7 +85,8 @@ def random_vector(random: Random) -> np.ndarray:
     return np.array([random.uniform(-5, 5) for _ in range(WIDTH)])
 
 
-@seeds(100)
+@pytest.mark.slow
+@seeds(100, costly=True)
 def test_averaging_conserves_mass_and_converges_under_random_faults(seed: int) -> None:
     """
     Sums converge despite loss, duplicates, reordering, splits, reboots, crashes and new inputs.
@@ -129,6 +130,7 @@ def test_averaging_conserves_mass_and_converges_under_random_faults(seed: int) -
         assert swarm.error(part) < 1e-4, f'seed {seed}: {swarm.error(part)} in {part}'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('graph', [ring, grid, geometric, full])
 @pytest.mark.parametrize('loss', [0.0, 0.1, 0.3])
 def test_averaging_converges_on_every_topology(graph: object, loss: float) -> None:
@@ -179,6 +181,7 @@ def test_mass_of_departed_robot_is_removed() -> None:
     assert round(swarm.averages[5].sums()[-1]) == 5  # type: ignore[index]
 
 
+@pytest.mark.slow
 def test_distant_root_is_not_timed_out_despite_sparse_heartbeats() -> None:
     """Over long paths, the root's delayed heartbeats merge and arrive further apart."""
     swarm = Averages(ring(120, Random(1)), 1, 1, RadioFaults(loss=0.5), near_ticks=60)

@@ -63,6 +63,7 @@ def check(
         assert decision.spread == pytest.approx(spread(logs, weights), abs=0.02)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('rule', ['log_linear', 'linear'])
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 def test_averaging_over_chain_includes_all_beliefs(rule: str, loss: float) -> None:
@@ -76,6 +77,7 @@ def test_averaging_over_chain_includes_all_beliefs(rule: str, loss: float) -> No
     check(swarm, swarm.robots, ROWS, rule)
 
 
+@pytest.mark.slow
 def test_partitions_average_separately_and_merge_after_healing() -> None:
     """A robot's contribution leaves the average during a partition and returns afterwards."""
     swarm = VirtualSwarm(4, policies=[averaged(4)])

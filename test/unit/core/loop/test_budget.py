@@ -100,6 +100,7 @@ def check_counts(swarm: VirtualSwarm) -> dict[str, StatusReport]:
     return reports
 
 
+@pytest.mark.slow
 def test_belief_flood_keeps_commit_latency_low() -> None:
     radio = Radio()
     swarm = swarm_of(3, radio)
@@ -125,6 +126,7 @@ def test_belief_flood_keeps_commit_latency_low() -> None:
     assert all(len(swarm.status(robot).status.alive) == 3 for robot in swarm.robots)
 
 
+@pytest.mark.slow
 def test_belief_flood_keeps_leader_failover_fast() -> None:
     def failover(loaded: bool, seed: int) -> float:
         swarm = swarm_of(3, Radio(), seed)
@@ -146,6 +148,7 @@ def test_belief_flood_keeps_leader_failover_fast() -> None:
     assert loaded[4] <= 1.5 * idle[4] and loaded[-1] <= 2 * idle[-1], (idle, loaded)
 
 
+@pytest.mark.slow
 def test_producers_get_rate_limit_that_is_later_lifted() -> None:
     radio = Radio()
     swarm = swarm_of(3, radio)

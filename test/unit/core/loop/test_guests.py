@@ -105,6 +105,7 @@ def test_guest_refuses_mission_changes_immediately(missions: MissionDriver) -> N
     assert row is not None and not row.cancel_asked
 
 
+@pytest.mark.slow
 def test_guest_runs_no_mission_activities(missions: MissionDriver) -> None:
     """A guest runs no activity, even if it has the code and is requested by name."""
     swarm = missions.swarm

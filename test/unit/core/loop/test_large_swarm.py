@@ -91,6 +91,7 @@ def test_learners_fill_their_gaps_and_serve_their_own_writes_despite_loss(seed):
     assert len(set(swarm.digests().values())) == 1
 
 
+@pytest.mark.slow
 def test_failure_detection_is_as_fast_as_with_broadcasts():
     def seconds(format_max, dead):
         swarm = settled(format_max=format_max, status_period_ns=50 * MILLISECOND, crowd=True)
@@ -172,6 +173,7 @@ def test_evidence_on_a_fused_subject_reaches_all_robots_despite_loss():
     assert {swarm.decisions(robot)[-1].status for robot in swarm.robots} == {Status.DECIDED}
 
 
+@pytest.mark.slow
 def test_simultaneous_start_or_radio_outage_does_not_congest_channel():
     swarm = VirtualSwarm(60, faults=Faults(loss=0.1), crowd=True, name_probe_ns=SECOND)
     network = swarm.world.network

@@ -28,6 +28,7 @@ def test_any_robot_can_request_leadership_transfer(loss: float) -> None:
         assert swarm.leader == target
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('named', [True, False])
 def test_transfer_response_names_actual_new_leader(named: bool) -> None:
     decided = 0

@@ -34,6 +34,7 @@ def test_beliefs_become_one_committed_decision_on_all_robots(robots: int) -> Non
     assert len(set(swarm.digests().values())) == 1
 
 
+@pytest.mark.slow
 def test_swarm_of_100_robots_decides() -> None:
     """The largest supported swarm decides without exceeding any wire limit."""
     swarm = VirtualSwarm(100, crowd=True)
@@ -469,7 +470,7 @@ def test_same_seed_produces_same_outputs() -> None:
     assert told(5) != told(6)
 
 
-@seeds(25)
+@seeds(25, costly=True)
 def test_random_faults_neither_lose_nor_duplicate_proposals(seed: int) -> None:
     """
     All robots agree once loss, delay, partitions and crashes under load have ended.

@@ -48,6 +48,7 @@ def bounds() -> tuple[float, float]:
     return tuple(float(np.exp(row[0]) / np.exp(row).sum()) for row in (least, most))  # type: ignore[return-value]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 @pytest.mark.parametrize('signed', [False, True], ids=['no keys', 'keys'])
 def test_faulty_robot_is_outvoted_in_full_mesh(loss: float, signed: bool) -> None:
@@ -70,6 +71,7 @@ def test_faulty_robot_is_outvoted_in_full_mesh(loss: float, signed: bool) -> Non
         assert decision.spread > 0.3
 
 
+@pytest.mark.slow
 def test_sparse_topology_reports_not_robust() -> None:
     """A chain topology yields NOT_ROBUST; the decision is republished once all are connected."""
     swarm = VirtualSwarm(6, policies=[robust(6)])
@@ -92,6 +94,7 @@ def test_sparse_topology_reports_not_robust() -> None:
         assert newest(swarm, robot).reason == ''
 
 
+@pytest.mark.slow
 def test_robust_estimate_follows_evidence_of_live_robots() -> None:
     """The estimate follows the current evidence of the live robots."""
     swarm = VirtualSwarm(6, policies=[robust(6)])

@@ -23,6 +23,7 @@ def test_forgotten_member_rejoins_as_newcomer():
     run_seed(7_000_037)
 
 
+@pytest.mark.slow
 def test_same_seed_gives_same_run():
     assert run_seed(5) == run_seed(5)
 
@@ -60,6 +61,7 @@ def _old_boots_are_believed(monkeypatch):
 
 
 # Each mutation has a seed that catches it; the following seeds are tried as a fallback.
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('mistake', 'first'),
     [

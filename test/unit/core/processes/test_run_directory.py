@@ -64,6 +64,7 @@ def test_systemd_tmpfiles_does_not_remove_run_directories_in_tmp(tmp_path, tempo
         assert not (temporary / 'file').exists()
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(os.geteuid() != 0, reason='needs root')
 def test_root_creates_nothing_in_the_state_directory_of_another_account(tmp_path, temporary):
     os.chown(tmp_path, 65534, 65534)

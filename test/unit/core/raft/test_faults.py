@@ -178,7 +178,7 @@ def is_quiet(cluster: Cluster, voters_max: int) -> bool:
     return not lost and wanted <= len(membership.voters) <= voters_max
 
 
-@seeds(100)
+@seeds(100, costly=True)
 def test_raft_invariants_hold_under_random_faults(seed: int) -> None:
     storm(seed)
 

@@ -228,6 +228,7 @@ def test_routes_are_replayed_without_searching(
     assert found.divergence is None and found.whole
 
 
+@pytest.mark.slow
 def test_schedules_are_replayed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     text = "{swarm: a, robots: 1, schedules: {a: {every: 1 s, at: '1, 2'}}}"
     (robot,) = settings_of(parse_swarm(text, 'a'))
@@ -389,6 +390,7 @@ def test_replay_rejects_mission_code_that_differs_from_recording() -> None:
     assert code_of(None) == {}
 
 
+@pytest.mark.slow
 def test_replay_is_independent_of_hash_seed(studio: Studio) -> None:
     """A replay matches the recording in another process with a different hash seed."""
     path = next(iter(studio.configs))

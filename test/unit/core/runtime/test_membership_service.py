@@ -143,6 +143,7 @@ def test_indirectly_reachable_robot_stays_alive() -> None:
     assert swarm.status('r1').status.peers[2].silence_ns > 20 * SECOND
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('loss', [0.1, 0.3])
 def test_lossy_radio_marks_no_robot_dead(loss: float) -> None:
     swarm = VirtualSwarm(5, faults=Faults(loss=loss))
@@ -290,6 +291,7 @@ def test_guest_evidence_is_relayed_to_distant_robots() -> None:
     assert swarm.decisions('r3')[-1].voters == ('r1',)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('gossip', [Gossip.AVERAGING, Gossip.ROBUST])
 def test_guest_is_excluded_from_averaged_and_robust_subjects(gossip: Gossip) -> None:
     subject = policy(5, name='weather', level=Level.FUSED, quorum=1, gossip=gossip, liars=1)

@@ -763,6 +763,7 @@ def test_unknown_robot_error_suggests_closest_name(tmp_path: Path) -> None:
         load_swarm(path, robots=['robot_4'])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     'content',
     [
@@ -831,6 +832,7 @@ subjects:
 """
 
 
+@pytest.mark.slow
 def test_mutated_files_never_crash_parser(tmp_path: Path) -> None:
     """The parser survives 2000 mutations of a complex file; a failure reports its seed."""
     (tmp_path / 'm.onnx').touch()

@@ -94,6 +94,7 @@ def test_demo_images_are_deterministic_per_seed(robot: int) -> None:
     assert (one != other).any()
 
 
+@pytest.mark.slow
 def test_trained_model_classifies_unseen_signs(tmp_path: Path) -> None:
     """The trained ONNX model scores well above chance, and the generated swarm.yaml fits it."""
     import onnxruntime

@@ -126,6 +126,7 @@ def run(**options) -> SearchOutcome:
         return search.run()
 
 
+@pytest.mark.slow
 @needs_mujoco
 def test_search_finds_objects_and_is_deterministic() -> None:
     options = {'robots': 2, 'objects': 3, 'seed': 3, 'loss': 0.1, 'limit_s': 50.0}
@@ -139,6 +140,7 @@ def test_search_finds_objects_and_is_deterministic() -> None:
     assert other.trails != first.trails
 
 
+@pytest.mark.slow
 @needs_mujoco
 def test_search_robots_avoid_walls_and_each_other() -> None:
     outcome = run(robots=4, objects=4, seed=5, limit_s=20.0)

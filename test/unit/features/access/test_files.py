@@ -181,6 +181,7 @@ def test_invalid_keys_command_writes_no_files(file, capsys, options, message):
     assert message in capsys.readouterr().err and not (file.parent / 'keys').exists()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('dealt', [False, True])
 def test_robots_with_their_own_keys_agree(dealt, monkeypatch):
     """With a dealer, r1 has no share and must combine those of the others."""

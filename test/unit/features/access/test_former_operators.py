@@ -78,7 +78,7 @@ class KeysCommand:
         class Client:
             def __init__(self, namespace, **_):
                 self.robot = namespace.strip('/')
-                self.swarm.keys = self._bridge = self
+                self.keys = self._bridge = self
 
             async def __aenter__(self):
                 return self

@@ -57,6 +57,7 @@ def follower(swarm: VirtualSwarm, *besides: str) -> str:
     return min(set(swarm.robots) - {swarm.leader, *besides})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('seed', range(6))
 def test_voters_and_guests_ignore_revoked_robot_within_2_s(seed):
     swarm = start_with_keys(4, seed, LOSSY, dealt=seed % 3 == 0)
@@ -84,6 +85,7 @@ def test_revoked_robot_reports_revocation_in_status():
     )
 
 
+@pytest.mark.slow
 def test_followers_learn_self_revocation_of_crashed_leader():
     swarm = start_with_keys(5)
     leader, deaf = swarm.leader, follower(swarm)
@@ -95,6 +97,7 @@ def test_followers_learn_self_revocation_of_crashed_leader():
     assert all(ignores(swarm, robot, leader) for robot in swarm.robots if robot != leader)
 
 
+@pytest.mark.slow
 def test_revoked_voter_does_not_count_towards_quorum():
     swarm = start_with_keys()
     leader, revoked = swarm.leader, follower(swarm)
@@ -103,6 +106,7 @@ def test_revoked_voter_does_not_count_towards_quorum():
     assert not commits(swarm, leader)
 
 
+@pytest.mark.slow
 def test_stored_and_relayed_evidence_of_revoked_key_is_ignored():
     """r4 hears r3 only through r1, whose swarm.yaml lacks the operator, so it keeps relaying."""
     waits = {'deadline_ns': 4 * SECOND, 'evidence_age_max_ns': 9 * SECOND, 'quorum': 2}
@@ -124,6 +128,7 @@ def test_stored_and_relayed_evidence_of_revoked_key_is_ignored():
     assert counted == {'animal/before'}
 
 
+@pytest.mark.slow
 def test_revocation_applies_immediately_after_restart():
     swarm = start_with_keys(dealt=True)
     revoke(swarm, 'r1', 'r3')
@@ -137,6 +142,7 @@ def test_revocation_applies_immediately_after_restart():
     assert not commits(swarm, 'r2')
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('deleted', [False, True])
 def test_robot_with_new_disk_learns_revocation_after_log_compaction(deleted):
     swarm = start_with_keys(4, snapshot_entries=10, trailing_entries=0)
@@ -156,6 +162,7 @@ def test_robot_with_new_disk_learns_revocation_after_log_compaction(deleted):
     assert ignores(swarm, away, revoked) and ignores(swarm, leader, revoked)
 
 
+@pytest.mark.slow
 def test_snapshot_includes_key_changes(monkeypatch):
     monkeypatch.setattr(
         'swarm_consensus.features.access.history.gossip.KeyGossip.news', lambda *_: []
@@ -172,6 +179,7 @@ def test_snapshot_includes_key_changes(monkeypatch):
     assert keyring_of(swarm, away).is_revoked(OBSERVER)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('seed', 'missed'), [(1, 0), (2, 20)])
 def test_returning_robot_accepts_leader_admitted_during_its_absence(seed, missed):
     """The new leader is the only robot in reach, so nobody else can tell."""
@@ -197,6 +205,7 @@ def test_returning_robot_accepts_leader_admitted_during_its_absence(seed, missed
     assert commits(swarm, away) and swarm.status(away).status.leader == 'scout'
 
 
+@pytest.mark.slow
 def test_guest_is_ignored_until_its_key_is_admitted():
     swarm = start_with_keys()
     add_guest(swarm, 'scout')
@@ -208,6 +217,7 @@ def test_guest_is_ignored_until_its_key_is_admitted():
     assert [each.count for each in key_report(swarm, 'r1').robots] == [1] * 4
 
 
+@pytest.mark.slow
 def test_robot_rejoins_with_replaced_key():
     swarm = start_with_keys(dealt=True)
     leader, robot = swarm.leader, follower(swarm)
@@ -235,6 +245,7 @@ def test_robot_cannot_forge_or_block_key_changes_through_the_log():
     assert await_change(swarm, submit_change(swarm, 'r2', real)).status is Status.DECIDED
 
 
+@pytest.mark.slow
 def test_one_of_two_concurrent_key_changes_wins_and_replay_is_refused():
     swarm = start_with_keys()
     changes = {r: key_change(None, f'for_{r}', role='observer') for r in ('r1', 'r2')}
@@ -252,6 +263,7 @@ def test_one_of_two_concurrent_key_changes_wins_and_replay_is_refused():
     )
 
 
+@pytest.mark.slow
 def test_key_change_without_quorum_is_not_applied():
     swarm = start_with_keys()
     for robot in ('r2', 'r3'):
@@ -261,6 +273,7 @@ def test_key_change_without_quorum_is_not_applied():
     assert key_report(swarm, 'r1').count == 0
 
 
+@pytest.mark.slow
 def test_robot_with_different_swarm_file_reports_unverified_key_change():
     swarm = start_with_keys()
     swarm.world.crash('r3')
@@ -277,6 +290,7 @@ def test_robot_with_different_swarm_file_reports_unverified_key_change():
     assert error.startswith('key change 1 does not hold here: the key of "olga" is not')
 
 
+@pytest.mark.slow
 def test_revocation_applies_on_full_disk_and_is_persisted_later():
     swarm = start_with_keys(4)
     leader, full = swarm.leader, follower(swarm)
@@ -290,6 +304,7 @@ def test_revocation_applies_on_full_disk_and_is_persisted_later():
     assert key_report(swarm, full).problems == ()
 
 
+@pytest.mark.slow
 def test_no_key_updates_are_sent_once_robots_are_in_sync(monkeypatch):
     swarm = start_with_keys(12, crowd=True)
     admit(swarm, 'r1', 'scout')
@@ -304,6 +319,7 @@ def test_no_key_updates_are_sent_once_robots_are_in_sync(monkeypatch):
     assert not received
 
 
+@pytest.mark.slow
 def test_retried_key_change_is_unknown_while_first_request_is_pending():
     swarm = start_with_keys()
     leader, change = swarm.leader, key_change(None, 'scout', role='robot')

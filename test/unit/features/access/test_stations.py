@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import pytest
 from swarm_testing.key_changes import (
     SWARM,
     add_guest,
@@ -24,6 +25,7 @@ from swarm_consensus.features.access.history.changes import digest, signed
 from swarm_consensus.features.access.messages import KeyChangeAnnounced
 
 
+@pytest.mark.slow
 def test_station_receives_past_and_new_key_changes():
     swarm = start_with_keys(4, stations=True)
     stations = StationDriver(swarm)
@@ -45,6 +47,7 @@ def test_station_receives_past_and_new_key_changes():
     assert not stations.refusals('r1').get('NOT_A_CALL')
 
 
+@pytest.mark.slow
 def test_revoked_station_is_rejected_by_all_robots():
     swarm = start_with_keys(stations=True)
     stations = StationDriver(swarm)
@@ -69,6 +72,7 @@ def test_station_reports_unverifiable_key_change_once():
     assert notice.text.startswith('key change 1 does not hold here: the key of "olga"')
 
 
+@pytest.mark.slow
 def test_self_revoking_station_gets_all_confirmations_despite_frame_loss():
     swarm = start_with_keys(stations=True)
     stations = StationDriver(swarm)
@@ -86,6 +90,7 @@ def test_self_revoking_station_gets_all_confirmations_despite_frame_loss():
     assert sorted(heard) == list(swarm.robots)
 
 
+@pytest.mark.slow
 def test_station_with_new_key_accepts_changes_signed_by_old_key():
     swarm = start_with_keys(stations=True)
     stations = StationDriver(swarm)

@@ -60,6 +60,7 @@ def central_vote(evidence, error_rates, truth) -> float:
     return float(np.mean(np.einsum('r,crl->cl', weights, votes).argmax(1) == truth))
 
 
+@pytest.mark.slow
 def test_five_fused_models_match_optimal_central_vote() -> None:
     error_rates = (0.05, 0.15, 0.2, 0.3, 0.4)
     truth = np.random.default_rng(29).integers(len(LABELS), size=CASES)
@@ -71,6 +72,7 @@ def test_five_fused_models_match_optimal_central_vote() -> None:
     assert ours > best - 0.01
 
 
+@pytest.mark.slow
 def test_robust_rule_loses_under_one_percent_accuracy_to_one_liar() -> None:
     truth = np.random.default_rng(30).integers(len(LABELS), size=CASES)
     honest = beliefs((0.05, 0.08, 0.1, 0.12, 0.15), truth)

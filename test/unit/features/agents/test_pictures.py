@@ -47,6 +47,7 @@ def test_image_encoding_preserves_colors_and_layout(encoding: str, order: list[i
     assert np.abs(seen[20, 8] - RED).max() < 12 and np.abs(seen[20, 56] - BLUE).max() < 12
 
 
+@pytest.mark.slow
 def test_downscaling_keeps_aspect_ratio_and_depth_contrast() -> None:
     far = np.tile(np.linspace(0.5, 4.0, 3000, dtype=np.float32), (1500, 1))
     far[0, 0], far[1, 1] = np.nan, np.inf

@@ -132,6 +132,7 @@ def status(leader: str) -> Any:
     )
 
 
+@pytest.mark.slow
 def test_robot_name_is_escaped_and_cannot_spoof_server_output() -> None:
     named = told(call('swarm_status', {}, status=status(EVIL)))
     nobody = told(call('swarm_status', {}, status=status('')))
@@ -141,6 +142,7 @@ def test_robot_name_is_escaped_and_cannot_spoof_server_output() -> None:
     assert '\\x1b[2J' in named['leader'] and '\\u202e\\u200b\\U000e0063' in named['leader']
 
 
+@pytest.mark.slow
 def test_labels_and_memories_cannot_break_out_of_their_json_fields() -> None:
     zero = (0.0, 0.0, 0.0)
     box = MapObject(
@@ -174,6 +176,7 @@ def test_errors_and_unpaginated_responses_have_bounded_size() -> None:
     assert len(answer[1]) <= ANSWER_BYTES_MAX and told(answer)['left_out']
 
 
+@pytest.mark.slow
 def test_memories_and_missions_are_paginated() -> None:
     names = [f'{number:03}' * 300 for number in range(100)]
     notes = tuple(RecalledMemory('a', 'note', name, 1.0, None, '', ('a',), 1.0) for name in names)

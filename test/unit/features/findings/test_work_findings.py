@@ -122,6 +122,7 @@ def test_all_robots_report_one_finding(finding, text, seconds, cause):
     assert all(fleet.swarm.status(robot).status.findings for robot in fleet.swarm.robots)
 
 
+@pytest.mark.slow
 def test_tasks_stall_while_all_robots_charge():
     fleet = Fleet()
     fleet.states = dict.fromkeys(fleet.swarm.robots, 'charging')

@@ -121,6 +121,7 @@ def test_lost_robot_names_its_passage_and_queue_until_it_is_cleared(settings):
     assert [each.robot for each in fleet.listing().routes] == ['r1', 'r2']
 
 
+@pytest.mark.slow
 def test_overlapping_claims_are_a_finding_and_cannot_be_cleared(settings):
     fleet = Fleet(settings, {'r1': (2.0, 2.0), 'r2': (2.2, 2.0)})
     fleet.work(12)

@@ -160,7 +160,10 @@ def test_holding_is_safe_and_live_at_a_junction():
     assert Search('tee', ('lose', 'yield'), 2000).run().completed
 
 
-@pytest.mark.parametrize('graph', GRAPHS)
+@pytest.mark.parametrize(
+    'graph',
+    [pytest.param(x, marks=pytest.mark.slow if x == 'cross' else pytest.mark.soak) for x in GRAPHS],
+)
 def test_holding_is_safe_and_live_with_any_fault(graph):
     # The loop has too many states for the faults that lead to any waypoint.
     faults = ('lose', 'yield') if graph == 'loop' else ('lose', 'yield', 'replace', 'carry')

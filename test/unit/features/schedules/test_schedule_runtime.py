@@ -53,6 +53,7 @@ def test_overlap_policies(policy, begun, live, skipped):
     assert list(driver.state().tasks.live) == ids(*live)
 
 
+@pytest.mark.slow
 def test_cancel_other_waits_for_the_end_of_the_mission():
     driver = started("round: {every: 10 s, mission: m, input: '[1, 2]', overlap: cancel_other}")
     driver.swarm.run_to(45)

@@ -81,6 +81,7 @@ def test_call_works_without_quorum_or_negotiated_format(keyed: bool) -> None:
     assert (status.format, status.has_quorum, status.alive) == (1, False, ('r1',))
 
 
+@pytest.mark.slow
 @seeds(6, groups=3, soak=4)
 def test_under_faults_a_call_runs_at_most_once_and_streams_have_no_gap(seed: int) -> None:
     random = Random(seed)

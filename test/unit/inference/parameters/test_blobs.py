@@ -59,6 +59,7 @@ def test_identical_chunks_are_deduplicated():
     assert join(blob, chunks.get) == bytes(100 * CHUNK_BYTES)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('size', [5, 3 * CHUNK_BYTES, FANOUT * CHUNK_BYTES + 9])
 def test_join_detects_missing_or_corrupt_chunk(size):
     blob, chunks = cut(pattern(size))

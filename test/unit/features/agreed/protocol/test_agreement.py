@@ -11,6 +11,7 @@ SUBJECTS = ('a', 'b', 'c')
 SWARMS = ((4, 1, True), (5, 2, False), (7, 2, True), (1, 0, False), (2, 0, False))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('count', 'faults', 'lies'), SWARMS)
 @seeds(2)
 def test_concurrent_instances_agree_and_leave_one_disk_row_per_subject(
@@ -24,9 +25,10 @@ def test_concurrent_instances_agree_and_leave_one_disk_row_per_subject(
         assert not robot.up.dropped
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('common', [True, False])
 @pytest.mark.parametrize(('count', 'faults', 'lies'), SWARMS[:2])
-@seeds(6)
+@seeds(6, costly=True)
 def test_agreement_tolerates_lost_duplicate_and_delayed_messages(
     count: int, faults: int, lies: bool, seed: int, common: bool
 ) -> None:
@@ -35,6 +37,7 @@ def test_agreement_tolerates_lost_duplicate_and_delayed_messages(
     assert all(not robot.up.dropped for robot in swarm.up)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('count', 'faults', 'lies'), SWARMS[:3])
 @seeds(3)
 def test_agreement_progresses_with_f_robots_down(

@@ -28,6 +28,7 @@ from swarm_consensus.features.agreed.protocol.voice import mask_of
 LIAR = 3
 
 
+@pytest.mark.slow
 def test_epochs_started_early_by_a_liar_terminate() -> None:
     swarm = Swarm(3, honest=range(3), instances_max=64)
     for number in range(100):
@@ -133,6 +134,7 @@ def hold_bounds(robot: Robot) -> None:
     assert len(robot.disk) <= len(agreement._subjects) + live * (robots + 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('common', 'seed'), [(True, 0), (True, 1), (False, 2)])
 def test_message_flood_does_not_block_agreement(common: bool, seed: int) -> None:
     swarm = Swarm(

@@ -66,6 +66,7 @@ def test_value_sent_to_a_subset_by_a_liar_reaches_all_robots() -> None:
     assert swarm.bytes_sent <= 10 * VALUE_BYTES
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('loss', [0.0, 0.4])
 def test_no_messages_are_sent_after_agreement_completes(loss: float) -> None:
     swarm = Swarm(6, loss=loss)
@@ -125,6 +126,7 @@ def test_pieces_are_not_requested_from_muted_robot() -> None:
     assert not asked
 
 
+@pytest.mark.slow
 def test_byte_budget_reduces_retransmission_of_delayed_messages() -> None:
     """When replies queue for the byte budget, the resend timeout stays increased."""
 
@@ -145,6 +147,7 @@ def test_byte_budget_reduces_retransmission_of_delayed_messages() -> None:
     assert repetitions(budgeted=True) < 0.8 * repetitions(budgeted=False)
 
 
+@pytest.mark.slow
 def test_byte_budget_coalesces_replies_to_resend_requests() -> None:
     def statements(budgeted: bool) -> int:
         swarm = Swarm(3, 7, 2, loss=0.2, delay_ticks=40, resend_ticks=2, budgeted=budgeted)

@@ -124,6 +124,7 @@ def goes_apart(net: BinaryNet, round_: int, a_wants: int) -> bool:
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('seed', range(3))
 def test_coin_attack_stalls_agreement_without_CONF(seed: int) -> None:
     coin = coin_of(Random(seed))
@@ -150,6 +151,7 @@ def test_attack_without_CONF_keeps_robots_split_for_any_coin(a_wants: int, side:
 ROUNDS = 7
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('a_wants', [0, 1])
 def test_CONF_defeats_the_attack_for_any_coin(a_wants: int) -> None:
     for sides in product((0, 1), repeat=ROUNDS):
@@ -240,6 +242,7 @@ def escapes(seed: int, *, confirm: bool) -> bool:
 SEEDS = 60
 
 
+@pytest.mark.slow
 def test_CONF_binds_the_value_before_the_first_coin_share() -> None:
     for seed in range(SEEDS):
         assert not escapes(seed, confirm=True), seed

@@ -444,6 +444,7 @@ def test_seven_robots_with_two_liars_end_in_agreement(strategy: str) -> None:
         play(common(SEVEN, coin_of(random)), inputs, [5, 6], strategy, random, shuffled(random))
 
 
+@pytest.mark.slow
 @settings(max_examples=80)
 @given(
     inputs=st.tuples(*[st.integers(0, 1)] * 3),

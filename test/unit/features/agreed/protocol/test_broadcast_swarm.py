@@ -126,6 +126,7 @@ def last_in_first_out(waiting: int) -> int:
     return waiting - 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('name', ['first in first out', 'last in first out', 'shuffled'])
 def test_lying_proposer_cannot_cause_inconsistent_delivery(name: str) -> None:
     delivered = set()
@@ -143,6 +144,7 @@ def test_lying_proposer_cannot_cause_inconsistent_delivery(name: str) -> None:
     assert delivered == {None, A, B}
 
 
+@pytest.mark.slow
 @settings(max_examples=150)
 @given(
     towards=st.lists(st.sampled_from(ONE), min_size=3, max_size=3),
@@ -170,6 +172,7 @@ def test_multi_piece_delivery_is_consistent_under_any_message_order(
     net.hold_to_all_or_none()
 
 
+@pytest.mark.slow
 @settings(max_examples=150)
 @given(
     towards=st.lists(st.sampled_from(ONE), min_size=3, max_size=3),

@@ -89,6 +89,7 @@ def settled_before(
         swarm.boot(name)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('behind', [1, 4, 5, 30])
 @pytest.mark.parametrize(('count', 'faults', 'lies'), [(4, 1, True), (5, 2, False)])
 def test_partitioned_robot_catches_up(count: int, faults: int, lies: bool, behind: int) -> None:
@@ -112,6 +113,7 @@ def test_a_thousand_epochs_are_caught_up_by_one_outcome() -> None:
     assert swarm.sent['OutcomeNotification'] - before < 20
 
 
+@pytest.mark.slow
 def test_catch_up_covers_more_subjects_than_one_request_holds() -> None:
     swarm = Swarm(5, loss=0.1)
     subjects = tuple(f's{number}' for number in range(5 * CLAIMS_MAX))
@@ -130,6 +132,7 @@ def test_new_robot_catches_up_and_participates_immediately() -> None:
     assert any(vector[3] is not None for vector in swarm.vectors.values())
 
 
+@pytest.mark.slow
 @seeds(4)
 def test_outcome_claimed_by_only_f_liars_is_rejected(seed: int) -> None:
     swarm = Swarm(seed, 7, 2, honest=range(5))
@@ -154,6 +157,7 @@ def test_outcome_claimed_by_only_f_liars_is_rejected(seed: int) -> None:
     swarm.settle_down()
 
 
+@pytest.mark.slow
 @seeds(6)
 def test_robot_does_not_equivocate_after_disk_loss(seed: int) -> None:
     swarm = Swarm(seed, loss=0.1, delay_ticks=3)
@@ -191,6 +195,7 @@ def test_robot_stays_silent_after_disk_loss_until_enough_peers_respond() -> None
     assert lost.kept
 
 
+@pytest.mark.slow
 def test_endless_catch_up_pages_do_not_block_recovery() -> None:
     swarm = Swarm(1, 7, 2, honest=range(6), subjects_max=500)
     names = iter(range(10**6, 10**7))
@@ -207,6 +212,7 @@ def test_endless_catch_up_pages_do_not_block_recovery() -> None:
     assert lost.settled == {'a': 2}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('case', ['missed', 'rebooted', 'behind'])
 def test_caught_up_robot_keeps_voting_for_unfinished_peers(case: str) -> None:
     """

@@ -283,6 +283,7 @@ def came_out(thresholds: QuorumSizes, me: int, own: int, heard: list[tuple[int, 
     return value
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('thresholds', [FOUR, QuorumSizes(5, 1, True), THREE_CRASH, FIVE_CRASH])
 def test_phase_outputs_at_most_one_binary_value_for_any_vote_subset(
     thresholds: QuorumSizes,
@@ -374,6 +375,7 @@ def test_crash_mode_agrees_for_all_inputs_and_crash_points(thresholds: QuorumSiz
             assert all(len(out) == 1 for out in sides.values()), (seed, sides)
 
 
+@pytest.mark.slow
 @settings(max_examples=80)
 @given(
     inputs=st.tuples(*[st.integers(0, 1)] * 3),

@@ -65,6 +65,7 @@ false_pieces = st.builds(
 messages = st.one_of(statements, statements, true_pieces, false_pieces)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('variant', ['common', 'graded', 'crash'])
 @settings(max_examples=150)
 @given(heard=st.lists(st.tuples(st.integers(1, 3), messages), max_size=25), proposes=st.booleans())
@@ -95,6 +96,7 @@ def test_arbitrary_messages_cause_no_exception_or_equivocation(
     assert other.receive(0, robot.voice.everything(True)) or variant == 'common'
 
 
+@pytest.mark.slow
 @settings(max_examples=150)
 @given(heard=st.lists(messages, max_size=25))
 def test_single_liar_cannot_trigger_votes_or_a_decision(heard: list[Statement | Piece]) -> None:

@@ -593,6 +593,7 @@ BY_TEST: list[tuple[Callable[[Patch], None], Callable[[], None]]] = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('mutation', BY_STORM, ids=lambda mutation: mutation.__name__)
 def test_injected_mutation_is_detected_under_random_faults(
     mutation: Callable[[Patch], None], monkeypatch: Patch
@@ -602,11 +603,12 @@ def test_injected_mutation_is_detected_under_random_faults(
         try:
             storm(seed)
         except AssertionError as error:
-            print(error)
+            print(f'seed {seed}: {error}')
             return
     raise AssertionError(f'{SEEDS_MAX} seeds did not catch it')
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('mutation', 'test'), BY_TEST, ids=[mutation.__name__ for mutation, _ in BY_TEST]
 )

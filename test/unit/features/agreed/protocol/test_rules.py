@@ -57,6 +57,7 @@ def bits(outcome: EpochOutcome) -> bytes:
 # -- invariants for arbitrary ballots --------------------------------------------------------------
 
 
+@pytest.mark.slow
 @settings(max_examples=500)
 @given(
     policies,
@@ -100,6 +101,7 @@ def test_outcome_is_independent_of_ballot_order_and_serializable(
 LIARS = st.lists(ballots_of_anybody, min_size=0, max_size=3)
 
 
+@pytest.mark.slow
 @settings(max_examples=300)
 @given(st.data(), st.sampled_from(['median', 'trimmed_mean']), st.integers(1, 3))
 def test_liars_cannot_move_numeric_result_outside_honest_range(
@@ -123,6 +125,7 @@ def test_liars_cannot_move_numeric_result_outside_honest_range(
         assert min(column) <= number <= max(column)
 
 
+@pytest.mark.slow
 @settings(max_examples=300)
 @given(st.data(), st.sampled_from(['plurality', 'weighted_plurality', 'log_linear']))
 def test_liars_cannot_change_the_plurality_of_equal_honest_proposals(
@@ -137,6 +140,7 @@ def test_liars_cannot_change_the_plurality_of_equal_honest_proposals(
     assert (outcome.status, outcome.choice, outcome.value) == (Status.DECIDED, 'charge', b'dock 2')
 
 
+@pytest.mark.slow
 @settings(max_examples=300)
 @given(st.data(), st.integers(1, 3), st.sampled_from(['plurality', 'median', 'trimmed_mean']))
 def test_liars_cannot_change_unanimous_honest_label(
@@ -149,6 +153,7 @@ def test_liars_cannot_change_unanimous_honest_label(
     assert settle(policy, cast, faults=faults).choice == 'dog'
 
 
+@pytest.mark.slow
 @settings(max_examples=200)
 @given(st.data(), st.integers(1, 3))
 def test_f_liars_alone_cannot_decide(data: st.DataObject, faults: int) -> None:
@@ -208,6 +213,7 @@ def test_pooling_matches_fusion_rules_of_other_levels(rule: str, seed: int) -> N
     assert pool(rule, rows, weights, 0) == pytest.approx(list(other)), f'seed {seed}'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('rule', AGREED_RULES)
 @given(st.data())
 def test_pooling_is_bit_identical_for_any_robot_order(rule: str, data: st.DataObject) -> None:

@@ -80,6 +80,7 @@ def test_crash_at_any_message_preserves_agreement_and_progress(thresholds: Quoru
         net.hold_to_the_promise()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('lies', [True, False])
 def test_swarms_of_any_size_agree_with_less_than_maximum_fault_tolerance(lies: bool) -> None:
     for robots in range(1, 7):
@@ -102,6 +103,7 @@ def two_faced(common: bool, seed: int, random: Random) -> SubsetNet:
     return net
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('common', [True, False], ids=IDS[:2])
 def test_equivocating_proposer_gets_at_most_one_value_included(common: bool) -> None:
     seen = set()
@@ -132,6 +134,7 @@ def test_missing_value_is_pulled_from_peers(common: bool) -> None:
 # -- reboots --------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('thresholds', 'common'), VARIANTS, ids=IDS)
 @settings(max_examples=40)
 @given(
@@ -160,6 +163,7 @@ def test_restart_at_any_point_preserves_votes_and_termination(
     net.hold_to_the_promise()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('common', [True, False], ids=IDS[:2])
 def test_restarts_with_equivocating_liar_preserve_agreement(common: bool) -> None:
     for seed in range(40):

@@ -119,6 +119,7 @@ def test_votes_are_merged_by_proposer_and_ordered_by_round() -> None:
     )
 
 
+@pytest.mark.slow
 @given(st.sets(st.integers(0, 255)))
 def test_robot_mask_round_trips(robots: set[int]) -> None:
     mask = mask_of(robots)
@@ -166,6 +167,7 @@ def slots_of(statement: Statement) -> dict[tuple[object, ...], object]:
     return slots
 
 
+@pytest.mark.slow
 @given(acts)
 def test_each_slot_is_filled_once_across_restarts(acts: list) -> None:
     voice = Voice('s', 1, 4)
@@ -200,6 +202,7 @@ def test_only_full_statement_can_request_a_resend() -> None:
 # -- agreements across reboots ---------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('thresholds', 'kind'),
     [(FOUR, 'common'), (FOUR, 'graded'), (THREE_CRASH, 'graded'), (SEVEN, 'common')],
@@ -236,6 +239,7 @@ def test_restart_at_any_point_preserves_votes_and_agreement(
     assert decided == {net.hold_to_the_end()}
 
 
+@pytest.mark.slow
 def test_restarts_with_liars_preserve_agreement() -> None:
     for seed in range(120):
         random = Random(seed)

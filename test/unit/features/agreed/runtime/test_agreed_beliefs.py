@@ -44,6 +44,7 @@ def test_beliefs_of_all_robots_become_one_decision(robots: int, lies: bool, bear
     assert all(is_quiet(swarm, robot) for robot in swarm.robots)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('keyed', [False, True])
 @pytest.mark.parametrize('loss', [0.2, 0.4])
 def test_beliefs_are_decided_despite_frame_loss(loss: float, keyed: bool) -> None:
@@ -69,6 +70,7 @@ def test_robots_without_evidence_abstain_after_settle_time() -> None:
         assert (decision.choice, decision.voters) == ('dog', ('r1', 'r2', 'r3'))
 
 
+@pytest.mark.slow
 def test_evidence_from_one_robot_does_not_reach_quorum() -> None:
     swarm = start_agreed(4)
     swarm.believe('r1', *SURE_OF_CAT)
@@ -80,6 +82,7 @@ def test_evidence_from_one_robot_does_not_reach_quorum() -> None:
     assert all(is_quiet(swarm, robot) for robot in swarm.robots)
 
 
+@pytest.mark.slow
 def test_late_evidence_completes_the_quorum() -> None:
     swarm = start_agreed(4)
     swarm.believe('r1', *SURE_OF_CAT)
@@ -93,6 +96,7 @@ def test_late_evidence_completes_the_quorum() -> None:
     assert (decision.status, decision.voters) == (Status.DECIDED, ('r1', 'r2', 'r3'))
 
 
+@pytest.mark.slow
 def test_leading_label_is_decided_with_low_confidence_at_deadline() -> None:
     swarm = start_agreed(4, subject={'confidence': 0.999})
     for robot, wait in zip(swarm.robots, (0.03, 0.07, 0.11, 0.0), strict=True):
@@ -108,6 +112,7 @@ def test_leading_label_is_decided_with_low_confidence_at_deadline() -> None:
     assert settled_epoch(swarm, 'r1', 'animal') < 15
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('revise', [False, True])
 @pytest.mark.parametrize('sure', [SURE_OF_CAT, SURE_OF_DOG])
 def test_confident_evidence_replaces_low_confidence_decision(
@@ -129,6 +134,7 @@ def test_confident_evidence_replaces_low_confidence_decision(
     assert all(is_quiet(swarm, robot) for robot in swarm.robots)
 
 
+@pytest.mark.slow
 def test_expired_evidence_is_not_proposed() -> None:
     """Evidence that expired before its epoch is not proposed unless newer evidence confirms it."""
     swarm = start_agreed(4, subject={'confidence': 0.95, 'evidence_age_max_ns': 150 * MILLISECOND})
@@ -139,6 +145,7 @@ def test_expired_evidence_is_not_proposed() -> None:
     assert {in_force(swarm, robot, 'animal') for robot in swarm.robots} == {(1, 'cat')}
 
 
+@pytest.mark.slow
 def test_give_up_policy_reports_reason_for_undecided_subject() -> None:
     swarm = start_agreed(4, subject={'confidence': 0.999, 'decide_at_deadline': False})
     for robot in swarm.robots:
@@ -153,6 +160,7 @@ def test_give_up_policy_reports_reason_for_undecided_subject() -> None:
     assert all(is_quiet(swarm, robot) for robot in swarm.robots)
 
 
+@pytest.mark.slow
 def test_single_liar_cannot_trigger_deadline_early() -> None:
     """f + 1 ballots must report the deadline as passed; here only r1 does so, too early."""
     swarm = start_agreed(4, subject={'confidence': 0.999, 'deadline_ns': 2 * SECOND})
@@ -175,6 +183,7 @@ def _policies_of(swarm: VirtualSwarm) -> tuple:
     return swarm.runtime('r1')._config.policies
 
 
+@pytest.mark.slow
 def test_persistent_dissenter_causes_bounded_number_of_epochs() -> None:
     """With `revise: on_change`, each retry by a dissenter costs at most one epoch."""
     swarm = start_agreed(4, subject={'revise': True})

@@ -25,6 +25,7 @@ def converged(swarm: VirtualSwarm, subject: str = 'goal') -> bool:
     return len({in_force(swarm, robot, subject) for robot in swarm.robots}) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('point', list(CrashPoint))
 @pytest.mark.parametrize('keyed', [False, True])
 def test_power_failure_at_any_point_causes_no_equivocation(point: CrashPoint, keyed: bool) -> None:
@@ -73,6 +74,7 @@ def test_swarm_resumes_after_simultaneous_power_failure() -> None:
         assert decision is not None and decision.status is Status.DECIDED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 def test_a_robot_that_was_away_for_a_hundred_epochs_catches_up(loss: float) -> None:
     swarm = start_agreed(4, 2)
@@ -115,6 +117,7 @@ def halt_mid_epoch(swarm: VirtualSwarm) -> None:
     swarm.frames.clear()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('how', ['new disk', 'rotten record'])
 def test_robot_with_lost_votes_skips_epochs_it_may_have_voted_in(how: str) -> None:
     """A robot that lost its votes stays silent in those epochs, even after another reboot."""
@@ -210,6 +213,7 @@ def test_swarm_converges_after_all_disks_were_full() -> None:
     assert in_force(swarm, 'r1')[0] > 5
 
 
+@pytest.mark.slow
 def test_history_stays_consistent_with_more_than_f_random_crashes() -> None:
     for seed in range(1, 5):
         swarm = start_agreed(5, seed, Faults(loss=0.2, duplication=0.2), lies=False, bears=2)

@@ -265,6 +265,7 @@ def test_robot_catches_up_after_short_partition() -> None:
     assert in_force(swarm, 'r4') == (1, 'charger')
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('keyed', [False, True])
 def test_concurrent_proposals_converge_despite_loss(keyed: bool) -> None:
     swarm = start_agreed(4, 11, Faults(loss=0.3, duplication=0.1), keyed=keyed)

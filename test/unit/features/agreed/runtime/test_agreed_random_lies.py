@@ -87,6 +87,7 @@ class Lies:
         return random.choice(list(StatementKind)), random.randint(1, 4), random.randint(0, 3), mask
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('robots', 'seed'), [(4, 1), (4, 2), (4, 3), (7, 4)])
 def test_honest_robots_agree_without_false_accusations_under_random_lies(
     robots: int, seed: int

@@ -6,6 +6,7 @@ from random import Random
 
 import pytest
 from swarm_testing.agreed_subjects import in_force, published, settled_epoch, start_agreed
+from swarm_testing.seeds import half_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
@@ -30,7 +31,8 @@ def acknowledged(swarm: VirtualSwarm) -> int:
     return newest
 
 
-@pytest.mark.parametrize('seed', range(1, 6))
+@pytest.mark.slow
+@pytest.mark.parametrize('seed', half_in_soak(range(1, 6)))
 @pytest.mark.parametrize(('robots', 'lies', 'bears'), [(4, True, 1), (5, False, 2)])
 def test_linearizable_read_is_never_stale_under_faults(
     seed: int, robots: int, lies: bool, bears: int

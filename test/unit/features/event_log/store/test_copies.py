@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+import pytest
 from swarm_testing.simulations.event_log.robots import BOOT_RECORDS, RobotLogs
 
 from swarm_consensus.core.runtime.wire import KINDS
@@ -69,6 +70,7 @@ def test_copies_start_only_when_all_robots_support_the_format() -> None:
     assert append(logs, 'c', 2) == [Appended(2)]
 
 
+@pytest.mark.slow
 def test_robot_with_new_disk_restores_records_and_continues_offsets() -> None:
     logs = swarm()
     assert append(logs, 'a', 2) == [Appended(0)]

@@ -306,7 +306,7 @@ def test_slow_watch_is_closed_and_compacted_start_index_is_refused(
     assert swarm.outputs('r1', WatchEnded)[-1].end is WatchEnd.COMPACTED
 
 
-@seeds(15)
+@seeds(15, costly=True)
 def test_retried_changes_are_applied_once_under_faults(seed: int) -> None:
     """Each change is applied once when clients retry under loss, partitions and crashes."""
     draw = Random(seed)

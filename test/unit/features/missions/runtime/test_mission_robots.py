@@ -109,6 +109,7 @@ def test_robot_block_runs_all_steps_on_nearest_robot(place: int) -> None:
     assert crew.result('m') == [f'r{place + 1}'] == crew.ran('m')
 
 
+@pytest.mark.slow
 def test_reserved_robot_serves_one_mission_and_no_tasks() -> None:
     crew = Crew(takes_ms=300)
     for number in range(6):
@@ -254,7 +255,7 @@ def test_cleanup_does_not_wait_for_lost_robot() -> None:
     crew.swarm.run(1)
 
 
-@seeds(3)
+@seeds(3, costly=True)
 def test_robot_blocks_use_only_assigned_robots_despite_crashes(seed: int) -> None:
     """Despite crashes, every mission completes and steps run only on its assigned robots."""
     crew = Crew(4, seed, takes_ms=200)

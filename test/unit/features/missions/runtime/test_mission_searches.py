@@ -82,6 +82,7 @@ class Site:
         return json.loads(seen.result) if seen.result else seen.status.name
 
 
+@pytest.mark.slow
 def test_search_runs_once_through_a_failover_and_a_snapshot(tmp_path):
     site = Site(tmp_path, 'find', {'label': 'crate'})
     site.searchers.until(lambda: site.searchers.table().looks)
@@ -120,6 +121,7 @@ def test_search_and_its_looks_end_with_the_mission(tmp_path, monkeypatch, status
     assert 'CANCELLED' in {site.searchers.state().tasks.record(each).status.name for each in looks}
 
 
+@pytest.mark.slow
 def test_each_search_returns_its_phase_or_raises_its_refusal(tmp_path):
     orders = [{}, *[{'limit': 2}] * SEARCHES_MAX, {'area': [20, 20, 30, 30]}]
     site = Site(tmp_path, 'several', orders)

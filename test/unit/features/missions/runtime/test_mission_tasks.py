@@ -105,6 +105,7 @@ def test_transport_runs_once_through_a_failover_and_a_snapshot():
     assert all(each.missions.image() == site.carriers.state.missions.image() for each in states)
 
 
+@pytest.mark.slow
 def test_locations_keep_their_names_and_headings():
     locations = 'inbound 1 0', 'shelf 9 0 heading 1'
     site = Site({'at': 'inbound', 'to': 'shelf', 'name': TASK}, site_locations=locations)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
+from functools import lru_cache
 from typing import Any
 
 import pytest
@@ -23,15 +24,21 @@ from swarm_consensus.features.missions.protocol.events import (
 from swarm_consensus.missions import Mission, Registry
 
 
-@seeds(6)
-def test_missions_complete_under_faults_and_repeats_are_reported(seed: int) -> None:
+@lru_cache(maxsize=6)
+def finished_storm(seed: int) -> MissionDriver:
+    """Return a storm whose six missions have ended. Several tests inspect the same run."""
     driver = storm(seed, 6)
-    swarm = driver.swarm
     for number in range(6):
         assert driver.finish(f'm{number}', 120) is MissionStatus.COMPLETED, f'seed {seed}'
     # Committed time advances until the last lease has expired.
-    swarm.run(8)
-    assert len(set(swarm.digests().values())) == 1, f'seed {seed}'
+    driver.swarm.run(8)
+    return driver
+
+
+@seeds(6)
+def test_missions_complete_under_faults_and_repeats_are_reported(seed: int) -> None:
+    driver = finished_storm(seed)
+    assert len(set(driver.swarm.digests().values())) == 1, f'seed {seed}'
     reported: Counter[str] = Counter()
     names: dict[str, str] = {}
     epochs: dict[str, list[int]] = {}
@@ -59,11 +66,10 @@ def test_missions_complete_under_faults_and_repeats_are_reported(seed: int) -> N
         assert runs <= allowed, f'seed {seed}: {token} ran {runs} times'
 
 
-@seeds(3)
+@seeds(6)
 def test_each_activity_completes_once_under_faults(seed: int) -> None:
-    missions = storm(100 + seed, 4)
-    for number in range(4):
-        missions.finish(f'm{number}', 120)
+    missions = finished_storm(seed)
+    for number in range(6):
         ended: Counter[int] = Counter()
         started: Counter[int] = Counter()
         for event in missions.events(f'm{number}'):
@@ -77,13 +83,13 @@ def test_each_activity_completes_once_under_faults(seed: int) -> None:
         assert ended and set(ended.values()) == {1}, f'seed {seed}: {ended}'
 
 
+@pytest.mark.slow
 def test_injected_faults_affect_missions() -> None:
     """The injected faults really affect missions, so the other tests are meaningful."""
     lost, workers, twice = 0, 0, 0
     for seed in range(6):
-        missions = storm(seed, 6)
+        missions = finished_storm(seed)
         for number in range(6):
-            missions.finish(f'm{number}', 120)
             events = missions.events(f'm{number}')
             lost += sum(isinstance(event, ActivityLost) for event in events)
             workers += sum(isinstance(event, WorkerChanged) for event in events) - 1
@@ -91,6 +97,7 @@ def test_injected_faults_affect_missions() -> None:
     assert lost >= 5 and workers >= 10 and twice >= 3, (lost, workers, twice)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('parallel', [16, 64])
 def test_two_hundred_concurrent_missions_run_each_activity_once(parallel: int) -> None:
     """All missions finish and run each activity once, with the default or a higher limit."""

@@ -75,6 +75,7 @@ def test_stop_interrupts_step_without_consuming_timeout_or_retries(limit):
     assert after.token == before.token and after.repeated and not before.repeated
 
 
+@pytest.mark.slow
 def test_step_timeout_resumes_after_stop_release():
     fleet = Fleet(takes_ms=100_000)
     fleet.start('step', {'start_to_close': 6})

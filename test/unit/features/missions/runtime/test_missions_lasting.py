@@ -89,6 +89,7 @@ def test_continue_as_new_keeps_unread_signals_across_worker_crash() -> None:
     assert sum(isinstance(event, SignalReceived) for event in missions.events('m')) <= 1
 
 
+@pytest.mark.slow
 def test_running_mission_keeps_old_version_and_new_mission_uses_new_one() -> None:
     async def before(mission: Mission, _: Any) -> object:
         first = await mission.activity('step', 'old')

@@ -52,6 +52,7 @@ def test_data_shares_have_two_classes_each_and_cover_dataset(digits: Digits) -> 
             assert sum(label in labels for labels in shares) == owners
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('encoding', [Encoding.FLOAT16, Encoding.INT8])
 def test_five_robots_with_two_classes_each_learn_all_ten(
     digits: Digits, encoding: Encoding, figure
@@ -68,6 +69,7 @@ def test_five_robots_with_two_classes_each_learn_all_ten(
     assert found.sent_bytes == 300 * 5 * 4 * found.update_bytes
 
 
+@pytest.mark.slow
 def test_robust_merge_limits_accuracy_loss_from_poisoned_robot(digits: Digits, figure) -> None:
     honest = exchange(digits, SHARED, 100, rule=TRIMMED).accuracy
     poisoned = exchange(digits, SHARED, 100, rule=TRIMMED, poisoned=3).accuracy

@@ -142,6 +142,7 @@ def test_contributions_merge_into_same_model_on_all_robots():
         assert report.wanted == 0 and report.chunks.wrong_hash == 0
 
 
+@pytest.mark.slow
 def test_leader_merges_automatically_with_enough_contributions():
     workers = ModelWorkers(merge_at=3)
     leader = workers.swarm.elect()

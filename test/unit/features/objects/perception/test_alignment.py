@@ -45,7 +45,7 @@ def find(one: Landmarks, other: Landmarks) -> Alignment | None:
     return align(AlignmentSettings(), one, other)
 
 
-@seeds(40)
+@seeds(40, costly=True)
 def test_alignment_finds_transform_from_shared_objects(seed: int) -> None:
     room = Room(seed)
     mine, theirs = (room.random.permutation(20)[:15] for _ in range(2))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import numpy as np
 from numpy.typing import NDArray
+import pytest
 from swarm_testing.odometry_team import OdometryTeam
 
 from swarm_consensus.features.objects.landmarks.frames import SavedLandmarks
@@ -28,6 +29,7 @@ def errors_of(team: OdometryTeam, way: Alignment) -> Floats:
     return np.linalg.norm(places - [robot.pose[:2] for robot in team.robots], axis=1)
 
 
+@pytest.mark.slow
 def test_common_frame_survives_loss_of_founding_robot() -> None:
     team = OdometryTeam(3, seed=1)
     team.go(6.0)
@@ -57,6 +59,7 @@ def test_common_frame_survives_loss_of_founding_robot() -> None:
     assert errors_of(team, way).max() < 0.5
 
 
+@pytest.mark.slow
 def test_both_parts_of_a_split_team_keep_the_frame() -> None:
     team = OdometryTeam(4, seed=2)
     team.go(40.0)
@@ -70,6 +73,7 @@ def test_both_parts_of_a_split_team_keep_the_frame() -> None:
     assert {robot.map.frame for robot in team.robots} == {frame}
 
 
+@pytest.mark.slow
 def test_lone_robot_relocalizes_in_saved_frame_after_restart() -> None:
     team = OdometryTeam(2, seed=4)
     team.go(50.0)

@@ -59,7 +59,7 @@ def find(objects: LikelyObjects, wanted: Thing, reach: float = 0.15) -> int:
     return found[0]
 
 
-@seeds(4, groups=2)
+@seeds(4, groups=2, costly=True)
 def test_each_object_is_mapped_once_despite_network_faults(seed: int) -> None:
     random = np.random.default_rng(seed)
     things = [
@@ -162,6 +162,7 @@ def test_false_object_is_outvoted_by_two_observers() -> None:
     find(objects, CUP)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('off', [(0.3, 0.0, 0.0), (0.0, 1.5, 0.0)])
 def test_robot_with_position_offset_is_flagged_and_does_not_shift_map(
     off: tuple[float, ...],

@@ -41,6 +41,7 @@ def places(*points: tuple[float, float, float]) -> NDArray[np.float64]:
 # -- uncertainty -----------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('moving', 'lasting'), [(False, 0.0), (False, 0.8), (True, 0.0), (True, 0.5)]
 )
@@ -63,7 +64,7 @@ def test_position_covariance_is_consistent_with_errors(moving: bool, lasting: fl
 # -- data association ------------------------------------------------------------------------------
 
 
-@seeds(12)
+@seeds(12, costly=True)
 def test_tracker_beats_nearest_neighbour_with_false_and_missed_detections(seed: int) -> None:
     sensing = Sensing(detected=0.8, false=3.0, label_error=0.1)
     scene, ours, plain = Scene(seed, 20, 8, sensing=sensing), tracker(), NearestNeighbour()

@@ -132,6 +132,7 @@ def scenario(seed: int, odometry_only: bool) -> Team:
     return team
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('odometry_only', [False, True], ids=['map', 'odometry'])
 def test_robots_converge_on_one_map_deterministically_per_seed(odometry_only: bool) -> None:
     team, again = scenario(1, odometry_only), scenario(1, odometry_only)

@@ -168,6 +168,7 @@ def about_memories(team: RecallDriver, robot: str) -> list[Any]:
     return [each for each in team.heard_by(robot) if isinstance(each, Message)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     'rules',
     [

@@ -42,6 +42,7 @@ def best(store: MemoryStore, text: str) -> str:
     return TEXTS[found[0].number - 1] if found else ''
 
 
+@pytest.mark.download
 def test_overstated_similarity_score_is_detected(store: MemoryStore) -> None:
     score = store.search(Query('a greasy spill'), '', 0)[0].score
     claims = [
@@ -51,6 +52,7 @@ def test_overstated_similarity_score_is_detected(store: MemoryStore) -> None:
     assert store.overstated('a greasy spill', claims) == ('liar',)
 
 
+@pytest.mark.download
 def test_semantic_search_matches_synonyms(store: MemoryStore) -> None:
     questions = (
         *('crimson crate', 'who has to charge'),
@@ -60,6 +62,7 @@ def test_semantic_search_matches_synonyms(store: MemoryStore) -> None:
     assert best(store, 'quantum chromodynamics') == ''
 
 
+@pytest.mark.download
 def test_memories_are_reindexed_after_model_change(folder: Path, tmp_path: Path) -> None:
     path = tmp_path / 'memories.db'
     store = MemoryStore(path, {}, None, '', 100)

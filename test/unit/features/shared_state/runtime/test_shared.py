@@ -127,6 +127,7 @@ def test_writes_of_every_type_are_readable_on_all_robots(swarm: VirtualSwarm) ->
     assert missing == SharedResponse(missing.key, Status.DECIDED, '', found=False)
 
 
+@pytest.mark.slow
 def test_partitioned_robot_accepts_writes_and_merges_without_loss(swarm: VirtualSwarm) -> None:
     user = SharedUser(swarm)
     user.put('r1', 'k', b'1')
@@ -360,6 +361,7 @@ def test_slow_watch_still_receives_latest_value_of_each_key(swarm: VirtualSwarm)
     assert len(told(7)) == 1_000 + len(late)
 
 
+@pytest.mark.slow
 def test_states_are_byte_identical_after_network_faults_heal() -> None:
     for seed in range(5):
         swarm = VirtualSwarm(5, seed, Faults(loss=0.3, duplication=0.1))

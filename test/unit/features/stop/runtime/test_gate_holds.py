@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 
+import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
@@ -64,6 +65,7 @@ def test_gate_hold_is_relayed_and_cleared_with_its_cause() -> None:
     assert gated.gate.is_open(gated.now_ms)
 
 
+@pytest.mark.slow
 def test_held_robot_answers_status_query_with_older_format() -> None:
     gated = GateLoop(format_max=12)
     gated.fault = 'bypass'

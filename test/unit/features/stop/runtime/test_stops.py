@@ -73,6 +73,7 @@ def test_a_stop_reaches_all_robots_and_ends_when_it_is_released() -> None:
     assert fleet.held() == [False] * 3
 
 
+@pytest.mark.slow
 def test_stop_is_relayed_around_missing_link() -> None:
     fleet = Fleet()
     fleet.swarm.world.network.miss([('r1', 'r3'), ('r3', 'r1')])

@@ -29,6 +29,7 @@ def test_three_broken_robots_do_not_fail_a_task(method):
     assert site.tried == ['r1', 'r2', 'r3', 'r4']
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('robots', 'attempts', 'tries'), [(1, 3, 3), (2, 3, 3), (5, 3, 5), (5, 2, 4), (3, 1, 1)]
 )

@@ -50,7 +50,7 @@ def instance(seed: int):
     return tasks, workers, graph, (DISCOUNTED, LENGTH)[seed % 2], bundle_max
 
 
-@seeds(300)
+@seeds(300, costly=True)
 def test_cbba_converges_to_greedy_allocation_within_round_bound(seed: int) -> None:
     tasks, workers, graph, scoring, bundle_max = instance(seed)
     net = Rounds(tasks, workers, graph, scoring, bundle_max, seed)
