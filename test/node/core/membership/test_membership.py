@@ -10,7 +10,7 @@ from swarm_testing import member_checks
 from swarm_testing.fleet import Fleet, on_hosts
 from swarm_testing.namespaces import Namespaces
 from swarm_testing.pace import stretched
-from swarm_testing.robot_processes import SWARM, RobotProcesses
+from swarm_testing.robot_processes import SWARM, RobotProcesses, names
 from swarm_testing.swarm_probe import DECIDED, LATCHED, SwarmProbe
 
 from swarm_consensus.core.transport.dealing import deal
@@ -108,9 +108,9 @@ def test_membership_distinguishes_a_crash_from_a_graceful_leave(processes, figur
     assert not any('Traceback' in robots[name].output for name in robots.names)
 
 
-def guest_takes_part(processes, parameters):
+def guest_takes_part(processes, count, parameters):
     """Check that an unlisted robot can join, take part and leave."""
-    robots = RobotProcesses(processes, COUNT, {**FUSED, 'membership': 'open', **parameters})
+    robots = RobotProcesses(processes, count, {**FUSED, 'membership': 'open', **parameters})
     robots.start_all()
     everybody = [*robots.names, GUEST]
     with SwarmProbe(everybody) as probe:
@@ -159,13 +159,12 @@ def guest_takes_part(processes, parameters):
 
 
 def test_unlisted_robot_joins_as_a_guest_participates_and_leaves(processes):
-    guest_takes_part(processes, {})
+    guest_takes_part(processes, COUNT, {})
 
 
 def test_guest_needs_a_key_in_a_swarm_with_keys(processes, tmp_path):
-    names = [f'robot_{n + 1}' for n in range(COUNT)]
-    write_keys(tmp_path / 'keys', deal(SWARM, [*names, GUEST], 1))
-    guest_takes_part(processes, {'keys_folder': str(tmp_path / 'keys')})
+    write_keys(tmp_path / 'keys', deal(SWARM, [*names(3), GUEST], 1))
+    guest_takes_part(processes, 3, {'keys_folder': str(tmp_path / 'keys')})
 
 
 def test_closed_swarm_rejects_unlisted_robots(processes):
