@@ -38,9 +38,6 @@ from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
 
 Mutation = Callable[[pytest.MonkeyPatch], None]
 
-# Each mutation must be caught within this many seeds.
-SEEDS_MAX = 2_000
-
 
 def commit_by_counting_an_old_term(patch: pytest.MonkeyPatch) -> None:
     """Commit entries of any term once a quorum has them (Raft paper, figure 8)."""

@@ -36,11 +36,13 @@ def test_invariants_hold_under_random_faults(seed: int) -> None:
     weathered(seed)
 
 
+@pytest.mark.slow
 def test_replies_to_retried_proposals_do_not_starve_the_log_under_a_budget() -> None:
     """In this seed, eight robots write 2 kB each with a budget of 9.6 kB/s."""
     weathered(862)
 
 
+@pytest.mark.slow
 def test_storms_actually_inject_faults() -> None:
     """The drawn faults really occur, so the invariants do not hold trivially."""
     reports: list[StormReport] = []
@@ -66,6 +68,7 @@ def test_storms_actually_inject_faults() -> None:
         assert outcomes[name] > 50, (name, outcomes)
 
 
+@pytest.mark.slow
 def test_storm_run_is_deterministic_across_processes() -> None:
     """A seed gives the same digest in processes with different string hashing."""
     program = (
