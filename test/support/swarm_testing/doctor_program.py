@@ -3,13 +3,20 @@
 from __future__ import annotations
 
 import argparse
+from functools import partial
 import json
 from pathlib import Path
 import sys
+from typing import TYPE_CHECKING
 from unittest import mock
 
+from swarm_consensus.cli import doctor as verb
+from swarm_consensus.cli._support.examining import examine
 from swarm_consensus.cli.main import main as swarm
 from swarm_consensus.core.processes import middleware
+
+if TYPE_CHECKING:
+    from swarm_consensus.operations.doctor.diagnosis import Diagnosis
 
 
 def main() -> int:
@@ -17,26 +24,24 @@ def main() -> int:
     parser = argparse.ArgumentParser(allow_abbrev=False)
     parser.add_argument('--middleware', help='report that this middleware is in use')
     parser.add_argument('--capture', type=Path, help='write the encoded run to this file')
-    parser.add_argument('--ignore', action='append', default=[])
     options, words = parser.parse_known_args()
-    words += [f'--ignore={code}' for code in options.ignore]
     if options.middleware:
         middleware.in_use = lambda network: options.middleware
-    if not options.capture:
-        return swarm(words)
+    if options.capture:
+        verb.examine = partial(_examine_and_capture, file=options.capture)
+    return swarm(words)
 
-    # Imported late, since they load ROS, which the command itself does after it has begun.
+
+def _examine_and_capture(arguments: argparse.Namespace, file: Path) -> Diagnosis:
+    # ROS selects its middleware on import, which must follow the environment of the swarm.yaml.
     from swarm_consensus.operations.doctor import diagnosis
     from swarm_testing.doctor_views import capture, encode
 
-    diagnose = diagnosis.diagnose
-
-    def capturing(*arguments):
-        options.capture.write_text(json.dumps(encode(capture(*arguments, options.ignore))))
-        return diagnose(*arguments)
-
-    with mock.patch.object(diagnosis, 'diagnose', capturing):
-        return swarm(words)
+    with mock.patch.object(diagnosis, 'diagnose', wraps=diagnosis.diagnose) as diagnose:
+        result = examine(arguments)
+    run = capture(*diagnose.call_args.args, arguments.ignore)
+    file.write_text(json.dumps(encode(run)))
+    return result
 
 
 if __name__ == '__main__':

@@ -305,6 +305,8 @@ def unlisted_robot(output: DoctorOutput) -> None:
 
 @verdict()
 def dead_unlisted_robot(output: DoctorOutput) -> None:
+    # Until the doctor's station has started, all robots are absent.
+    require(output.heard == ('robot_1', 'robot_2'), output)
     assert only(output, 'robot-absent').robots == ('robot_3',)
 
 

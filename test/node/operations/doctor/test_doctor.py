@@ -88,7 +88,6 @@ def test_doctor_escalates_from_no_finding_to_error_as_voters_are_lost(fleet: Fle
     fleet.expect(verdicts.two_voters_lost)
 
 
-@pytest.mark.soak
 def test_doctor_reports_a_lagging_robot(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2)
@@ -112,7 +111,6 @@ def test_doctor_reports_a_fleet_too_large_for_its_byte_budget(fleet: Fleet) -> N
 # -- settings, models and versions -----------------------------------------------------------------
 
 
-@pytest.mark.soak
 def test_doctor_reports_differing_settings(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2)
@@ -175,7 +173,6 @@ def test_doctor_reports_clock_skew(fleet: Fleet, link: str) -> None:
         fleet.expect(verdicts.clock_skew, link)
 
 
-@pytest.mark.soak
 def test_doctor_does_not_report_simulated_time_as_clock_skew(
     fleet: Fleet, probe: NodeProbe
 ) -> None:
@@ -192,7 +189,6 @@ def test_doctor_does_not_report_simulated_time_as_clock_skew(
     fleet.expect(verdicts.stopped_simulated_time)
 
 
-@pytest.mark.soak
 def test_doctor_reports_a_slow_disk(fleet: Fleet) -> None:
     fleet.write(1)
     fleet.start(1, patch=WRITES.format('time.sleep(0.3)'))
@@ -316,14 +312,10 @@ def expect_everywhere(
 @pytest.mark.parametrize(
     ('verdict', 'kind', 'topic'),
     [
-        pytest.param(
-            verdicts.camera_on_other_topic, Image, 'camera/image_raw', marks=pytest.mark.soak
-        ),
-        pytest.param(
-            verdicts.camera_of_other_type, CompressedImage, 'camera/image', marks=pytest.mark.soak
-        ),
+        (verdicts.camera_on_other_topic, Image, 'camera/image_raw'),
+        (verdicts.camera_of_other_type, CompressedImage, 'camera/image'),
         (verdicts.camera_with_other_qos, Image, 'camera/image'),
-        pytest.param(verdicts.silent_camera, Image, 'camera/image', marks=pytest.mark.soak),
+        (verdicts.silent_camera, Image, 'camera/image'),
     ],
     ids=['publisher', 'type', 'qos', 'silent'],
 )

@@ -169,12 +169,7 @@ def test_doctor_reports_blocked_multicast(field, link):
             verdicts.firewall_on_shared_link,
             marks=pytest.mark.soak,
         ),
-        pytest.param(
-            'private',
-            'reject with icmp type admin-prohibited',
-            verdicts.firewall_on_private_link,
-            marks=pytest.mark.soak,
-        ),
+        ('private', 'reject with icmp type admin-prohibited', verdicts.firewall_on_private_link),
         ('zenoh', 'meta l4proto udp drop', verdicts.firewall_on_zenoh_link),
     ],
     ids=LINKS,
@@ -195,7 +190,6 @@ def test_doctor_reports_a_firewall_on_the_laptop(field, variant):
     field.expect(verdicts.firewall_on_laptop, variant, heard=())
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize('link', ['shared', 'zenoh'])
 def test_doctor_reports_a_robot_in_another_dds_domain(field, link):
     field.network['link'] = link
@@ -204,7 +198,6 @@ def test_doctor_reports_a_robot_in_another_dds_domain(field, link):
     field.expect(verdicts.other_dds_domain if link == 'shared' else verdicts.other_zenoh_domain)
 
 
-@pytest.mark.soak
 @pytest.mark.parametrize(('ours', 'theirs'), [('shared', 'private'), ('private', 'zenoh')])
 def test_doctor_reports_a_robot_with_another_link_type(field, ours, theirs):
     field.network['link'] = ours

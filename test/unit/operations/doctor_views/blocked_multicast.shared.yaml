@@ -1,0 +1,141 @@
+file:
+  text: '{"swarm": "field", "robots": [{"name": "robot_1", "host": "10.77.0.1"}, {"name": "robot_2", "host":
+    "10.77.0.2"}], "network": {"discovery": "subnet", "domain_id": 42, "link": "shared"}, "consensus":
+    {"memory": true}, "subjects": {"mode": {"level": "committed"}}}'
+  domain_id: 42
+  link_domain_id: 42
+shell: {ROS_DOMAIN_ID: '41'}
+environment: {ROS_AUTOMATIC_DISCOVERY_RANGE: SUBNET, ROS_DOMAIN_ID: '42', RMW_IMPLEMENTATION: rmw_fastrtps_cpp}
+ignore: [disk-temporary]
+observation:
+  swarm: field
+  view:
+    swarm: field
+    leader: ''
+    term: 0
+    has_quorum: false
+    quorum_size: 2
+    robots:
+    - {robot: robot_1, heard: true, age_s: 0.686, state: alive, role: pre_candidate, part: voter, leader: '',
+      term: 0, commit_index: 0, applied_index: 0, has_quorum: false, bytes_per_second: 0, classes: [],
+      refused_frames: 0, lost: false, health: 1, diagnosed: true, incarnation: 1798726580261}
+    - {robot: robot_2, heard: false, age_s: -1.0, state: unknown, role: '', part: voter, leader: '', term: 0,
+      commit_index: 0, applied_index: 0, has_quorum: false, bytes_per_second: 0, classes: [], refused_frames: 0,
+      lost: false, health: 0}
+    links:
+    - {first: robot_1, second: robot_2, hearing: none}
+    parts: [[robot_1]]
+    out_of_reach: [robot_2]
+    subjects: []
+    decisions: []
+    work: {}
+    alarms: []
+    other_swarms: []
+    findings:
+    - code: no-quorum
+      text: 'no quorum: 1 of 2 robots heard, 2 voters needed'
+      fix: start or reconnect the voters; if most are gone for good, see `swarm recover`
+      severity: error
+      robots: [robot_1]
+  statuses:
+    robot_1:
+    - name: '/robot_1/consensus_node: swarm field'
+      level: 1
+      message: ''
+      values: {}
+      count: 10
+      machine:
+        time_ns: 1798726597532190947
+        directory: /fleet/state/swarm_consensus/field/robot_1
+        temporary: is below /tmp, which the system cleans
+        free_bytes: 83257012224
+        write_s: 0.0024
+        kernel: null
+      clock_s: -0.0039
+  station: null
+  own_graph_findings: []
+  storage:
+    reports:
+      robot_1:
+        time_ns: 1798726598379136984
+        directory: /fleet/state/swarm_consensus/field/robot_1
+        temporary: is below /tmp, which the system cleans
+        free_bytes: 83256926208
+        write_s: null
+        kernel: null
+      robot_2:
+        time_ns: 1798726598380216124
+        directory: /fleet/state/swarm_consensus/field/robot_2
+        temporary: is below /tmp, which the system cleans
+        free_bytes: 83256926208
+        write_s: null
+        kernel: null
+    holds_all: true
+    file_is_temporary: true
+  network:
+    survey:
+      addresses: [10.77.0.3]
+      hosts:
+        10.77.0.1:
+          probed: [17900, 17910, 17912, 17914, 17916]
+          answered: [17900, 17910]
+          refused: [17912, 17914, 17916]
+          announced: [[DDS, 42]]
+          trials:
+          - {large: false, sent_s: 687.2543, answered: true}
+          - {large: true, sent_s: 687.2548, answered: true}
+          - {large: false, sent_s: 687.3767, answered: true}
+          - {large: false, sent_s: 687.4801, answered: true}
+          - {large: true, sent_s: 687.4806, answered: true}
+          - {large: false, sent_s: 687.5819, answered: true}
+          - {large: false, sent_s: 687.6863, answered: true}
+          - {large: true, sent_s: 687.6867, answered: true}
+          - {large: false, sent_s: 687.7903, answered: true}
+          reaches_graph: true
+          large_bytes: 1500
+        10.77.0.2:
+          probed: [17900, 17910, 17912, 17914, 17916]
+          answered: [17900, 17910]
+          refused: [17912, 17914, 17916]
+          trials:
+          - {large: false, sent_s: 687.2552, answered: true}
+          - {large: true, sent_s: 687.2553, answered: true}
+          - {large: false, sent_s: 687.3772, answered: true}
+          - {large: false, sent_s: 687.4809, answered: true}
+          - {large: true, sent_s: 687.481, answered: true}
+          - {large: false, sent_s: 687.5824, answered: true}
+          - {large: false, sent_s: 687.6869, answered: true}
+          - {large: true, sent_s: 687.687, answered: true}
+          - {large: false, sent_s: 687.7908, answered: true}
+          reaches_graph: true
+          large_bytes: 1500
+      announced: {10.77.0.1: [[DDS, 42]], 10.77.0.3: [[DDS, 42]]}
+      seconds: 9.7681
+    view:
+      swarm: field
+      leader: ''
+      term: 0
+      has_quorum: false
+      quorum_size: 2
+      robots:
+      - {robot: robot_1, heard: true, age_s: 0.5395, state: alive, role: pre_candidate, part: voter, leader: '',
+        term: 0, commit_index: 0, applied_index: 0, has_quorum: false, bytes_per_second: 0, classes: [],
+        refused_frames: 0, lost: false, health: 1, diagnosed: true, incarnation: 1798726580261}
+      - {robot: robot_2, heard: false, age_s: -1.0, state: unknown, role: '', part: voter, leader: '',
+        term: 0, commit_index: 0, applied_index: 0, has_quorum: false, bytes_per_second: 0, classes: [],
+        refused_frames: 0, lost: false, health: 0}
+      links:
+      - {first: robot_1, second: robot_2, hearing: none}
+      parts: [[robot_1]]
+      out_of_reach: [robot_2]
+      subjects: []
+      decisions: []
+      work: {}
+      alarms: []
+      other_swarms: []
+      findings:
+      - code: no-quorum
+        text: 'no quorum: 1 of 2 robots heard, 2 voters needed'
+        fix: start or reconnect the voters; if most are gone for good, see `swarm recover`
+        severity: error
+        robots: [robot_1]

@@ -1,0 +1,69 @@
+file:
+  text: |
+    swarm: ward
+    robots: 1
+    storage: {folder: storage}
+    network: {transport: udp}
+    subjects: {sign: {labels: [stop, go]}}
+    consensus: {tracks: true, tracks_frame: map}
+  domain_id: 74
+  link_domain_id: 74
+shell: {ROS_AUTOMATIC_DISCOVERY_RANGE: SUBNET, ROS_DOMAIN_ID: '74'}
+environment: {ROS_AUTOMATIC_DISCOVERY_RANGE: SUBNET, ROS_DOMAIN_ID: '74', RMW_IMPLEMENTATION: rmw_fastrtps_cpp}
+ignore: [disk-temporary]
+observation:
+  swarm: ward
+  view:
+    swarm: ward
+    leader: robot_1
+    term: 1
+    has_quorum: true
+    quorum_size: 1
+    robots:
+    - {robot: robot_1, heard: true, age_s: 0.0612, state: alive, role: leader, part: voter, leader: robot_1,
+      term: 1, commit_index: 2, applied_index: 2, has_quorum: true, bytes_per_second: 0, classes: [],
+      refused_frames: 0, lost: false, health: 2, diagnosed: true, incarnation: 1798728296145}
+    links: []
+    parts: [[robot_1]]
+    out_of_reach: []
+    subjects: []
+    decisions: []
+    work: {}
+    alarms: []
+    other_swarms: []
+    findings:
+    - code: transform-missing
+      text: 'no transform from camera_lnk to map: no transform was received for camera_lnk on /tf, /robot_1/tf,
+        /tf_static and /robot_1/tf_static; the nearest frames are camera_link, map'
+      fix: publish the transform, or correct the name of the frame in the driver or in swarm.yaml
+      robots: [robot_1]
+  statuses:
+    robot_1:
+    - name: '/robot_1/consensus_node: swarm ward'
+      level: 0
+      message: ''
+      values: {}
+      count: 4
+      machine:
+        time_ns: 1798728299190054156
+        directory: /fleet/storage/ward/robot_1
+        temporary: is below /tmp, which the system cleans
+        free_bytes: 82552299520
+        write_s: 0.0121
+        kernel: {wmem_max: 4194304, rmem_max: 4194304, unres_qlen_bytes: 212992}
+      clock_s: -0.0047
+    - {name: '/robot_1/consensus_node: tracks', level: 2, message: '', values: {}, count: 3}
+  station: null
+  own_graph_findings: []
+  storage:
+    reports:
+      robot_1:
+        time_ns: 1798728299414930071
+        directory: /fleet/storage/ward/robot_1
+        temporary: is below /tmp, which the system cleans
+        free_bytes: 82552299520
+        write_s: null
+        kernel: {wmem_max: 4194304, rmem_max: 4194304, unres_qlen_bytes: 212992}
+    holds_all: true
+    file_is_temporary: true
+  network: null

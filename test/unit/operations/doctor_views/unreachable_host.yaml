@@ -1,0 +1,120 @@
+file:
+  text: '{"swarm": "field", "robots": [{"name": "robot_1", "host": "10.77.0.1"}, {"name": "robot_2", "host":
+    "10.77.0.2"}], "network": {"discovery": "subnet", "domain_id": 42}, "consensus": {"memory": true},
+    "subjects": {"mode": {"level": "committed"}}}'
+  domain_id: 42
+  link_domain_id: 42
+shell: {ROS_DOMAIN_ID: '35'}
+environment: {ROS_AUTOMATIC_DISCOVERY_RANGE: SUBNET, ROS_DOMAIN_ID: '42', RMW_IMPLEMENTATION: rmw_fastrtps_cpp}
+ignore: [disk-temporary]
+observation:
+  swarm: field
+  view:
+    swarm: field
+    leader: ''
+    term: 0
+    has_quorum: false
+    quorum_size: 2
+    robots:
+    - {robot: robot_1, heard: true, age_s: 0.5839, state: alive, role: pre_candidate, part: voter, leader: '',
+      term: 0, commit_index: 0, applied_index: 0, has_quorum: false, bytes_per_second: 0, classes: [],
+      refused_frames: 0, lost: false, health: 1, diagnosed: true, incarnation: 1798728412662}
+    - {robot: robot_2, heard: false, age_s: -1.0, state: unknown, role: '', part: voter, leader: '', term: 0,
+      commit_index: 0, applied_index: 0, has_quorum: false, bytes_per_second: 0, classes: [], refused_frames: 0,
+      lost: false, health: 0}
+    links:
+    - {first: robot_1, second: robot_2, hearing: none}
+    parts: [[robot_1]]
+    out_of_reach: [robot_2]
+    subjects: []
+    decisions: []
+    work: {}
+    alarms: []
+    other_swarms: []
+    findings:
+    - code: no-quorum
+      text: 'no quorum: 1 of 2 robots heard, 2 voters needed'
+      fix: start or reconnect the voters; if most are gone for good, see `swarm recover`
+      severity: error
+      robots: [robot_1]
+  statuses:
+    robot_1:
+    - name: '/robot_1/consensus_node: swarm field'
+      level: 1
+      message: ''
+      values: {}
+      count: 10
+      machine:
+        time_ns: 1798728430873644505
+        directory: /fleet/state/swarm_consensus/field/robot_1
+        temporary: is below /tmp, which the system cleans
+        free_bytes: 82391150592
+        write_s: 0.0238
+        kernel: null
+      clock_s: -0.005
+  station: null
+  own_graph_findings: []
+  storage:
+    reports:
+      robot_1:
+        time_ns: 1798728431523828693
+        directory: /fleet/state/swarm_consensus/field/robot_1
+        temporary: is below /tmp, which the system cleans
+        free_bytes: 82391121920
+        write_s: null
+        kernel: null
+    holds_all: true
+    file_is_temporary: true
+  network:
+    survey:
+      addresses: [10.77.0.3]
+      hosts:
+        10.77.0.1:
+          probed: [17900, 17910, 17912, 17914, 17916]
+          answered: [17900, 17910]
+          refused: [17912, 17914, 17916]
+          announced: [[DDS, 42]]
+          trials:
+          - {large: false, sent_s: 2520.3589, answered: true}
+          - {large: true, sent_s: 2520.3593, answered: true}
+          - {large: false, sent_s: 2520.4624, answered: true}
+          - {large: false, sent_s: 2520.5768, answered: true}
+          - {large: true, sent_s: 2520.5771, answered: true}
+          - {large: false, sent_s: 2520.6961, answered: true}
+          - {large: false, sent_s: 2520.7975, answered: true}
+          - {large: true, sent_s: 2520.7984, answered: true}
+          - {large: false, sent_s: 2520.9468, answered: true}
+          reaches_graph: true
+          large_bytes: 1500
+        10.77.0.2: {unreachable: true, probed: [17900, 17910, 17912, 17914, 17916, 30400, 30410, 30412,
+            30414, 30416, 7192]}
+      announced: {10.77.0.3: [[DDS, 42]], 10.77.0.1: [[DDS, 42]]}
+      seconds: 10.0656
+    view:
+      swarm: field
+      leader: ''
+      term: 0
+      has_quorum: false
+      quorum_size: 2
+      robots:
+      - {robot: robot_1, heard: true, age_s: 0.5629, state: alive, role: pre_candidate, part: voter, leader: '',
+        term: 0, commit_index: 0, applied_index: 0, has_quorum: false, bytes_per_second: 0, classes: [],
+        refused_frames: 0, lost: false, health: 1, diagnosed: true, incarnation: 1798728412662}
+      - {robot: robot_2, heard: false, age_s: -1.0, state: unknown, role: '', part: voter, leader: '',
+        term: 0, commit_index: 0, applied_index: 0, has_quorum: false, bytes_per_second: 0, classes: [],
+        refused_frames: 0, lost: false, health: 0}
+      links:
+      - {first: robot_1, second: robot_2, hearing: none}
+      parts: [[robot_1]]
+      out_of_reach: [robot_2]
+      subjects: []
+      decisions: []
+      work: {}
+      alarms: []
+      other_swarms: []
+      findings:
+      - code: no-quorum
+        text: 'no quorum: 1 of 2 robots heard, 2 voters needed'
+        fix: start or reconnect the voters; if most are gone for good, see `swarm recover`
+        severity: error
+        robots: [robot_1]

@@ -1,0 +1,64 @@
+file:
+  text: |
+    swarm: ward
+    robots: 1
+    storage: {folder: storage}
+    network: {transport: udp}
+    subjects: {sign: {labels: [stop, go]}}
+  domain_id: 100
+  link_domain_id: 100
+shell: {ROS_AUTOMATIC_DISCOVERY_RANGE: SUBNET, ROS_DOMAIN_ID: '100'}
+environment: {ROS_AUTOMATIC_DISCOVERY_RANGE: SUBNET, ROS_DOMAIN_ID: '100', RMW_IMPLEMENTATION: rmw_fastrtps_cpp}
+ignore: [disk-temporary]
+observation:
+  swarm: ward
+  view:
+    swarm: ward
+    leader: robot_1
+    term: 1
+    has_quorum: true
+    quorum_size: 1
+    robots:
+    - {robot: robot_1, heard: true, age_s: 0.1504, state: alive, role: leader, part: voter, leader: robot_1,
+      term: 1, commit_index: 2, applied_index: 2, has_quorum: true, bytes_per_second: 0, classes: [],
+      refused_frames: 0, lost: false, health: 3, diagnosed: true, incarnation: 1798728286181}
+    links: []
+    parts: [[robot_1]]
+    out_of_reach: []
+    subjects: []
+    decisions: []
+    work: {}
+    alarms: []
+    other_swarms: []
+    findings:
+    - {code: node-problem, text: 'lidar: motor: too hot', robots: [robot_1]}
+  statuses:
+    robot_1:
+    - name: '/robot_1/consensus_node: swarm ward'
+      level: 0
+      message: ''
+      values: {}
+      count: 4
+      machine:
+        time_ns: 1798728290603036098
+        directory: /fleet/storage/ward/robot_1
+        temporary: is below /tmp, which the system cleans
+        free_bytes: 82556772352
+        write_s: 0.0243
+        kernel: {wmem_max: 4194304, rmem_max: 4194304, unres_qlen_bytes: 212992}
+      clock_s: -0.0055
+    - {name: '/robot_1/lidar: motor', level: 1, message: '', values: {}, count: 39}
+  station: null
+  own_graph_findings: []
+  storage:
+    reports:
+      robot_1:
+        time_ns: 1798728290922266335
+        directory: /fleet/storage/ward/robot_1
+        temporary: is below /tmp, which the system cleans
+        free_bytes: 82556776448
+        write_s: null
+        kernel: {wmem_max: 4194304, rmem_max: 4194304, unres_qlen_bytes: 212992}
+    holds_all: true
+    file_is_temporary: true
+  network: null

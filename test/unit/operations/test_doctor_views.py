@@ -1,0 +1,114 @@
+"""
+The doctor's verdicts on views that were recorded from real robots with one fault each.
+
+test/node/operations/doctor has the scenarios; swarm_testing/doctor_views.py says how to record.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+from swarm_testing import doctor_network_verdicts, doctor_swarm_verdicts
+from swarm_testing.commands import swarm
+from swarm_testing.doctor import DoctorOutput
+from swarm_testing.doctor_verdict import Verdict
+from swarm_testing.doctor_views import VIEWS, decode, read_view
+from swarm_testing.zenoh_network import expire, make_certificates
+
+# These verdicts have no recorded view, so their scenarios must not be `soak` tests.
+ONLY_REAL = {
+    'acknowledged_task',
+    'camera_with_other_qos',
+    'clock_skew.zenoh',
+    'dead_peer_without_station',
+    'dead_unlisted_robot',
+    'differing_settings',
+    'exited_inference_node.detection',
+    'expired_task',
+    'fenced_voter',
+    'firewall_on_private_link',
+    'firewall_on_router',
+    'firewall_on_zenoh_link',
+    'full_disk',
+    'lagging_robot',
+    'link_down',
+    'live_peer_without_station.with_file',
+    'live_peer_without_station.without_file',
+    'nearly_full_disk',
+    'older_copy_of_disk',
+    'older_release',
+    'one_healthy_robot.detection',
+    'one_healthy_robot.simulated_time',
+    'other_zenoh_domain',
+    'refused_key',
+    'robot_on_private_link',
+    'robot_on_zenoh_link',
+    'sender_over_limit',
+    'shell_in_other_domain',
+    'shell_searches_localhost',
+    'shell_with_other_middleware',
+    'slow_disk.reported_by_robot',
+    'slow_disk.typical_write',
+    'sound_network.zenoh_router',
+    'stopped_router',
+    'stopped_simulated_time',
+    'two_voters_of_three_robots',
+    'unconfirmed_recovery',
+    'voter_of_other_generation',
+}
+VERDICTS = {
+    verdict.view_name(variant): verdict
+    for module in (doctor_network_verdicts, doctor_swarm_verdicts)
+    for verdict in vars(module).values()
+    if isinstance(verdict, Verdict)
+    for variant in verdict.variants
+    if verdict.view_name(variant) not in ONLY_REAL
+}
+
+
+@pytest.mark.parametrize('name', VERDICTS)
+def test_verdict_on_a_recorded_view(name: str, tmp_path: Path) -> None:
+    if name == 'expired_certificate':
+        # The doctor reads certificates from their files, so they are no part of a view.
+        expire(make_certificates(tmp_path), 'robot_2')
+    diagnosis = decode(read_view(name)).judge(tmp_path)
+    output = DoctorOutput.from_json(diagnosis.to_json())
+    # pytest shows no values for assertions outside test files.
+    print(output)
+    VERDICTS[name].check(output)
+
+
+def test_each_recorded_view_has_a_verdict() -> None:
+    assert {file.stem for file in VIEWS.iterdir()} == VERDICTS.keys()
+
+
+def test_swarm_check_reports_a_fleet_too_large_as_the_doctor_does(tmp_path: Path) -> None:
+    run = decode(read_view('fleet_too_large'))
+    (found,) = run.judge(tmp_path).findings
+    file = tmp_path / 'swarm.yaml'
+    file.write_text(run.file.text)
+    assert str(found) in swarm('check', str(file))[2]
+
+
+@pytest.mark.parametrize(
+    ('field', 'value', 'error'),
+    [
+        ('renamed', 1, r'unknown field `\S+robots\[0\].renamed`'),
+        ('heard', 'yes', 'Expected `bool`'),
+    ],
+)
+def test_view_with_an_unknown_or_mistyped_field_is_stale(
+    field: str, value: object, error: str
+) -> None:
+    data = read_view('mtu_mismatch')
+    data['observation']['view']['robots'][0][field] = value
+    with pytest.raises(ValueError, match=f'stale: {error}'):
+        decode(data)
+
+
+def test_view_without_a_required_field_is_stale() -> None:
+    data = read_view('mtu_mismatch')
+    del data['observation']['network']['survey']['addresses']
+    with pytest.raises(ValueError, match='stale: Object missing required field `addresses`'):
+        decode(data)
