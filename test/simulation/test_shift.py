@@ -9,11 +9,13 @@ import pytest
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.settings.swarm_file import load_swarm
-from swarm_consensus.examples.demo.shift.run import IDLE_S, UnattendedShift
+from swarm_consensus.examples.demo.shift import comparison
+from swarm_consensus.examples.demo.shift.run import FAULT_S, IDLE_S, RECOVERY_S, UnattendedShift
 from swarm_consensus.simulation.robot_settings import resized
 
 WORLDS = Path(__file__).parents[2] / 'worlds'
 FILE = WORLDS / 'shift/swarm.yaml'
+SHORT_SHIFT_S = 300
 
 
 @pytest.fixture(autouse=True)
@@ -21,15 +23,36 @@ def _own_cache(tmp_path, monkeypatch):
     monkeypatch.setenv('XDG_CACHE_HOME', str(tmp_path))
 
 
-def test_demo_injects_three_faults_and_prints_both_shifts(tmp_path, capsys):
+@pytest.mark.slow
+def test_demo_passes_with_its_ten_robots_and_three_faults(tmp_path, capsys, monkeypatch):
+    """`make demo-shift` in five minutes: each fault follows as soon as the one before has ended."""
+    times_s = (20, 20 + FAULT_S + 5, 20 + 2 * FAULT_S + 6)
+    faults = [
+        (time_s / SHORT_SHIFT_S, fault)
+        for time_s, (_, fault) in zip(times_s, comparison.FAULTS, strict=True)
+    ]
+    monkeypatch.setattr(comparison, 'FAULTS', faults)
+    results, result_of = [], UnattendedShift.result
+
+    def record_result(shift):
+        results.append(result_of(shift))
+        return results[-1]
+
+    monkeypatch.setattr(UnattendedShift, 'result', record_result)
     gif = tmp_path / 'shift.gif'
-    options = ['--shift', '--robots', '3', '--seconds', '480', '--animation', str(gif)]
-    code, text = main(['sim', str(FILE), *options]), capsys.readouterr().out
+    options = ['--shift', '--seconds', str(SHORT_SHIFT_S), '--animation', str(gif)]
+    code = main(['sim', str(FILE), *options])
+    text = capsys.readouterr().out
     assert code == 0, text
+    assert '10 robots' in text
+    # Findings are sampled every 5 s, and only count once the last fault no longer explains them.
+    last_fault_s, _ = results[0].events[-1]
+    assert last_fault_s + FAULT_S + RECOVERY_S + 5 <= SHORT_SHIFT_S, results[0].events
     assert all(each in text for each in ('is killed', 'is split', 'dies in an aisle')), text
     table = {line[:34].strip(): line[34:].split() for line in text.splitlines()}
     assert min(map(int, table['tasks done'])) > 3
     assert table['occurrences begun'] == ['2', 'of', '2'] * 2
+    assert table['findings that no fault explains'][0] == '0'
     with Image.open(gif) as image:
         assert image.n_frames > 100
 
