@@ -5,6 +5,8 @@ from pathlib import Path
 import subprocess
 import sys
 
+import pytest
+
 TOOLS = Path(__file__).resolve().parents[2] / 'tools'
 
 
@@ -16,6 +18,7 @@ def run(*arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, env=environment, capture_output=True, text=True)
 
 
+@pytest.mark.slow
 def test_no_input_of_the_corpus_breaks_a_decoder() -> None:
     done = run('-m', 'fuzz.corpus')
     assert done.returncode == 0, done.stderr
@@ -25,6 +28,7 @@ def test_fuzz_corpus_stays_below_its_size_limit() -> None:
     assert sum(path.stat().st_size for path in (TOOLS / 'fuzz' / 'corpus').iterdir()) < 200_000
 
 
+@pytest.mark.slow
 def test_fuzz_input_cannot_access_files_or_import_modules(tmp_path: Path) -> None:
     (tmp_path / 'labels.txt').write_text('a\nb\n')
     (tmp_path / 'own_rule.py').write_text('print("imported")')

@@ -10,6 +10,8 @@ import sys
 
 import pytest
 
+pytestmark = pytest.mark.slow
+
 ROOT = Path(__file__).resolve().parents[2]
 LINE = 'humble is not supported: use Jazzy or later, or the container described in docs/humble.md'
 BACKEND = 'import backend; backend.get_requires_for_build_wheel()'

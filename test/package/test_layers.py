@@ -391,6 +391,7 @@ def test_purity_check_detects_io_and_global_random(line: str) -> None:
     assert world_access(line)
 
 
+@pytest.mark.slow
 def test_non_ros_modules_import_without_ros() -> None:
     names = [name_of(path) for path in sources() if not WITH_ROS.match(inner(path))]
     program = f"""

@@ -37,7 +37,7 @@ TESTED = {
         'test_the_search_finds_the_objects_although_the_leader_is_killed', 'swarm sim --gazebo'
     ),
     'make demo-shift': RunBy(
-        'test_demo_injects_three_faults_and_prints_both_shifts',
+        'test_demo_passes_with_its_ten_robots_and_three_faults',
         'swarm sim worlds/shift/swarm.yaml --shift',
     ),
     'DASHBOARD=1': RunBy('test_demo_serves_the_dashboard_and_ctrl_c_leaves_no_process'),
