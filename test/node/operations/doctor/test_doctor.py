@@ -88,6 +88,7 @@ def test_doctor_escalates_from_no_finding_to_error_as_voters_are_lost(fleet: Fle
     fleet.expect(verdicts.two_voters_lost)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_lagging_robot(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2)
@@ -111,6 +112,7 @@ def test_doctor_reports_a_fleet_too_large_for_its_byte_budget(fleet: Fleet) -> N
 # -- settings, models and versions -----------------------------------------------------------------
 
 
+@pytest.mark.soak
 def test_doctor_reports_differing_settings(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2)
@@ -312,10 +314,14 @@ def expect_everywhere(
 @pytest.mark.parametrize(
     ('verdict', 'kind', 'topic'),
     [
-        (verdicts.camera_on_other_topic, Image, 'camera/image_raw'),
-        (verdicts.camera_of_other_type, CompressedImage, 'camera/image'),
+        pytest.param(
+            verdicts.camera_on_other_topic, Image, 'camera/image_raw', marks=pytest.mark.soak
+        ),
+        pytest.param(
+            verdicts.camera_of_other_type, CompressedImage, 'camera/image', marks=pytest.mark.soak
+        ),
         (verdicts.camera_with_other_qos, Image, 'camera/image'),
-        (verdicts.silent_camera, Image, 'camera/image'),
+        pytest.param(verdicts.silent_camera, Image, 'camera/image', marks=pytest.mark.soak),
     ],
     ids=['publisher', 'type', 'qos', 'silent'],
 )

@@ -82,6 +82,7 @@ def test_doctor_reports_open_services_when_keys_use_a_shared_graph(fleet: Fleet)
     fleet.expect(verdicts.keys_on_shared_graph)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_shell_with_another_middleware(fleet: Fleet) -> None:
     fleet.write(1, network='transport: udp, middleware: rmw_fastrtps_cpp')
     fleet.start(1)
@@ -163,6 +164,7 @@ def test_doctor_reports_a_robot_that_exceeds_the_send_rate(fleet: Fleet) -> None
 # -- the swarm -------------------------------------------------------------------------------------
 
 
+@pytest.mark.soak
 def test_doctor_reports_that_only_two_of_three_robots_are_voters(fleet: Fleet) -> None:
     fleet.write(3, SUBJECTS + 'consensus: {voters_max: 0}\n')
     fleet.start(1, 2, 3)

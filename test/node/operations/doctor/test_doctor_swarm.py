@@ -206,6 +206,7 @@ def recover_robot_1(fleet: Fleet) -> None:
     fleet.start(1)
 
 
+@pytest.mark.soak
 def test_doctor_reports_an_old_voter_that_returns_after_recovery(fleet: Fleet) -> None:
     fleet.write(2)
     fleet.start(1, 2)
