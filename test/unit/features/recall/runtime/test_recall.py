@@ -96,9 +96,8 @@ def test_new_memory_is_found_despite_stale_sketch_and_frame_loss() -> None:
             team.remember('r1', wait=4.0)
             assert team.recall('r2', Query(word), timeout=8.0).coverage.skipped == ('r1',)
             team.remember('r1', memory(word), wait=0.0)
-            team.swarm.world.put('r1', SketchSyncRequest(2, 30 * SECOND))
-            while not team.swarm.outputs('r1', SketchSyncResponse):
-                team.swarm.run(0.01)
+            key = team.swarm.request('r1', SketchSyncRequest, 30 * SECOND)
+            team.swarm.wait_for(key, SketchSyncResponse, step_s=0.01)
             assert texts(team.recall('r2', Query(word), timeout=8.0)) == [word]
 
 
