@@ -34,6 +34,11 @@ if(NOT SWARM_CONSENSUS_CPP)
   # The generators register themselves, also when a package is found whose interfaces have been
   # generated for C++. They take half of the time.
   list(FILTER AMENT_EXTENSIONS_rosidl_generate_idl_interfaces EXCLUDE REGEX "_cpp:")
+  # The generator for Python builds one extension module for each type support. rclpy loads only
+  # this one, which finds the library of the middleware by itself.
+  macro(rosidl_generator_py_get_typesupports result)
+    set(${result} rosidl_typesupport_c)
+  endmacro()
 endif()
 
 # The ROS 2 wheels carry targets that name include folders of the machine that built them; CMake
@@ -41,8 +46,8 @@ endif()
 include(cmake/include_directories.cmake)
 drop_missing_include_directories()
 
-include(cmake/parse_once.cmake)
-parse_interfaces_once()
+include(cmake/fast_generators.cmake)
+speed_up_generators()
 # Hundreds of small files include the same large headers: many at once take a third less time.
 include(cmake/unity.cmake)
 set(CMAKE_UNITY_BUILD ON)
@@ -195,7 +200,7 @@ endforeach()
 
 if(BUILD_TESTING)
   find_package(ament_cmake_pytest REQUIRED)
-  foreach(folder unit node launch)
+  foreach(folder unit smoke node launch)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/test/${folder})
       ament_add_pytest_test(${folder} test/${folder} TIMEOUT 1200)
     endif()

@@ -120,13 +120,15 @@ def build_and_stage() -> None:
     shutil.rmtree(further, ignore_errors=True)
     for name in interface_packages.names():
         interface_packages.write(name, further / name)
+    # Optimization triples the time of the compiler, which the first `make` has to wait for.
+    build_type = 'None' if EDITABLE_VARIABLE in os.environ else 'Release'
     run(
         [
             'cmake',
             *('-S', str(ROOT)),
             *('-B', str(BUILD / 'cmake')),
             *('-G', 'Ninja'),
-            f'-DCMAKE_BUILD_TYPE={os.environ.get("CMAKE_BUILD_TYPE", "Release")}',
+            f'-DCMAKE_BUILD_TYPE={os.environ.get("CMAKE_BUILD_TYPE", build_type)}',
             f'-DCMAKE_INSTALL_PREFIX={STAGING.resolve()}',
             f'-DPython3_EXECUTABLE={sys.executable}',
             '-DBUILD_TESTING=OFF',

@@ -366,7 +366,6 @@ def set_up(folder: Path, purposes: Sequence[str]) -> None:
         build = [*pip, '--verbose', '--no-build-isolation', '--no-deps', '--editable', str(ROOT)]
         kept = kept_build(compiled, site_packages)
         os.environ[KEPT_VARIABLE] = str(kept)
-        os.environ['SWARM_CONSENSUS_PARSED'] = str(ROOT / 'build' / 'parsed_interfaces')
         doing = 'compiling'
         if kept.is_dir():
             os.utime(kept)

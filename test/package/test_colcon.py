@@ -17,10 +17,10 @@ import sysconfig
 
 import pytest
 from swarm_testing.environment import process_environment, without_bootstrap
-from swarm_testing.source_tree import copy_source, parsed_interfaces
+from swarm_testing.source_tree import copy_source
 
 # Compiling is slow while other tests run many robots.
-pytestmark = pytest.mark.timeout(3600)
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600)]
 
 EXECUTABLES = (
     'consensus_node',
@@ -95,7 +95,7 @@ def workspace(
             *('--packages-select', 'swarm_consensus', '--event-handlers', 'console_direct+'),
             *('--cmake-args', f'-DPython3_EXECUTABLE={sys.executable}', '-G', 'Ninja'),
         ],
-        env=base_environment | parsed_interfaces(repository),
+        env=base_environment,
         cwd=folder,
         stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT,
@@ -166,7 +166,7 @@ def test_colcon_test_is_configured_to_run_the_test_suite(
     workspace: Path, environment: dict[str, str]
 ) -> None:
     listed = sourced(workspace, 'ctest -N --test-dir build/swarm_consensus', environment)
-    for folder in ('unit', 'node', 'launch'):
+    for folder in ('unit', 'smoke', 'node', 'launch'):
         tests = workspace / 'src' / 'swarm_consensus' / 'test' / folder
         if any(tests.rglob('test_*.py')):
             assert f': {folder}\n' in listed, listed

@@ -2,8 +2,7 @@
 Tests of `pip install .` in a clean virtual environment, as the manual describes it.
 
 Nothing from the current environment is used, so a missing requirement fails here. The wheel that
-pip builds holds generated and handwritten modules in one package. It reuses the interfaces compiled
-during setup; the long test compiles them too.
+pip builds holds generated and handwritten modules in one package.
 """
 
 from __future__ import annotations
@@ -16,9 +15,10 @@ import sys
 
 import pytest
 from swarm_testing.environment import process_environment, without_bootstrap
-from swarm_testing.source_tree import copy_source, parsed_interfaces
+from swarm_testing.source_tree import copy_source
 
 pytestmark = [
+    pytest.mark.slow,
     pytest.mark.network,
     # The compiler shares the CPU with many robots.
     pytest.mark.timeout(3600),
@@ -57,38 +57,18 @@ def checked(*command: object, **options: object) -> str:
     return result.stdout
 
 
-@pytest.fixture(scope='module', params=['kept', 'compiled'])
-def interfaces(request: pytest.FixtureRequest) -> dict[str, str]:
-    """Environment variables that select where the build gets its interfaces."""
-    record = Path(sys.prefix) / 'swarm_consensus_set_up.json'
-    if request.param == 'kept' and record.exists():
-        kept = json.loads(record.read_text())['kept']
-        if Path(kept).is_dir():
-            return {'SWARM_CONSENSUS_KEPT_BUILD': kept}
-    # Compiling with optimization takes longer than the tests.
-    return {'CMAKE_BUILD_TYPE': 'None'}
-
-
 @pytest.fixture(scope='module')
-def source(
-    tmp_path_factory: pytest.TempPathFactory, repository: Path, interfaces: dict[str, str]
-) -> Path:
-    """A clean copy of the source, for each build."""
+def source(tmp_path_factory: pytest.TempPathFactory, repository: Path) -> Path:
+    """A clean copy of the source."""
     return copy_source(repository, tmp_path_factory.mktemp('installed') / 'source')
 
 
 @pytest.fixture(scope='module')
-def prefix(source: Path, repository: Path, interfaces: dict[str, str]) -> Path:
+def prefix(source: Path) -> Path:
     """A clean environment with the package and all its dependencies installed."""
     folder = source.parent / 'venv'
-    inside = folder / 'bin' / 'python'
-    if 'SWARM_CONSENSUS_KEPT_BUILD' in interfaces:
-        # The pip from the setup is faster. The long test uses the pip bundled with Python.
-        checked(sys.executable, '-m', 'venv', '--without-pip', folder)
-        pip = (sys.executable, '-m', 'pip', '--python', inside)
-    else:
-        checked(sys.executable, '-m', 'venv', folder)
-        pip = (inside, '-m', 'pip')
+    checked(sys.executable, '-m', 'venv', folder)
+    pip = (folder / 'bin' / 'python', '-m', 'pip')
     pip += ('--disable-pip-version-check', '--no-input')
     probe = (*pip, 'download', '--quiet', '--no-deps', '--dest', source.parent / 'probe')
     reached = run(*probe, 'ros-wheels-bootstrapper')
@@ -97,8 +77,9 @@ def prefix(source: Path, repository: Path, interfaces: dict[str, str]) -> Path:
         pytest.skip(f'the package index is not reachable: {last}')
     # Precompiled bytecode would hide whether the wheel contains any. The environment variable also
     # applies to the pip that installs the build tools.
-    environment = without_bootstrap() | parsed_interfaces(repository) | interfaces
-    checked(*pip, 'install', source, env=environment | {'PIP_COMPILE': '0'})
+    environment = without_bootstrap() | {'PIP_COMPILE': '0'}
+    # Compiling with optimization takes longer than the tests.
+    checked(*pip, 'install', source, env=environment | {'CMAKE_BUILD_TYPE': 'None'})
     checked(*pip, 'check')
     return folder
 
@@ -155,11 +136,32 @@ def test_the_version_and_the_commit_are_installed(
     assert lines[1] == f'commit: {recorded.read_text().strip()}'
 
 
-def test_build_artifacts_are_not_installed(prefix: Path) -> None:
+def installed_files(prefix: Path) -> set[str]:
+    """Return the names of the package's files, relative to site-packages."""
     (record,) = prefix.glob('lib/python3*/site-packages/swarm_consensus-*.dist-info/RECORD')
-    names = [line.split(',')[0] for line in record.read_text().splitlines()]
+    return {line.split(',')[0] for line in record.read_text().splitlines()}
+
+
+def test_build_artifacts_are_not_installed(prefix: Path) -> None:
+    names = installed_files(prefix)
     assert any(name.endswith('.so') for name in names)
     assert not [name for name in names if '__pycache__' in name or name.endswith('.c')]
+
+
+def test_build_from_the_cache_of_the_setup_installs_the_same_files(
+    prefix: Path, repository: Path, tmp_path: Path
+) -> None:
+    record = Path(sys.prefix) / 'swarm_consensus_set_up.json'
+    if not record.exists():
+        pytest.skip('this environment was not set up by make')
+    cached = {'SWARM_CONSENSUS_KEPT_BUILD': json.loads(record.read_text())['kept']}
+    checked(
+        *(sys.executable, '-m', 'pip', 'install', copy_source(repository, tmp_path / 'source')),
+        *('--no-build-isolation', '--no-deps', '--no-compile', '--ignore-installed'),
+        *('--prefix', tmp_path / 'prefix'),
+        env=without_bootstrap() | cached,
+    )
+    assert installed_files(tmp_path / 'prefix') == installed_files(prefix)
 
 
 def test_installed_messages_pass_between_two_dds_participants(

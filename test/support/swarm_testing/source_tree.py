@@ -11,11 +11,6 @@ _MADE = ('.git', '.venv*', 'build', 'install', 'log', '*.egg-info', '.*_cache', 
          '.hypothesis')  # fmt: skip
 
 
-def parsed_interfaces(repository: Path) -> dict[str, str]:
-    """Return the variable that lets a build reuse parsed interfaces (parse_once.py)."""
-    return {'SWARM_CONSENSUS_PARSED': str(repository / 'build' / 'parsed_interfaces')}
-
-
 def copy_source(repository: Path, target: Path) -> Path:
     """
     Copy the source files in the working tree, including untracked ones.

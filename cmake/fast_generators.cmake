@@ -1,5 +1,5 @@
-# Have each generator of interfaces run by way of parse_once.py, which says why.
-macro(parse_interfaces_once)
+# Have each generator of interfaces run by way of fast_generators.py, which says why.
+macro(speed_up_generators)
   foreach(_generator
     rosidl_generator_type_description
     rosidl_generator_c
@@ -13,7 +13,7 @@ macro(parse_interfaces_once)
     rosidl_typesupport_introspection_cpp
   )
     if(DEFINED ${_generator}_BIN)
-      list(PREPEND ${_generator}_BIN "${CMAKE_CURRENT_SOURCE_DIR}/cmake/parse_once.py")
+      list(PREPEND ${_generator}_BIN "${CMAKE_CURRENT_SOURCE_DIR}/cmake/fast_generators.py")
     endif()
   endforeach()
 endmacro()
