@@ -46,12 +46,13 @@ unexport PYTHONDONTWRITEBYTECODE
 SET_UP = python=$$(sh build_support/find_python.sh) && \
 	"$$python" build_support/set_up.py $(VENV)
 
-.PHONY: help demo demo-search demo-shift demo-gazebo gazebo test check bench evaluation soak fuzz lint docs set-up clean
+.PHONY: help demo demo-search demo-shift demo-gazebo gazebo test test-all test-downloads test-costs
+.PHONY: check bench evaluation soak fuzz lint docs set-up clean
 
 help:  ## this list
 	@echo 'make <target> [ROS=jazzy] [PYTHON=/path/to/python3]'
 	@sed -n 's/^\([a-z-]*\):.*  ## \(.*\)$$/  \1|\2/p' Makefile | \
-		while IFS='|' read -r name text; do printf '%-13s %s\n' "$$name" "$$text"; done
+		while IFS='|' read -r name text; do printf '%-17s %s\n' "$$name" "$$text"; done
 	@echo 'With DASHBOARD=1, each demo also shows its run in a browser.'
 
 WATCH = $(if $(filter-out 0,$(DASHBOARD)),--dashboard)
@@ -76,36 +77,58 @@ gazebo:  ## install Gazebo from conda-forge into build/ (3 GB), unless this mach
 	@$(SET_UP) demo $(if $(WATCH),view)
 	@$(BIN)/python build_support/install_gazebo.py
 
-# Jazzy is tested where it differs: with real nodes. Style and the rooms below are the same.
-WITH_NODES := $(wildcard test/node test/launch test/package)
-TESTS ?= $(if $(filter kilted,$(ROS)),test,$(WITH_NODES))
+TESTS ?=
 PYTEST_ARGS ?=
-# Robots mostly wait, so several files of their tests run side by side, but for those that measure or
-# start many robots; and what starts none fills the time between (build_support/run_tests.py).
-# One more than there are cores: robots that wait for a busy core cost time, too.
+# Robots mostly wait, so one more file of their tests runs at a time than there are cores.
 AT_ONCE := $(shell cores=$$(nproc 2>/dev/null || echo 2); echo $$((cores < 5 ? cores + 1 : 6)))
-# Those of test/long_tests.txt are left to TESTS=long, unless their files are named.
-# SLICE=n adds one slice of them.
-CHOSEN := $(if $(filter long,$(TESTS)),long,not long)
-ifneq ($(filter $(TESTS),test long),)
-BESIDE := test/package test/unit test/simulation
-else ifeq ($(TESTS),$(WITH_NODES))
-BESIDE := test/package
-endif
-ifdef BESIDE
-RUNS := '--beside=-n auto --dist loadscope -m "$(CHOSEN)" $(BESIDE)' \
-	'-n $(AT_ONCE) --dist loadfile -m "$(CHOSEN) and not alone" test/node test/launch' \
-	'-m "$(CHOSEN) and alone" test/node'
-else
-RUNS := '$(TESTS)'
-endif
+WITHOUT_ROBOTS := test/package test/simulation test/unit
+# `make soak` and `make test-downloads` run the others.
+REGULAR := not soak and not download
+
+# Each word is one run of pytest. The run beside the others uses the time in which robots wait.
+QUICK_RUNS := '--beside=-n auto --dist loadscope -m "not slow and $(REGULAR)" $(WITHOUT_ROBOTS)' \
+	test/smoke
+OTHER_RUNS := '--beside=-n auto --dist loadscope -m "slow and $(REGULAR)" $(WITHOUT_ROBOTS)' \
+	'-n $(AT_ONCE) --dist loadfile -m "not alone and $(REGULAR)" test/node test/launch' \
+	'-m "alone and $(REGULAR)" test/node'
+
+COSTS = build/test-costs/$@.jsonl
+# $(call run_tests,RUNS)
+run_tests = rm -f $(COSTS); $(BIN)/python build_support/run_tests.py $(1) -- --costs=$(COSTS) $(PYTEST_ARGS)
 
 # Threads of BLAS wait by spinning, on cores that robots need.
-test check soak: export OPENBLAS_NUM_THREADS := 1
+test test-all test-downloads check soak: export OPENBLAS_NUM_THREADS := 1
 
-test: $(if $(filter kilted,$(ROS)),lint docs)  ## lint, types, docs and tests (TESTS=path or long, SLICE=n, PYTEST_ARGS='-k name')
+# Style and types do not depend on the distribution.
+ON_KILTED = $(if $(filter kilted,$(ROS)),$(1))
+
+ifeq ($(TESTS),)
+test: $(call ON_KILTED,lint)  ## lint, types, unit tests and three real swarms; or TESTS=path (PYTEST_ARGS='-k name')
 	@$(SET_UP) demo sim view test
-	@$(BIN)/python build_support/run_tests.py $(RUNS) -- $(if $(SLICE),--slice=$(SLICE)) $(PYTEST_ARGS)
+	@$(call run_tests,$(QUICK_RUNS)); status=$$?; \
+	echo; \
+	echo 'Left out:'; \
+	echo '  make test-all        test/node, test/launch, the tests marked slow, and the build of the manual'; \
+	echo '  make test-downloads  tests that download models'; \
+	echo '  make soak            many more seeds, for hours'; \
+	exit $$status
+else
+test:
+	@$(SET_UP) demo sim view test
+	@$(BIN)/pytest $(TESTS) $(PYTEST_ARGS)
+endif
+
+test-all: $(call ON_KILTED,docs)  ## all other tests, except soaks and downloads of models
+	@$(SET_UP) demo sim view test
+	@$(call run_tests,$(OTHER_RUNS))
+
+test-downloads:  ## the tests that download models, and PyTorch to export them
+	@$(SET_UP) demo sim view test
+	@$(call run_tests,'-m download test/package')
+
+test-costs:  ## where the time of the last test runs went (ONLY=test/node/views)
+	@$(SET_UP)
+	@$(BIN)/python build_support/show_costs.py --only='$(ONLY)'
 
 FEATURE_TESTS = $(wildcard test/*/features/$(FEATURE) test/unit/core/$(FEATURE))
 
@@ -114,17 +137,17 @@ check:  ## lint, types, the tests of one feature and a few seeds (FEATURE=name)
 		'add them, or set FEATURE to one of:' \
 		$$(ls test/unit/features) $$(ls test/unit/core) >&2; exit 2; }
 	@$(MAKE) --no-print-directory lint
-	@$(BIN)/pytest -q -n $(AT_ONCE) --dist loadfile -m 'not long and not alone' \
+	@$(BIN)/pytest -q -n $(AT_ONCE) --dist loadfile -m 'not slow and not alone and $(REGULAR)' \
 		test/package/test_layers.py $(FEATURE_TESTS)
 	@$(BIN)/swarm simulate --seeds 4
 
 SEEDS ?= 10000
 SEED_BASE ?= 1
 
-soak:  ## the long tests, and many seeds of the simulations and random tests (SEEDS=n SEED_BASE=b)
+soak:  ## the tests marked soak, and many seeds of the simulations and random tests (SEEDS=n SEED_BASE=b)
 	@$(SET_UP) demo sim view test
 	@status=0; \
-	$(MAKE) --no-print-directory test TESTS=long || status=1; \
+	$(BIN)/pytest -m soak || status=1; \
 	$(BIN)/swarm simulate --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
 	$(BIN)/swarm simulate --wifi --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
 	$(BIN)/swarm simulate --agreed --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
@@ -143,14 +166,15 @@ fuzz:  ## fuzz each decoder with atheris for DURATION seconds (ONLY=name for one
 	@$(SET_UP) demo view fuzz
 	@PYTHONPATH='$(CURDIR)/tools' $(BIN)/python -m fuzz --seconds $(DURATION) $(if $(ONLY),--only $(ONLY))
 
-# mypy leaves a core free. Else each worker of pytest would compile the same modules. What is wrong
-# with them the run itself says.
-COMPILE_TESTS = $(BIN)/pytest --collect-only -qq $(patsubst long,test,$(TESTS)) >/dev/null 2>&1
+# mypy leaves a core free. Otherwise each worker of pytest would compile the same modules. The test
+# run reports their errors.
+COMPILE_TESTS = $(BIN)/pytest --collect-only -qq $(WITHOUT_ROBOTS) >/dev/null 2>&1
 
 lint:  ## ruff (rules and format), and mypy --strict on the source
 	@$(SET_UP) demo sim view test
 	@$(BIN)/ruff check .
 	@$(BIN)/ruff format --check --quiet .
+	@echo 'mypy: checking types; the first run takes about two minutes'
 	@$(if $(filter test,$(MAKECMDGOALS)),$(COMPILE_TESTS) &) $(BIN)/mypy; status=$$?; wait; exit $$status
 
 docs:  ## build the manual as a site in build/docs; a warning is an error

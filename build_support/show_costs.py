@@ -14,7 +14,8 @@ from dataclasses import dataclass
 import json
 from pathlib import Path
 
-DEFAULT_FILE = Path(__file__).resolve().parents[1] / 'build' / 'test-costs.jsonl'
+# The Makefile writes one file here for each of its test targets.
+DIRECTORY = Path(__file__).resolve().parents[1] / 'build' / 'test-costs'
 
 
 @dataclass(frozen=True)
@@ -49,14 +50,13 @@ def table(title: str, costs: list[Cost], group_of: Callable[[str], str], rows_ma
 def main() -> None:
     """Run from the command line."""
     parser = argparse.ArgumentParser(description='Print where the time of a test run went.')
-    parser.add_argument('files', nargs='*', type=Path, default=[DEFAULT_FILE])
+    parser.add_argument('files', nargs='*', type=Path, default=sorted(DIRECTORY.glob('*')))
     parser.add_argument('--rows', type=int, default=15, help='of each table')
     parser.add_argument('--only', default='', help='only tests whose id starts with this')
     options = parser.parse_args()
-    try:
-        costs = [cost for cost in read(options.files) if cost.test.startswith(options.only)]
-    except OSError as error:
-        raise SystemExit(f'{error}. Run `make test` or `make test-all` first.') from None
+    costs = [cost for cost in read(options.files) if cost.test.startswith(options.only)]
+    if not costs:
+        raise SystemExit('No such test was measured. Run `make test` or `make test-all` first.')
     groupings: dict[str, Callable[[str], str]] = {
         'directory': lambda test: '/'.join(test.split('/')[:2]),
         'file': lambda test: test.partition('::')[0],

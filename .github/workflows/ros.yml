@@ -48,7 +48,7 @@ jobs:
           colcon test --packages-select swarm_consensus --event-handlers console_direct+ --ctest-args -R '^launch$' --no-tests=error
           colcon test-result --verbose
 
-  # The tests on the ROS 2 wheels: with one slice of the long tests for each change, and all of them every night.
+  # The tests on the ROS 2 wheels.
   wheels:
     runs-on: ubuntu-24.04
     timeout-minutes: 300
@@ -59,7 +59,5 @@ jobs:
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
       - name: Run the tests
-        env:
-          TESTS: ${{ github.event_name == 'schedule' && 'long' || 'test' }}
         # Network namespaces and mounts need root.
-        run: sudo env PATH="$PATH" TESTS="$TESTS" bash .ci/run
+        run: sudo env PATH="$PATH" bash .ci/run
