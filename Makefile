@@ -99,16 +99,14 @@ run_tests = rm -f $(COSTS); $(BIN)/python build_support/run_tests.py $(1) -- --c
 # Threads of BLAS wait by spinning, on cores that robots need.
 test test-all test-downloads check soak: export OPENBLAS_NUM_THREADS := 1
 
-# Style and types do not depend on the distribution.
-ON_KILTED = $(if $(filter kilted,$(ROS)),$(1))
-
 ifeq ($(TESTS),)
-test: $(call ON_KILTED,lint)  ## lint, types, unit tests and three real swarms; or TESTS=path (PYTEST_ARGS='-k name')
+# Style and types do not depend on the distribution.
+test: $(if $(filter kilted,$(ROS)),lint)  ## lint, types, unit tests and real robots; or TESTS=path (PYTEST_ARGS='-k name')
 	@$(SET_UP) demo sim view test
 	@$(call run_tests,$(QUICK_RUNS)); status=$$?; \
 	echo; \
 	echo 'Left out:'; \
-	echo '  make test-all        test/node, test/launch, the tests marked slow, and the build of the manual'; \
+	echo '  make test-all        test/node, test/launch, and the tests marked slow'; \
 	echo '  make test-downloads  tests that download models'; \
 	echo '  make soak            many more seeds, for hours'; \
 	exit $$status
@@ -118,8 +116,8 @@ test:
 	@$(BIN)/pytest $(TESTS) $(PYTEST_ARGS)
 endif
 
-test-all: $(call ON_KILTED,docs)  ## all other tests, except soaks and downloads of models
-	@$(SET_UP) demo sim view test
+test-all:  ## all other tests, except soaks and downloads of models
+	@$(SET_UP) demo sim view test bench docs
 	@$(call run_tests,$(OTHER_RUNS))
 
 test-downloads:  ## the tests that download models, and PyTorch to export them
