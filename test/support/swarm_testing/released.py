@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import io
 from pathlib import Path
 import subprocess
-import tarfile
 
 import pytest
 
@@ -32,7 +30,7 @@ def sources_of(release: str, repository: Path, folder: Path) -> dict[str, str]:
     archive = subprocess.run(command, capture_output=True, check=False)
     if archive.returncode:
         pytest.skip(f'the history of the repository is not here: {archive.stderr.decode()}')
-    with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as tar:
-        tar.extractall(folder, filter='data')
+    folder.mkdir(parents=True, exist_ok=True)
+    subprocess.run(['tar', '-x', '-C', folder], input=archive.stdout, check=True)
     # Without PYTHONSAFEPATH, the test's working directory would take precedence.
     return {'PYTHONPATH': str(folder), 'PYTHONSAFEPATH': '1'}
