@@ -51,7 +51,12 @@ speed_up_generators()
 # Hundreds of small files include the same large headers: many at once take a third less time.
 include(cmake/unity.cmake)
 set(CMAKE_UNITY_BUILD ON)
-set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
+if(CMAKE_BUILD_TYPE STREQUAL "None")
+  # Without optimization, the headers take most of the time and little memory is needed.
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 64)
+else()
+  set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
+endif()
 
 # Interface packages that do not come as ROS 2 wheels: setup.py names the folder that has them. On a
 # ROS 2 installation they are dependencies in package.xml.
