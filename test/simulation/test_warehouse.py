@@ -105,6 +105,7 @@ class Warehouse:
         return 'on its shelf'
 
 
+@pytest.mark.slow
 @seeds(2)
 def test_every_order_is_delivered_once_or_put_back(
     seed: int, monkeypatch: pytest.MonkeyPatch

@@ -18,6 +18,7 @@ from swarm_consensus.features.search.protocol.rows import SearchPhase
 ROOM = {'side': 6.0, 'walls': ()}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('right_of_way', [False, True])
 def test_search_finds_its_label_and_names_a_closed_room(tmp_path, right_of_way):
     detector = scripted((1, 5, lambda _: {'crate': 0.95}), (5, 1, lambda _: {'ball': 0.95}))
@@ -46,6 +47,7 @@ def test_one_robot_fills_the_gaps_of_a_dead_camera_and_a_lost_leader(tmp_path):
     assert 0.93 < result.share <= searchers.true_share + 0.01
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('scanning', [True, False])
 def test_floor_behind_an_unknown_obstacle_is_unseen_or_the_result_warns(tmp_path, scanning):
     searchers = Searchers(tmp_path, robots=1, **ROOM)
@@ -59,6 +61,7 @@ def test_floor_behind_an_unknown_obstacle_is_unseen_or_the_result_warns(tmp_path
     assert any('robot_1 had no scan' in each for each in result.notes) != scanning
 
 
+@pytest.mark.slow
 def test_search_without_a_camera_is_reported_and_sees_nothing(tmp_path):
     searchers = Searchers(tmp_path, robots=1, **ROOM)
     searchers.blind.add('robot_1')
@@ -91,6 +94,7 @@ def test_retry_starts_one_search_and_cancel_ends_its_tasks(tmp_path):
         assert answer.status is Status.REFUSED and reason in answer.reason
 
 
+@pytest.mark.slow
 def test_object_that_a_restart_has_lost_is_found_again(tmp_path):
     searchers = Searchers(tmp_path, scripted((5.5, 3, lambda _: {'crate': 0.95})), 1, **ROOM)
     searchers.place('robot_1', 3.0, 3.0)
@@ -103,6 +107,7 @@ def test_object_that_a_restart_has_lost_is_found_again(tmp_path):
     assert [each.label for each in searchers.wait(name).found] == ['crate']
 
 
+@pytest.mark.slow
 def test_search_continues_from_a_backup(tmp_path):
     searchers = Searchers(tmp_path, robots=1, **ROOM)
     name = searchers.start()
@@ -118,6 +123,7 @@ def test_search_continues_from_a_backup(tmp_path):
     assert searchers.wait(name).share > 0.95
 
 
+@pytest.mark.slow
 def test_older_format_refuses_searches_and_reports_second_looks(tmp_path):
     searchers = Searchers(tmp_path, robots=1, more='second_look: true, format_max: 22', **ROOM)
     assert 'need format 23' in searchers.change(SearchOrder()).reason

@@ -63,6 +63,7 @@ def cut_off_at_work() -> Crew:
     return crew
 
 
+@pytest.mark.slow
 def test_partitioned_robot_stops_before_its_task_is_reassigned() -> None:
     assert len(cut_off_at_work().busy) == 1
 

@@ -12,6 +12,7 @@ from swarm_consensus.core.membership.messages import TransferResponse
 from swarm_consensus.simulation.network import Faults
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 def test_any_robot_can_request_leadership_transfer(loss: float) -> None:
     """The request is forwarded to the leader and retried until it is answered."""

@@ -58,6 +58,7 @@ def write(swarm: VirtualSwarm, robot: str, key: str) -> Status:
     return answer.status
 
 
+@pytest.mark.slow
 def test_admitted_guests_serve_keys_tasks_and_beliefs() -> None:
     """Admitted guests serve keys, tasks and beliefs; until then they refuse with a hint."""
     swarm = open_swarm()

@@ -211,6 +211,7 @@ def studio(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Studio:
     return found
 
 
+@pytest.mark.slow
 def test_routes_are_replayed_without_searching(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -240,6 +241,7 @@ def test_schedules_are_replayed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
     assert found.divergence is None and found.whole
 
 
+@pytest.mark.slow
 def test_searches_and_questions_are_replayed(tmp_path, monkeypatch):
     (site := tmp_path / 'site').mkdir()
     detector = scripted((3, 3, lambda _: {'crate': 0.4}))
@@ -333,6 +335,7 @@ def not_run(context: object, given: object) -> object:
     raise AssertionError('a replay runs no activities')
 
 
+@pytest.mark.slow
 def test_replay_reruns_missions_but_not_activities(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -260,6 +260,7 @@ def test_a_swarm_that_was_never_recovered_stores_and_sends_no_generation():
     assert all('generation' not in swarm.world.disk(r).record_keys for r in swarm.robots)
 
 
+@pytest.mark.slow
 def test_recovery_compares_running_survivors_and_they_follow():
     swarm = VirtualSwarm(5, stations=True)
     swarm.record_frames()
@@ -384,6 +385,7 @@ def test_a_restored_swarm_and_the_old_one_ignore_each_other():
     assert (keys_of(swarm, 'r1'), keys_of(swarm, 'r3')) == ({'old', 'still'}, {'restored'})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('with_keys', [False, True])
 def test_a_station_reaches_recovered_and_fenced_robots(with_keys):
     keys = swarm_keys(names(3)) if with_keys else {}
@@ -409,6 +411,7 @@ def announce(swarm, sender, signer, to='r1', nonce_offset=0):
     return fenced(swarm, to)
 
 
+@pytest.mark.slow
 def test_signed_swarm_accepts_only_fresh_signed_recovery_announcements():
     keys = swarm_keys(names(3))
     signers = {name: Signer(each.signing_key) for name, each in keys.items()}
@@ -422,6 +425,7 @@ def test_signed_swarm_accepts_only_fresh_signed_recovery_announcements():
     assert announce(swarm, 'r2', signers['r2'])
 
 
+@pytest.mark.slow
 def test_one_faulty_robot_cannot_fence_swarm_at_agreed_level():
     keys = swarm_keys(names(4), dealt_for='zoo')
     swarm = VirtualSwarm(4, keys=keys, **BYZANTINE, stations=True)

@@ -109,6 +109,7 @@ def fleet(tmp_path):
     return KeysCommand(tmp_path)
 
 
+@pytest.mark.slow
 def test_an_operator_replaces_her_key_twice_and_then_revokes_it(fleet):
     assert fleet.command(fleet.swarm.keys[OPERATOR], REVOKE_OTTO) == 0
     for number in (0, 1):
@@ -133,6 +134,7 @@ def test_operator_extends_key_history_signed_by_an_unlisted_operator(fleet, list
     assert fleet.counts() == [3, 3, 3]
 
 
+@pytest.mark.slow
 def test_new_robot_catches_up_when_key_command_is_repeated_with_new_key(fleet):
     fleet.command(fleet.swarm.keys[OPERATOR], REVOKE_OTTO)
     fleet.command(fleet.swarm.keys[OPERATOR], REPLACE_OLGA)
@@ -143,6 +145,7 @@ def test_new_robot_catches_up_when_key_command_is_repeated_with_new_key(fleet):
     assert keyring_of(fleet.swarm, 'r1').is_revoked(OBSERVER)
 
 
+@pytest.mark.slow
 def test_robot_with_unverified_key_changes_refuses_conflicting_change(fleet):
     fleet.command(fleet.swarm.keys[OPERATOR], REPLACE_OLGA)
     fleet.restart('r1', NEW_OLGA, new_disk=True)
@@ -185,6 +188,7 @@ def test_repeated_key_command_is_idempotent(fleet, order, capsys):
     assert fleet.counts() == [1, 1, 1]
 
 
+@pytest.mark.slow
 def test_role_change_is_not_treated_as_a_duplicate_command(fleet):
     for role in ('operator', 'observer', 'operator'):
         assert fleet.command(fleet.swarm.keys[OPERATOR], with_fields(ADMIT_BOB, role=role)) == 0

@@ -205,6 +205,7 @@ def test_a_long_queue_a_late_task_a_patient_mission_and_a_stop_give_no_finding()
     assert not fleet.seen
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('finding', ['mission-failed', 'tasks-failed'])
 def test_acknowledgement_holds_over_restarts_until_the_next_failure(finding):
     fleet = Fleet()

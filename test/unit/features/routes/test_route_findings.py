@@ -96,6 +96,7 @@ class Fleet:
         return self.swarm.response(key, RouteListResponse)
 
 
+@pytest.mark.slow
 def test_lost_robot_names_its_passage_and_queue_until_it_is_cleared(settings):
     fleet = Fleet(settings, {'r1': (3.0, 2.0), 'r2': (0.6, 0.6)})
     fleet.go('r1', (4.0, 2.0))

@@ -74,6 +74,7 @@ def test_a_robot_with_the_code_runs_each_mission():
     assert ends == dict.fromkeys(ids(10, 20, 30), b'42')
 
 
+@pytest.mark.slow
 def test_pause_trigger_and_resume():
     driver = started()
     driver.change('PAUSE')

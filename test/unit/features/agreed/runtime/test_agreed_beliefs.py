@@ -215,6 +215,7 @@ def test_evidence_that_changes_revises_the_decision() -> None:
     assert len({tuple(d.revision for d in swarm.decisions(r)) for r in swarm.robots}) == 1
 
 
+@pytest.mark.slow
 def test_revise_never_drops_beliefs_on_decided_subject() -> None:
     swarm = start_agreed(4)
     for robot in swarm.robots:
@@ -245,6 +246,7 @@ def test_invalid_evidence_is_dropped_with_reason(
     assert is_quiet(swarm, 'r1')
 
 
+@pytest.mark.slow
 def test_no_quorum_is_reported_once_and_evidence_is_decided_later() -> None:
     """Evidence that has not expired is decided automatically when the quorum returns."""
     swarm = start_agreed(4)
@@ -268,6 +270,7 @@ def test_no_quorum_is_reported_once_and_evidence_is_decided_later() -> None:
         assert published(swarm, robot, 'animal')[-1].status is Status.DECIDED
 
 
+@pytest.mark.slow
 def test_decide_reports_progress_and_returns_decision() -> None:
     swarm = start_agreed(4)
     key = swarm.decide('r4', 'animal')
@@ -300,6 +303,7 @@ def test_second_decide_request_does_not_clear_progress_of_first() -> None:
     assert told and all(view.robots for view in told)
 
 
+@pytest.mark.slow
 def test_decide_ends_at_its_deadline_with_the_reason() -> None:
     swarm = start_agreed(4)
     key = swarm.decide('r1', 'animal', timeout=0.5)

@@ -54,6 +54,7 @@ def test_power_failure_at_any_point_causes_no_equivocation(point: CrashPoint, ke
         assert swarm.runtime(robot)._agreed.agreement.dropped['CONTRADICTION'] == 0
 
 
+@pytest.mark.slow
 def test_swarm_resumes_after_simultaneous_power_failure() -> None:
     for seed in range(1, 8):
         swarm = start_agreed(4, seed)
@@ -168,6 +169,7 @@ def test_restart_after_completed_disk_recovery_needs_no_recovery() -> None:
     assert not swarm.runtime('r4')._agreed.agreement.recovering
 
 
+@pytest.mark.slow
 def test_full_disk_pauses_agreement_until_space_is_freed() -> None:
     swarm = start_agreed(4)
     swarm.world.disk('r4').full = True
@@ -196,6 +198,7 @@ def test_full_disk_pauses_agreement_until_space_is_freed() -> None:
     assert decision is not None and decision.status is Status.DECIDED
 
 
+@pytest.mark.slow
 def test_swarm_converges_after_all_disks_were_full() -> None:
     swarm = start_agreed(4, 3, Faults(loss=0.1))
     random = Random(9)

@@ -37,6 +37,7 @@ def proved(swarm: VirtualSwarm, robot: str) -> list[Misbehaved]:
     return swarm.outputs(robot, Misbehaved)
 
 
+@pytest.mark.slow
 def test_double_input_is_proved_once_on_every_honest_robot() -> None:
     """The robot that receives both inputs forwards the proof to the others."""
     swarm, liar = swarm_with_liar()
@@ -71,6 +72,7 @@ def test_conflicting_votes_in_one_slot_are_proved() -> None:
         assert told.what == 'two contents of slot aux 0 1 in epoch 1 of goal'
 
 
+@pytest.mark.slow
 def test_proof_survives_restart_and_is_not_reported_again() -> None:
     swarm, liar = swarm_with_liar()
     liar.say(vote(0))
@@ -89,6 +91,7 @@ def test_proof_survives_restart_and_is_not_reported_again() -> None:
     assert all(len(proved(swarm, robot)) == 1 for robot in HONEST)
 
 
+@pytest.mark.slow
 def test_offline_robot_receives_proof_after_restart() -> None:
     swarm, liar = swarm_with_liar()
     swarm.world.crash('r3')

@@ -200,6 +200,7 @@ def test_sent_ballot_without_a_quorum_is_unknown_and_decided_when_robots_return(
     assert in_force(swarm, 'r1') == (1, 'charger')
 
 
+@pytest.mark.slow
 def test_epoch_started_without_quorum_completes_when_robots_return() -> None:
     swarm = start_agreed(4)
     swarm.world.crash('r3')

@@ -139,6 +139,7 @@ def test_malformed_steps_do_not_enter_the_state(tmp_path):
     assert site.end() == ['SearchRefused'] * len(inputs) and not site.searchers.table().count
 
 
+@pytest.mark.slow
 def test_step_waits_for_format_23_and_says_so(tmp_path):
     site = Site(tmp_path, 'find', {}, more='format_max: 22')
     assert (

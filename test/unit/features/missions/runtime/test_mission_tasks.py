@@ -115,6 +115,7 @@ def test_locations_keep_their_names_and_headings():
     assert found == [('inbound', 1, False, 0), ('shelf', 9, True, 1)]
 
 
+@pytest.mark.slow
 def test_restored_mission_waits_for_the_same_transport_and_says_why():
     site = Site({**TRANSPORT, 'opens_in': 3})
     backup, robots = encode_state(site.carriers.state), site.swarm.robots

@@ -41,6 +41,7 @@ def team() -> Iterator[RecallDriver]:
         yield team
 
 
+@pytest.mark.slow
 def test_recall_merges_results_from_all_robots(team: RecallDriver) -> None:
     answer = team.recall('r2', Query('red box'))
     assert answer.status is Status.DECIDED
@@ -55,6 +56,7 @@ def test_recall_queries_only_selected_robots(team: RecallDriver) -> None:
     assert answer.reason == "there is no robot 'r9'; there are r1, r2, r3"
 
 
+@pytest.mark.slow
 def test_offline_robot_is_reported_silent(team: RecallDriver) -> None:
     team.swarm.world.crash('r1')
     answer = team.recall('r2', Query('red'))
@@ -80,6 +82,7 @@ def test_recall_is_refused_when_memory_is_disabled() -> None:
 # -- sketches -------------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_robot_ruled_out_by_sketch_is_skipped(team: RecallDriver) -> None:
     team.swarm.run(35.0)
     answer = team.recall('r2', Query('doors'))
@@ -89,6 +92,7 @@ def test_robot_ruled_out_by_sketch_is_skipped(team: RecallDriver) -> None:
     assert asked == ['r3']
 
 
+@pytest.mark.slow
 def test_new_memory_is_found_despite_stale_sketch_and_frame_loss() -> None:
     with closing(RecallDriver(loss=0.3)) as team:
         for word in 'apple brick cable drill easel flask'.split():
@@ -178,17 +182,20 @@ def about_memories(team: RecallDriver, robot: str) -> list[Any]:
 )
 def test_private_memories_do_not_affect_any_sent_frame(rules: KindRules) -> None:
     without, with_ = (asked_everything(rules, each, ('r2', 'r3')) for each in (False, True))
-    assert with_.frames == without.frames
-    assert any(b'red box' in frame.batch for frame in with_.frames)
+    assert with_.swarm.frames == without.swarm.frames
+    assert any(b'red box' in each.frame.batch for each in with_.swarm.frames)
     sketches = [each for each in with_.heard_by('r3') if isinstance(each, SketchNotification)]
     assert bool(sketches) != bool(rules.shared_after_ns)
 
 
+@pytest.mark.slow
 def test_same_queries_reveal_memory_that_is_not_private() -> None:
-    heard = b''.join(frame.batch for frame in asked_everything(KindRules(), True, ('r2',)).frames)
+    frames = asked_everything(KindRules(), True, ('r2',)).swarm.frames
+    heard = b''.join(each.frame.batch for each in frames)
     assert SECRET.text.encode() in heard and SECRET.picture in heard
 
 
+@pytest.mark.slow
 def test_queries_by_owner_or_trusted_peer_do_not_leak_private_memory() -> None:
     rules = KindRules(shared_with=('r2',))
     without, with_ = (asked_everything(rules, each, ('r1', 'r2')) for each in (False, True))

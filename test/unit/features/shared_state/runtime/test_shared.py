@@ -268,6 +268,7 @@ def test_full_disk_refuses_writes_until_space_is_freed(swarm: VirtualSwarm) -> N
     assert user.values('r3') == {'k': b'2', 'other': b'1'}
 
 
+@pytest.mark.slow
 def test_duplicate_request_is_applied_once_across_restart(swarm: VirtualSwarm) -> None:
     user = SharedUser(swarm)
 
@@ -432,6 +433,7 @@ def test_restart_keeps_replica_name() -> None:
     assert len(runtime.feature(SharedFeature).replica.state.writes_under('count')) == 1
 
 
+@pytest.mark.slow
 def test_increment_retried_on_another_robot_counts_once() -> None:
     """Once all robots support it, a repeated increment counts once, even across a partition."""
     swarm = VirtualSwarm(3)

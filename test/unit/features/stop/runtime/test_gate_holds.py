@@ -54,6 +54,7 @@ class GateLoop:
         return self.swarm.wait_for(key, StopResponse, 0).robots[0].reason
 
 
+@pytest.mark.slow
 def test_gate_hold_is_relayed_and_cleared_with_its_cause() -> None:
     gated = GateLoop()
     gated.swarm.world.network.miss([('r1', 'r3'), ('r3', 'r1')])

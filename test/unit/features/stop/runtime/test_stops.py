@@ -60,6 +60,7 @@ class Fleet:
         return self.swarm.wait_for(key, ReleaseResponse, 0)
 
 
+@pytest.mark.slow
 def test_a_stop_reaches_all_robots_and_ends_when_it_is_released() -> None:
     fleet = Fleet(loss=0.3)
     assert fleet.held() == [False] * 3
