@@ -62,7 +62,8 @@ class ForkNotices:
                 outputs.append(Notice(f'{_fork_text(each)}. {FORK_ADVICE}', error=True))
 
     def findings(self, status: RaftStatus, peers: PeerTracker, now_ns: int) -> Iterator[Finding]:
-        """Yield the contradictions with peers that have not restarted since, as a repair does."""
+        """Report the contradictions with peers that have not restarted since, as a repair does."""
+        current = []
         for each in status.contradictions:
             boot = peers.silence(each.robot, now_ns)[1]
             # Raft creates a new object whenever it meets the conflict again.
@@ -70,7 +71,15 @@ class ForkNotices:
                 self._seen[each.robot] = each, boot
             # Both sides know of the conflict, and the side that cannot commit reports it.
             if self._seen[each.robot][1] == boot and not status.has_quorum:
-                yield Finding('logs-differ', _fork_text(each), FORK_ADVICE, Severity.ERROR)
+                current.append(each)
+        if not current:
+            return
+        # Each new leader of the other side adds a contradiction, but the fork is one problem.
+        first, *others = current
+        text = _fork_text(first)
+        if others:
+            text += f'. The same holds for {", ".join(each.robot for each in others)}'
+        yield Finding('logs-differ', text, FORK_ADVICE, Severity.ERROR)
 
 
 def _fork_text(found: LogConflict) -> str:

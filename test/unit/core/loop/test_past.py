@@ -90,6 +90,11 @@ def test_diverged_logs_are_kept_and_reported(snapshot_entries: int) -> None:
     assert swarm.status('r3').status.term == term, 'leadership does not move for it'
     assert decided(swarm, 'r3', 'five') and not decided(swarm, 'r2', 'six')
     assert world.disk('r2').stored == logs['r2']
+    # r2 meets the conflict again with the next leader, and still has one finding.
+    swarm.transfer(swarm.status('r3').status.leader)
+    swarm.run(8.0)
+    (finding,) = (each for each in swarm.status('r2').status.findings if each.code == 'logs-differ')
+    assert 'r1' in finding.text and 'r3' in finding.text
 
 
 def test_later_snapshot_does_not_overwrite_diverged_log() -> None:
