@@ -78,6 +78,7 @@ gazebo:  ## install Gazebo from conda-forge into build/ (3 GB), unless this mach
 	@$(BIN)/python build_support/install_gazebo.py
 
 TESTS ?=
+PART ?=
 PYTEST_ARGS ?=
 # Robots mostly wait, so one more file of their tests runs at a time than there are cores.
 AT_ONCE := $(shell cores=$$(nproc 2>/dev/null || echo 2); echo $$((cores < 5 ? cores + 1 : 6)))
@@ -92,9 +93,10 @@ OTHER_RUNS := '--beside=-n auto --dist loadscope -m "slow and $(REGULAR)" $(WITH
 	'-n $(AT_ONCE) --dist loadfile -m "not alone and $(REGULAR)" test/node test/launch' \
 	'-m "alone and $(REGULAR)" test/node'
 
-COSTS = build/test-costs/$@.jsonl
-# $(call run_tests,RUNS)
-run_tests = rm -f $(COSTS); $(BIN)/python build_support/run_tests.py $(1) -- --costs=$(COSTS) $(PYTEST_ARGS)
+COSTS = build/test-costs/$@$(if $(PART),-$(PART)).jsonl
+# $(call run_tests,RUNS,OPTIONS)
+run_tests = rm -f $(COSTS); $(BIN)/python build_support/run_tests.py $(1) -- \
+	--costs=$(COSTS) $(2) $(PYTEST_ARGS)
 
 # Threads of BLAS wait by spinning, on cores that robots need.
 test test-all test-downloads check soak: export OPENBLAS_NUM_THREADS := 1
@@ -116,9 +118,9 @@ test:
 	@$(BIN)/pytest $(TESTS) $(PYTEST_ARGS)
 endif
 
-test-all:  ## all other tests, except soaks and downloads of models
+test-all:  ## all other tests, except soaks and downloads of models (PART=core, features or rest)
 	@$(SET_UP) demo sim view test bench docs
-	@$(call run_tests,$(OTHER_RUNS))
+	@$(call run_tests,$(OTHER_RUNS),$(if $(PART),--part=$(PART)))
 
 test-downloads:  ## the tests that download models, and PyTorch to export them
 	@$(SET_UP) demo sim view test
@@ -150,7 +152,7 @@ soak:  ## the tests marked soak, and many seeds of the simulations and random te
 	$(BIN)/swarm simulate --wifi --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
 	$(BIN)/swarm simulate --agreed --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
 	SEED_BASE=$(SEED_BASE) SEED_TIMES=$$((($(SEEDS) + 1999) / 2000)) \
-		$(BIN)/pytest -n auto --dist loadscope -m seeds test/unit test/simulation \
+		$(BIN)/pytest -n auto --dist loadscope -m 'seeds and not download' test/unit test/simulation \
 			--ignore test/simulation/test_storm.py \
 			--ignore test/simulation/features/agreed/test_adversary.py \
 			test/node/examples/test_warehouse.py test/node/features/tasks/test_tasks_through_kills.py \

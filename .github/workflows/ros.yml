@@ -48,7 +48,7 @@ jobs:
           colcon test --packages-select swarm_consensus --event-handlers console_direct+ --ctest-args -R '^launch$' --no-tests=error
           colcon test-result --verbose
 
-  # The tests on the ROS 2 wheels.
+  # The tests on the ROS 2 wheels: one part of `make test-all` for each change, and all every night.
   wheels:
     runs-on: ubuntu-24.04
     timeout-minutes: 300
@@ -59,5 +59,7 @@ jobs:
           fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
       - name: Run the tests
+        env:
+          PART: ${{ github.event_name == 'schedule' && 'all' || '' }}
         # Network namespaces and mounts need root.
-        run: sudo env PATH="$PATH" bash .ci/run
+        run: sudo env PATH="$PATH" PART="$PART" bash .ci/run
