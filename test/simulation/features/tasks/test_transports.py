@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 from swarm_testing.carriers import Carriers, run_with_faults
 
@@ -150,7 +152,9 @@ def test_retried_resolution_does_not_apply_to_the_next_carrier():
     site.ask(CancelTask('t'))
     site.work(1)
     assert not site.state.tasks.live['t'].holders
-    assert site.ask(resolve, 'once') == first and site.state.tasks.loads == {'r2': 't'}
+    again = site.ask(resolve, 'once')
+    assert again == replace(first, key=again.key)
+    assert site.state.tasks.loads == {'r2': 't'}
 
 
 def test_failures_never_end_a_loaded_transport():
