@@ -268,12 +268,12 @@ def test_impossible_merge_request_is_refused_with_reason(model, least, reason):
 
 
 def test_idle_models_add_no_traffic():
-    without, with_model = VirtualSwarm(), ModelWorkers()
+    without, with_model = VirtualSwarm(), ModelWorkers().swarm
     sent = []
-    for workers in (without, with_model):
-        workers.swarm.elect()
-        workers.swarm.run(5)
-        before = workers.swarm.status('r1').status.frames.sent
-        workers.swarm.run(10)
-        sent.append(workers.swarm.status('r1').status.frames.sent - before)
+    for swarm in (without, with_model):
+        swarm.elect()
+        swarm.run(5)
+        before = swarm.status('r1').status.frames.sent
+        swarm.run(10)
+        sent.append(swarm.status('r1').status.frames.sent - before)
     assert abs(sent[0] - sent[1]) <= 2
