@@ -274,6 +274,11 @@ class VirtualSwarm:
         for listener in self._listeners:
             listener(now_ns, robot, output)
 
+    def forget_outputs(self) -> None:
+        """Drop the recorded outputs and responses, except each robot's newest of a type."""
+        self.told.clear()
+        self._responses.clear()
+
     def listen(self, listener: Listener) -> None:
         """Pass each future output to a listener, within the step that produces it."""
         self._listeners.append(listener)

@@ -24,7 +24,7 @@ def test_commit_notification_is_delayed_only_for_leader_local_series() -> None:
 
     def lag_ns(robot: str) -> int:
         """Put a key; return the time from its response to its event at the follower."""
-        swarm.told.clear()
+        swarm.forget_outputs()
         swarm.change(robot, Put('k', b''))
         swarm.run(0.005)
         times = {(type(output), place): time_ns for time_ns, place, output in swarm.told}

@@ -57,7 +57,7 @@ def test_confirmed_object_reaches_all_maps_within_network_delay(seed: int) -> No
     swarm.run(2.0)
     count = 1
     while count < 20:
-        swarm.told.clear()
+        swarm.forget_outputs()
         swarm.run(random.uniform(0.05, 0.1))
         count += random.random() < 0.6
         for each in detect(robots['r1'], count, swarm.world.now_ns):

@@ -36,7 +36,7 @@ def work(swarm: VirtualSwarm, rounds: int) -> None:
         assert all(swarm.decision_for(key).status is Status.DECIDED for key in proposals)  # type: ignore[union-attr]
         assert all(swarm.response(key, DecisionReadResponse) is not None for key in reads)
         assert all(swarm.response(key, RangeResponse) is not None for key in ranges)
-        swarm.told.clear()
+        swarm.forget_outputs()
 
 
 def objects() -> Counter[str]:
