@@ -17,41 +17,7 @@ from swarm_testing.doctor_views import VIEWS, decode, read_view
 from swarm_testing.zenoh_network import expire, make_certificates
 
 # These verdicts have no recorded view, so their scenarios must not be `soak` tests.
-ONLY_REAL = {
-    'acknowledged_task',
-    'camera_with_other_qos',
-    'clock_skew.zenoh',
-    'dead_peer_without_station',
-    'dead_unlisted_robot',
-    'exited_inference_node.detection',
-    'expired_task',
-    'firewall_on_private_link',
-    'firewall_on_router',
-    'firewall_on_zenoh_link',
-    'full_disk',
-    'link_down',
-    'live_peer_without_station.with_file',
-    'live_peer_without_station.without_file',
-    'nearly_full_disk',
-    'older_copy_of_disk',
-    'older_release',
-    'one_healthy_robot.detection',
-    'one_healthy_robot.simulated_time',
-    'other_zenoh_domain',
-    'refused_key',
-    'robot_on_private_link',
-    'robot_on_zenoh_link',
-    'sender_over_limit',
-    'shell_in_other_domain',
-    'shell_searches_localhost',
-    'slow_disk.reported_by_robot',
-    'slow_disk.typical_write',
-    'sound_network.zenoh_router',
-    'stopped_router',
-    'stopped_simulated_time',
-    'unconfirmed_recovery',
-    'voter_of_other_generation',
-}
+ONLY_REAL = {'acknowledged_task', 'expired_task', 'robot_on_private_link'}
 VERDICTS = {
     verdict.view_name(variant): verdict
     for module in (doctor_network_verdicts, doctor_swarm_verdicts)

@@ -175,6 +175,7 @@ def test_doctor_reports_clock_skew(fleet: Fleet, link: str) -> None:
         fleet.expect(verdicts.clock_skew, link)
 
 
+@pytest.mark.soak
 def test_doctor_does_not_report_simulated_time_as_clock_skew(
     fleet: Fleet, probe: NodeProbe
 ) -> None:
@@ -191,6 +192,7 @@ def test_doctor_does_not_report_simulated_time_as_clock_skew(
     fleet.expect(verdicts.stopped_simulated_time)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_slow_disk(fleet: Fleet) -> None:
     fleet.write(1)
     fleet.start(1, patch=WRITES.format('time.sleep(0.3)'))

@@ -169,7 +169,12 @@ def test_doctor_reports_blocked_multicast(field, link):
             verdicts.firewall_on_shared_link,
             marks=pytest.mark.soak,
         ),
-        ('private', 'reject with icmp type admin-prohibited', verdicts.firewall_on_private_link),
+        pytest.param(
+            'private',
+            'reject with icmp type admin-prohibited',
+            verdicts.firewall_on_private_link,
+            marks=pytest.mark.soak,
+        ),
         ('zenoh', 'meta l4proto udp drop', verdicts.firewall_on_zenoh_link),
     ],
     ids=LINKS,
@@ -190,6 +195,7 @@ def test_doctor_reports_a_firewall_on_the_laptop(field, variant):
     field.expect(verdicts.firewall_on_laptop, variant, heard=())
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize('link', ['shared', 'zenoh'])
 def test_doctor_reports_a_robot_in_another_dds_domain(field, link):
     field.network['link'] = link
@@ -202,8 +208,9 @@ def test_doctor_reports_a_robot_in_another_dds_domain(field, link):
 def test_doctor_reports_a_robot_with_another_link_type(field, ours, theirs):
     field.network['link'] = ours
     field.start(FIRST)
-    field.start(SECOND, link=theirs)
     on_zenoh = theirs == 'zenoh'
+    # A robot on the private link shows itself on the shared one only once it misses its peers.
+    field.start(SECOND, link=theirs, until='' if on_zenoh else 'was heard on `link: shared`')
     field.expect(verdicts.robot_on_zenoh_link if on_zenoh else verdicts.robot_on_private_link)
 
 

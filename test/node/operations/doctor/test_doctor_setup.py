@@ -153,6 +153,7 @@ def test_doctor_reports_duplicate_robot_names_across_two_swarms(
     fleet.expect(verdicts.name_in_two_swarms)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_robot_that_exceeds_the_send_rate(fleet: Fleet) -> None:
     fleet.write(2)
     fleet.start(1)

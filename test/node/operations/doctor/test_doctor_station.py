@@ -35,6 +35,7 @@ def test_doctor_attributes_a_refused_key_only_to_robots_that_refuse_it(
     fleet.expect(verdicts.refused_key)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_robot_missing_from_the_station_swarm_file(
     fleet: Fleet, link: str
 ) -> None:

@@ -93,6 +93,7 @@ def test_doctor_reports_split_brain_of_two_swarms_with_one_name(fleet: Fleet) ->
     expect(fleet, verdicts.two_logs)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_disk_restored_from_an_older_copy(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2, 3)
@@ -217,6 +218,7 @@ def test_doctor_reports_an_old_voter_that_returns_after_recovery(fleet: Fleet) -
     expect(fleet, verdicts.fenced_voter)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_returning_old_voter_of_an_earlier_release(
     fleet: Fleet, repository: Path
 ) -> None:
@@ -231,6 +233,7 @@ def test_doctor_reports_a_returning_old_voter_of_an_earlier_release(
     expect(fleet, verdicts.voter_of_other_generation)
 
 
+@pytest.mark.soak
 def test_doctor_reports_a_recovery_claimed_by_one_robot_as_unconfirmed(fleet: Fleet) -> None:
     deal_keys(fleet)
     fleet.start(1, 2, 3, 4)

@@ -1,0 +1,80 @@
+file:
+  text: |
+    swarm: ward
+    robots: 2
+    storage: {folder: storage}
+    network: {link: private, link_domain_id: 24}
+    subjects: {sign: {labels: [stop, go]}}
+    keys: {folder: keys}
+  domain_id: 53
+  link_domain_id: 24
+shell: {ROS_AUTOMATIC_DISCOVERY_RANGE: SUBNET, ROS_DOMAIN_ID: '53'}
+environment: {ROS_AUTOMATIC_DISCOVERY_RANGE: SYSTEM_DEFAULT, ROS_DOMAIN_ID: '53', RMW_IMPLEMENTATION: rmw_fastrtps_cpp}
+ignore: [disk-temporary]
+observation:
+  swarm: ward
+  view:
+    swarm: ward
+    leader: ''
+    term: 1
+    has_quorum: false
+    quorum_size: 2
+    robots:
+    - {robot: robot_1, heard: true, age_s: 0.7903, state: alive, role: pre_candidate, part: voter, leader: '',
+      term: 1, commit_index: 2, applied_index: 2, has_quorum: false, bytes_per_second: 0, classes: [],
+      refused_frames: 0, lost: false, health: 3, diagnosed: true, incarnation: 1798731329425}
+    - {robot: robot_2, heard: false, age_s: -1.0, state: dead, role: '', part: voter, leader: '', term: 0,
+      commit_index: 0, applied_index: 0, has_quorum: false, bytes_per_second: 0, classes: [], refused_frames: 0,
+      lost: false, health: 0}
+    links:
+    - {first: robot_1, second: robot_2, hearing: none}
+    parts: [[robot_1]]
+    out_of_reach: [robot_2]
+    subjects: []
+    decisions: []
+    work: {}
+    alarms: []
+    other_swarms: []
+    findings:
+    - code: no-quorum
+      text: 'no quorum: 1 of 2 robots heard, 2 voters needed'
+      fix: start or reconnect the voters; if most are gone for good, see `swarm recover`
+      severity: error
+      robots: [robot_1]
+  statuses:
+    robot_1:
+    - {name: '/robot_1/consensus_node: stations', level: 0, message: '', values: {}, count: 10}
+    - name: '/robot_1/consensus_node: swarm ward'
+      level: 1
+      message: ''
+      values: {}
+      count: 9
+      machine:
+        time_ns: 1798731354667913422
+        directory: /fleet/storage/ward/robot_1
+        temporary: is below /tmp, which the system cleans
+        free_bytes: 74675503104
+        write_s: 0.0144
+        kernel: {wmem_max: 4194304, rmem_max: 4194304, unres_qlen_bytes: 212992}
+      clock_s: -0.0025
+  station: null
+  own_graph_findings: []
+  storage:
+    reports:
+      robot_1:
+        time_ns: 1798731355545759400
+        directory: /fleet/storage/ward/robot_1
+        temporary: is below /tmp, which the system cleans
+        free_bytes: 74675503104
+        write_s: null
+        kernel: {wmem_max: 4194304, rmem_max: 4194304, unres_qlen_bytes: 212992}
+      robot_2:
+        time_ns: 1798731355547321802
+        directory: /fleet/storage/ward/robot_2
+        temporary: is below /tmp, which the system cleans
+        free_bytes: 74675503104
+        write_s: null
+        kernel: {wmem_max: 4194304, rmem_max: 4194304, unres_qlen_bytes: 212992}
+    holds_all: true
+    file_is_temporary: true
+  network: null
