@@ -16,15 +16,12 @@ from swarm_testing.doctor_verdict import Verdict
 from swarm_testing.doctor_views import VIEWS, decode, read_view
 from swarm_testing.zenoh_network import expire, make_certificates
 
-# These verdicts have no recorded view, so their scenarios must not be `soak` tests.
-ONLY_REAL = {'acknowledged_task', 'expired_task', 'robot_on_private_link'}
 VERDICTS = {
     verdict.view_name(variant): verdict
     for module in (doctor_network_verdicts, doctor_swarm_verdicts)
     for verdict in vars(module).values()
     if isinstance(verdict, Verdict)
     for variant in verdict.variants
-    if verdict.view_name(variant) not in ONLY_REAL
 }
 
 

@@ -204,6 +204,7 @@ def test_doctor_reports_a_robot_in_another_dds_domain(field, link):
     field.expect(verdicts.other_dds_domain if link == 'shared' else verdicts.other_zenoh_domain)
 
 
+@pytest.mark.soak
 @pytest.mark.parametrize(('ours', 'theirs'), [('shared', 'private'), ('private', 'zenoh')])
 def test_doctor_reports_a_robot_with_another_link_type(field, ours, theirs):
     field.network['link'] = ours
