@@ -7,6 +7,7 @@ from swarm_testing.simulations.fusion.experiment import CUT_ROUNDS, Case, averag
 from swarm_testing.simulations.fusion.graphs import GRAPHS
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('graph', sorted(GRAPHS))
 @pytest.mark.parametrize(
     ('loss', 'moving'), [(0.0, False), (0.1, False), (0.3, False), (0.0, True)]
@@ -22,6 +23,7 @@ def test_averaging_converges_to_the_centralized_result(
     assert found.rounds <= allowed, found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('graph', sorted(GRAPHS))
 @pytest.mark.parametrize(
     ('loss', 'moving'), [(0.0, False), (0.1, False), (0.3, False), (0.0, True)]
@@ -37,6 +39,7 @@ def test_relaying_delivers_every_item_to_every_robot(graph: str, loss: float, mo
         assert found.rounds <= 400, found
 
 
+@pytest.mark.slow
 def test_rounds_and_bytes_barely_grow_with_swarm_size_on_a_full_graph() -> None:
     """On a full graph, four times as many robots barely increase rounds and bytes."""
     small, large = (average(Case('full', robots, seed=1)) for robots in (40, 160))
@@ -53,6 +56,7 @@ def test_on_a_ring_rounds_grow_with_the_square_of_the_robots() -> None:
     assert 3.0 <= large.theory / small.theory <= 5.5
 
 
+@pytest.mark.slow
 def test_fusion_simulation_is_deterministic() -> None:
     """Two runs of one seed give identical results."""
     case = Case('geometric', 15, 0.2, seed=5)

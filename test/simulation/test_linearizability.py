@@ -204,6 +204,7 @@ def random_history(random: Random) -> History:
     return history
 
 
+@pytest.mark.slow
 def test_checker_agrees_with_brute_force_search() -> None:
     verdicts = {True: 0, False: 0}
     for seed in range(4_000):

@@ -9,6 +9,7 @@ from __future__ import annotations
 from dataclasses import replace
 from itertools import count
 
+import pytest
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.core.runtime_types.config import SECOND
@@ -33,6 +34,7 @@ def test_nothing_acknowledged_is_lost_and_reads_stay_linearizable(seed: int) -> 
     Storm(seed, plan=plan_of(seed)).run()
 
 
+@pytest.mark.slow
 def test_storm_actually_restores_older_disk_copies() -> None:
     trace = Trace(1_000_000)
     Storm(0, trace, plan_of(0)).run()

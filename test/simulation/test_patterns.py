@@ -87,6 +87,7 @@ class Team:
         return unpack(last.result, 'the result')
 
 
+@pytest.mark.slow
 def test_area_search_completes_despite_a_lost_robot() -> None:
     team = Team()
     area = {'x': [0, 10], 'y': [0, 6], 'width': 2}

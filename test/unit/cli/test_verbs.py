@@ -188,6 +188,7 @@ def test_check_warns_that_models_are_untested_without_onnxruntime(
     assert 'the models were not tried, as onnxruntime is missing' in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_check_describes_a_detector_and_its_detections(
     good: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

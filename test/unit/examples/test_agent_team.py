@@ -74,6 +74,7 @@ def result_of(event: Event) -> Any:
     return unpack(event.result, 'the result')
 
 
+@pytest.mark.slow
 @both
 def test_team_visits_each_box_and_the_critic_reviews_the_results(crash: bool) -> None:
     world = World()

@@ -31,6 +31,7 @@ def test_fit_recovers_the_true_temperature(seed, temperature):
     assert found.temperature == pytest.approx(temperature, rel=0.05), f'seed {seed}'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('seed', range(5))
 def test_fitted_temperature_is_at_least_as_good_as_a_grid_search(seed):
     logits, truth = examples(seed, 2.3, count=500)
@@ -41,6 +42,7 @@ def test_fitted_temperature_is_at_least_as_good_as_a_grid_search(seed):
     assert found.loss_after <= found.loss_before
 
 
+@pytest.mark.slow
 def test_calibration_reduces_the_error_of_an_overconfident_model():
     found = fit_temperature(*examples(0, 3.0))
     assert found.error_before > 0.1

@@ -143,6 +143,7 @@ def test_lidar_detects_objects_walls_and_robots(world: Physics) -> None:
     assert world.scan('a').max() == LIDAR_RANGE_M
 
 
+@pytest.mark.slow
 @needs_mujoco
 def test_camera_renders_an_object_at_the_expected_position(world: Physics) -> None:
     """A red crate straight ahead is centred, and moves right when the robot turns left."""
@@ -186,6 +187,7 @@ def test_segmentation_mask_matches_object_pixels(world: Physics) -> None:
     assert (world.look('a') == picture).all()
 
 
+@pytest.mark.slow
 @needs_mujoco
 def test_physics_is_deterministic_per_seed() -> None:
     ends = []

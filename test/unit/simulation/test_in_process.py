@@ -45,6 +45,7 @@ def run(seed: int = 1, loss: float = 0.0, split: bool = False) -> tuple[InProces
     return swarm, watch(swarm, policies, seed=seed, seconds=9.0, split=split)
 
 
+@pytest.mark.slow
 def test_all_observed_objects_are_decided_mostly_correctly() -> None:
     swarm, report = run()
     assert (report.robots, report.objects, report.contradictions) == (3, 9, 0)
@@ -54,11 +55,13 @@ def test_all_observed_objects_are_decided_mostly_correctly() -> None:
     assert 0.4 < report.alone < 1.0
 
 
+@pytest.mark.slow
 def test_loss_and_partition_cause_no_missing_or_conflicting_decisions() -> None:
     _, report = run(loss=0.1, split=True)
     assert (report.decided, report.contradictions) == (9, 0)
 
 
+@pytest.mark.slow
 def test_in_process_run_is_deterministic_per_seed() -> None:
     (one, first), (other, second) = run(5, 0.1), run(5, 0.1)
     assert one.world.steps == other.world.steps
@@ -105,6 +108,7 @@ def test_swarm_without_labelled_subjects_is_rejected() -> None:
         watch(swarm, (), seed=1, seconds=1.0)
 
 
+@pytest.mark.slow
 def test_task_is_assigned_to_the_nearest_robot() -> None:
     swarm = InProcessSwarm(settings())
     told: list[tuple[str, Output]] = []
@@ -145,6 +149,7 @@ class Told:
             self.rows.append(output)
 
 
+@pytest.mark.slow
 def test_activities_of_missions_take_virtual_time() -> None:
     """Each activity waits two seconds of virtual time and no wall-clock time."""
     done: list[tuple[str, float]] = []
@@ -164,6 +169,7 @@ def test_activities_of_missions_take_virtual_time() -> None:
     assert 'attic is empty' in str(told.rows[-1])
 
 
+@pytest.mark.slow
 def test_failed_activity_is_retried_and_its_error_is_reported() -> None:
     calls: list[int] = []
 
@@ -180,6 +186,7 @@ def test_failed_activity_is_retried_and_its_error_is_reported() -> None:
     assert 'hall' in str(told.rows[-1])
 
 
+@pytest.mark.slow
 def test_activity_with_unknown_outcome_is_retried_with_its_last_progress() -> None:
     attempts: list[tuple[bool, object]] = []
 

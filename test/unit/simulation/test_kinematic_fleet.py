@@ -76,6 +76,7 @@ def test_each_contact_is_counted_once_by_the_true_pose(yaw, end_m, counts):
     assert (fleet.floor.wall_contacts, fleet.floor.robot_contacts) == counts
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('floor', 'passed'), [(ROOM, True), (DOOR, False)])
 def test_robots_pass_each_other_in_a_room_but_not_in_a_door(floor, passed):
     swarm, fleet, west, east = fleet_of(WEST, EAST, floor=floor)
@@ -88,6 +89,7 @@ def test_robots_pass_each_other_in_a_room_but_not_in_a_door(floor, passed):
     assert fleet.floor.wall_contacts == fleet.floor.robot_contacts == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('power', [False, True])
 def test_robot_stops_in_a_crash_and_finishes_after_a_reboot(power):
     swarm, fleet, robot = fleet_of(WEST)
@@ -101,6 +103,7 @@ def test_robot_stops_in_a_crash_and_finishes_after_a_reboot(power):
     assert robot.body.at[0] > 8.5
 
 
+@pytest.mark.slow
 def test_worker_stops_at_its_reserve_and_works_again_after_charging():
     settings = SimulationSettings(battery_range=5.0, battery_charge_time=20.0)
     chargers = []

@@ -23,6 +23,7 @@ def test_mean_loss_is_independent_of_packet_rate(loss: float, period_ms: int) ->
     assert mean(losses(loss, period_ms * MILLISECOND, 20_000)) == pytest.approx(loss, rel=0.1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('period_ms', [1, 2])
 def test_burst_duration_is_independent_of_packet_rate(period_ms: int) -> None:
     runs = groupby(losses(0.1, period_ms * MILLISECOND, 100_000))
@@ -38,6 +39,7 @@ def test_back_to_back_copies_share_loss_and_delay() -> None:
     assert mean(fate(n * SECOND) == fate(n * SECOND + 50_000) for n in range(2_000)) > 0.99
 
 
+@pytest.mark.slow
 def test_delay_has_the_published_percentiles() -> None:
     network = Network(Random(1), Faults(wifi=True))
     ms = sorted(network.delays('a', 'b', n * SECOND)[0] / MILLISECOND for n in range(40_000))

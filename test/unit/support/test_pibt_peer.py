@@ -31,6 +31,7 @@ def workload(pibt, robots, seconds):
     return load
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('aside', [True, False])
 def test_pibt_keeps_the_spacing_and_no_robot_gets_stuck(pibt, aside):
     class Checked(pibt.PibtFleet):

@@ -78,6 +78,7 @@ def check(found: tuple[Marker, ...]) -> None:
         assert all(0.0 <= x <= 1.0 for x in (color.red, color.green, color.blue, color.alpha))
 
 
+@pytest.mark.slow
 def test_healthy_swarm_shows_robots_links_and_leader(swarm: VirtualSwarm) -> None:
     snapshot = look(swarm)
     found = markers(snapshot, {}, SIZE)
@@ -108,6 +109,7 @@ def test_robots_are_drawn_at_their_positions(swarm: VirtualSwarm) -> None:
     assert of(found, 'leader', 'leader').at == known[swarm.leader]
 
 
+@pytest.mark.slow
 def test_partitions_are_drawn_as_unlinked_rings_with_quorum_labels(swarm: VirtualSwarm) -> None:
     minority, majority = ('r1', 'r2'), ('r3', 'r4', 'r5')
     swarm.world.network.split([minority, majority])
@@ -131,6 +133,7 @@ def test_partitions_are_drawn_as_unlinked_rings_with_quorum_labels(swarm: Virtua
     assert of(found, 'names', 'r1').text.splitlines()[-1] == 'suspect, no quorum'
 
 
+@pytest.mark.slow
 def test_unreachable_robot_is_faded_and_labelled(swarm: VirtualSwarm) -> None:
     swarm.world.crash('r1')
     swarm.run(30.0)
@@ -141,6 +144,7 @@ def test_unreachable_robot_is_faded_and_labelled(swarm: VirtualSwarm) -> None:
     assert '1 out of reach' in texts(found, 'parts')
 
 
+@pytest.mark.slow
 def test_one_way_link_is_dashed(swarm: VirtualSwarm) -> None:
     swarm.world.network.cut_one_way('r1', 'r2')
     swarm.run(5.0)
@@ -200,6 +204,7 @@ def test_belief_bar_height_shows_confidence_and_colour_shows_label(swarm: Virtua
     assert texts(found, 'beliefs') == ['animal: cat 80 %', 'animal: cat 60 %', 'animal: dog 80 %']
 
 
+@pytest.mark.slow
 def test_stale_belief_is_faded(swarm: VirtualSwarm) -> None:
     picture = Picture(belief_age_max_ns=0)
     logs = [math.log(p) for p in (0.8, 0.1, 0.1)]
@@ -217,6 +222,7 @@ def subject(number: int, **changes: object) -> SubjectView:
     return replace(base, **changes)  # type: ignore[arg-type]
 
 
+@pytest.mark.slow
 def test_decisions_are_drawn_as_text_lines_with_problems_highlighted(swarm: VirtualSwarm) -> None:
     answer = subject(0).answer
     assert answer is not None
@@ -301,6 +307,7 @@ def test_empty_snapshot_shows_a_no_robots_headline() -> None:
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('size', [0.05, 20.0])
 def test_markers_scale_with_robot_size(swarm: VirtualSwarm, size: float) -> None:
     """Changing the robot size scales all markers proportionally."""
@@ -311,6 +318,7 @@ def test_markers_scale_with_robot_size(swarm: VirtualSwarm, size: float) -> None
         assert other.size_m == pytest.approx([size * x for x in one.size_m])
 
 
+@pytest.mark.slow
 def test_objects_are_drawn_with_position_label_and_velocity(swarm: VirtualSwarm) -> None:
     still, nothing = (0.0, 0.0, 0.0), (0.0, 0.0, 0.0)
     cup = ObjectLine('object_3', 'cup', 0.9, (1.0, 2.0, 0.5), (0.1, 0.2, 0.4), still, ('r1',))

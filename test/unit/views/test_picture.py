@@ -59,6 +59,7 @@ def test_snapshot_is_empty_before_any_status() -> None:
     assert not empty.has_quorum
 
 
+@pytest.mark.slow
 def test_healthy_swarm_is_one_partition_with_a_leader(swarm: VirtualSwarm) -> None:
     seen = Onlooker(swarm).look()
     assert (seen.swarm, seen.leader) == ('zoo', swarm.leader)
@@ -73,6 +74,7 @@ def test_healthy_swarm_is_one_partition_with_a_leader(swarm: VirtualSwarm) -> No
     assert seen.alarms == ()
 
 
+@pytest.mark.slow
 def test_partition_appears_in_the_snapshot_and_heals(swarm: VirtualSwarm) -> None:
     onlooker = Onlooker(swarm)
     minority, majority = ('r1', 'r2'), ('r3', 'r4', 'r5')
@@ -90,6 +92,7 @@ def test_partition_appears_in_the_snapshot_and_heals(swarm: VirtualSwarm) -> Non
     assert onlooker.look().parts == (swarm.robots,)
 
 
+@pytest.mark.slow
 def test_observer_in_one_partition_sees_the_others_as_unreachable(swarm: VirtualSwarm) -> None:
     onlooker = Onlooker(swarm)
     onlooker.look()
@@ -106,6 +109,7 @@ def test_observer_in_one_partition_sees_the_others_as_unreachable(swarm: Virtual
     assert not [link for link in seen.links if {link.first, link.second} <= {'r3', 'r4', 'r5'}]
 
 
+@pytest.mark.slow
 def test_one_way_link_failure_is_shown(swarm: VirtualSwarm) -> None:
     swarm.world.network.cut_one_way('r1', 'r2')
     swarm.run(5.0)
@@ -115,6 +119,7 @@ def test_one_way_link_failure_is_shown(swarm: VirtualSwarm) -> None:
     assert seen.parts == (swarm.robots,)
 
 
+@pytest.mark.slow
 def test_crashed_robot_is_dead_and_departed_robot_is_not_unreachable(swarm: VirtualSwarm) -> None:
     onlooker = Onlooker(swarm)
     swarm.world.crash('r1')
@@ -129,6 +134,7 @@ def test_crashed_robot_is_dead_and_departed_robot_is_not_unreachable(swarm: Virt
     assert (seen.robots[0].state, seen.out_of_reach) == ('alive', ())
 
 
+@pytest.mark.slow
 def test_status_from_an_earlier_incarnation_is_ignored(swarm: VirtualSwarm) -> None:
     picture = Picture()
     status = status_of(swarm)
@@ -137,6 +143,7 @@ def test_status_from_an_earlier_incarnation_is_ignored(swarm: VirtualSwarm) -> N
     assert picture.look(0).term == status.term
 
 
+@pytest.mark.slow
 def test_decisions_from_several_robots_merge_into_one_line_and_newest_wins(
     swarm: VirtualSwarm,
 ) -> None:
@@ -218,6 +225,7 @@ def test_undecided_results_with_one_reason_share_one_updated_line() -> None:
     assert picture.look(0).subjects == ()
 
 
+@pytest.mark.slow
 def test_differing_answers_are_shown_as_disagreement(swarm: VirtualSwarm) -> None:
     picture = Picture()
     for robot in swarm.robots:
@@ -300,6 +308,7 @@ def test_rates_are_derived_from_counters_and_reset_on_reboot(swarm: VirtualSwarm
     assert sent(100, boot + 1, 5 * SECOND) == [-1.0] * len(TrafficClass)
 
 
+@pytest.mark.slow
 def test_safety_violations_raise_alarms(swarm: VirtualSwarm) -> None:
     picture = Picture()
     first, second = status_of(swarm, 'r1'), status_of(swarm, 'r2')

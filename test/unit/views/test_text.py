@@ -66,6 +66,7 @@ def test_text_view_shows_leader_decisions_and_work(swarm: VirtualSwarm) -> None:
     assert any('order_7' in line and 'drive, attempt 1' in line for line in text.splitlines())
 
 
+@pytest.mark.slow
 def test_perception_problems_appear_first_and_in_the_robot_row() -> None:
     """A problem shared by two robots takes one line, and a dissenting robot is marked."""
     swarm = VirtualSwarm(5, policies=[policy(5, revise=True)])
@@ -86,6 +87,7 @@ def test_perception_problems_appear_first_and_in_the_robot_row() -> None:
     assert text.count('DISAGREES') == 1
 
 
+@pytest.mark.slow
 def test_partition_is_summarized_in_one_line(swarm: VirtualSwarm) -> None:
     swarm.world.network.split([('r1',), ('r2', 'r3')])
     swarm.run(8.0)

@@ -149,6 +149,7 @@ def test_missing_data_is_not_shown_as_an_empty_result(small: SwarmView) -> None:
 KEYS = [*'1234567/jkgGx[ ', 'enter', 'escape', 'tab', 'up', 'down', 'page down', 'end', 'backspace']
 
 
+@pytest.mark.slow
 @settings(max_examples=60, deadline=None, derandomize=True)
 @given(st.integers(1, 160), st.integers(1, 50), st.lists(st.sampled_from(KEYS), max_size=12))
 def test_any_key_sequence_gives_a_screen_that_fits_without_control_codes(

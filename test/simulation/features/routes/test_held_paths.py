@@ -95,6 +95,7 @@ class Floor:
             self.swarm.world.start(robot)
 
 
+@pytest.mark.slow
 def test_the_path_is_repeated_without_poses_and_names_the_floor_at_rest():
     floor = Floor(r1=WEST)
     held = floor.held['r1']
@@ -111,7 +112,6 @@ def test_the_path_is_repeated_without_poses_and_names_the_floor_at_rest():
         assert (floor.held[robot].phase, floor.held[robot].floor) == (Phase.NO_POSE, ())
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize('fault', [{'uncertainty': 0.4}, {'age': 4.0}])
 def test_an_uncertain_or_old_pose_is_no_pose(fault):
     floor = Floor(r1=WEST)

@@ -64,7 +64,6 @@ def test_robot_with_another_model_looks_first(tmp_path):
         assert [each.viewpoint.robot for each in searchers.table().looks.values()] == [other]
 
 
-@pytest.mark.slow
 def test_subject_without_its_quorum_gets_a_second_robot(tmp_path):
     searchers = watching(tmp_path, lambda _: {'crate': 0.95}, 2, 'objects_subject: thing')
     assert settled(searchers).phase is QuestionPhase.DECIDED
@@ -101,6 +100,7 @@ def test_person_gets_the_images_and_can_correct_the_answer(tmp_path):
     assert not searchers.fleet.findings() and not searchers.table().images
 
 
+@pytest.mark.slow
 def test_budget_bounds_the_looks_and_the_question_still_ends(tmp_path):
     more = 'second_look_budget: 1, second_look_timeout: 45'
     searchers = watching(tmp_path, lambda _: {'crate': 0.4}, more=more)

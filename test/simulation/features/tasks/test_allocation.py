@@ -27,6 +27,7 @@ from swarm_consensus.simulation.checks.facts import InvariantBroken
 TROUBLED_NS = 30 * SECOND
 
 
+@pytest.mark.slow
 @seeds(2, soak=2)
 def test_no_task_is_assigned_twice_or_lost_under_faults(seed: int) -> None:
     report = Storm(seed, TROUBLED_NS).run()
@@ -35,6 +36,7 @@ def test_no_task_is_assigned_twice_or_lost_under_faults(seed: int) -> None:
     assert report.ended['DONE'] > 5
 
 
+@pytest.mark.slow
 def test_allocation_simulation_is_deterministic() -> None:
     assert Storm(12, 5 * SECOND).run() == Storm(12, 5 * SECOND).run()
 
@@ -68,6 +70,7 @@ def test_partitioned_robot_stops_before_its_task_is_reassigned() -> None:
     assert len(cut_off_at_work().busy) == 1
 
 
+@pytest.mark.slow
 def test_checker_detects_a_partitioned_robot_that_keeps_its_task(monkeypatch) -> None:
     monkeypatch.setattr(TaskFeature, '_watch_duty', lambda *args: None)
     with pytest.raises(InvariantBroken, match='and it is with'):

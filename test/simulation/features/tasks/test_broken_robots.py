@@ -93,6 +93,7 @@ class Shift:
         return [each for each in self.records.values() if each.status is not TaskStatus.DONE]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('size', ['short', pytest.param('full', marks=pytest.mark.soak)])
 def test_broken_robots_are_named_and_fail_no_task(size):
     shift = Shift(BASE, broken=True)
@@ -104,6 +105,7 @@ def test_broken_robots_are_named_and_fail_no_task(size):
     assert named == {WALLED, RESTARTED, BLIND}, shift.found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('size', ['short', pytest.param('full', marks=pytest.mark.soak)])
 def test_healthy_robots_have_no_finding(size):
     shift = Shift(BASE, broken=False)

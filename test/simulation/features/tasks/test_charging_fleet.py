@@ -112,6 +112,7 @@ def test_charging_needs_no_newer_format():
     assert world.runtime('robot_3').state.keyvalue.get('charging/chargers/dock_1')
 
 
+@pytest.mark.slow
 def test_dead_robot_keeps_its_charger_until_a_person_frees_it():
     shift = ChargingShift(right_of_way=False, start=0.3)
     shift.run(100, lambda: shift.on_power)
@@ -142,6 +143,7 @@ def test_charger_without_power_is_reported_avoided_and_cleared_after_its_repair(
     shift.run(400, lambda: 'charger-faulty' not in {each.code for each in fleet.findings()})
 
 
+@pytest.mark.slow
 def test_robot_that_runs_low_in_a_pickup_finishes_it_charges_and_delivers():
     shift = ChargingShift(right_of_way=False, start=1.0)
     book = shift.swarm.world.runtime('robot_1').state.tasks

@@ -65,6 +65,7 @@ def test_seed_determines_the_run():
     assert runs[0][2].routes and runs[0][2].floor.width_m == pytest.approx(14.0)
 
 
+@pytest.mark.slow
 def test_load_on_a_dead_robot_stays_unfinished_until_it_is_back():
     shift = shift_of('simulation: {starts: [2, 3, 0, 4, 5, 0, 5, 1, 0]}')
     swarm, fleet = shift.swarm, shift.fleet
@@ -85,6 +86,7 @@ def test_load_on_a_dead_robot_stays_unfinished_until_it_is_back():
     assert math.dist(fleet.robots[carrier].body.at[:2], (goal.x, goal.y)) < 1.2
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('more', 'options', 'code', 'text'),
     [

@@ -34,6 +34,7 @@ def why(site, name):
     return site.swarm.outputs('r3', ExplainResponse)[-1].tasks[0].text
 
 
+@pytest.mark.slow
 def test_urgent_work_goes_first_after_a_restart_and_later_work_does_not_idle_the_robot():
     site = paused_world()
     site.add('later', priority=9, opens_ms=600_000)
@@ -80,6 +81,7 @@ def under_a_stream(seed, robots):
     pytest.fail('the work does not finish')
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('seed', 'robots'), [(0, 1), (1, 1), (2, 3), (3, 3)])
 def test_low_priorities_get_their_turns_under_a_stream_of_urgent_work(seed, robots):
     order = under_a_stream(seed, robots)
@@ -90,11 +92,13 @@ def test_low_priorities_get_their_turns_under_a_stream_of_urgent_work(seed, robo
     assert all(at <= n * (4 + 2 * robots - 1) for n, at in enumerate(places, 1))
 
 
+@pytest.mark.slow
 def test_low_priorities_would_starve_without_turns(monkeypatch):
     monkeypatch.setattr(priorities, '_turn_before', lambda *_: 0)
     assert not [name for name in under_a_stream(0, 1) if name.startswith('low')]
 
 
+@pytest.mark.slow
 def test_only_less_urgent_robots_give_way_and_only_for_a_while():
     site = Carriers()
     for worker in site.workers.values():
@@ -112,6 +116,7 @@ def test_only_less_urgent_robots_give_way_and_only_for_a_while():
     assert copy.tasks.itineraries['b'].priority == 3
 
 
+@pytest.mark.slow
 def test_priority_is_refused_while_a_robot_has_an_older_format():
     site = Carriers(own={'r1': {'format_max': 21}})
     assert 'priorities need format 22: update' in site.add('urgent', priority=1).reason
@@ -135,6 +140,7 @@ def test_priority_0_is_not_encoded():
         assert (codec.decode(plain), codec.decode(urgent)) == (make(0), make(9))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('aging_s', 'order'), [(0, ['urgent', 'new', 'old']), (20, ['urgent', 'old', 'new'])]
 )

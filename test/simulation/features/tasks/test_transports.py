@@ -21,6 +21,7 @@ from swarm_consensus.features.tasks.protocol.operations import CancelTask, Repor
 from swarm_consensus.features.tasks.runtime.feature import TaskFeature
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('seed', range(3))
 def test_no_load_is_picked_up_twice_or_forgotten(seed):
     run_with_faults(seed)
@@ -43,6 +44,7 @@ def test_checker_finds_a_pickup_that_is_not_recorded_before_it_begins(monkeypatc
             run_with_faults(seed)
 
 
+@pytest.mark.slow
 def test_checker_finds_a_transport_that_starts_again_by_itself(monkeypatch):
     def stop(book, record, *rest, original=TaskBook._stop):
         original(book, book._set_load(record, book.itineraries['t'], LoadState.WAITING), *rest)
@@ -70,6 +72,7 @@ def findings(site):
     return [x.text for x in feature.findings(site.world.now_ns) if x.code == 'load-waiting']
 
 
+@pytest.mark.slow
 def test_lost_carrier_is_reported_and_continues_before_other_tasks_when_it_returns():
     site = held_at('dropoff', deadline_ms=30_000)
     site.workers['r1'].x = 7.0
@@ -87,6 +90,7 @@ def test_lost_carrier_is_reported_and_continues_before_other_tasks_when_it_retur
     assert site.loads.at == {'t': 'shelf', 'a': 'shelf'} and not findings(site)
 
 
+@pytest.mark.slow
 def test_robot_that_is_lost_on_its_approach_needs_no_person():
     site = held_at('approach')
     site.power_off('r1')
@@ -94,6 +98,7 @@ def test_robot_that_is_lost_on_its_approach_needs_no_person():
     assert site.state.tasks.record('t').status.name == 'DONE'
 
 
+@pytest.mark.slow
 def test_pickup_that_the_log_has_missed_is_settled_by_the_worker():
     site = held_at('pickup')
     site.world.crash('r1')
@@ -105,6 +110,7 @@ def test_pickup_that_the_log_has_missed_is_settled_by_the_worker():
     assert site.state.tasks.record('t').status.name == 'DONE'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('said', 'status', 'x'),
     [
@@ -130,6 +136,7 @@ def test_cancelled_transport_keeps_its_load_until_a_person_resolves_it(said, sta
     assert not site.state.tasks.loads and not site.state.keyvalue.get('swarm_consensus/tasks/t')
 
 
+@pytest.mark.slow
 def test_another_robot_fetches_the_load_where_a_person_has_put_it():
     site = held_at('dropoff')
     site.power_off('r1')
@@ -157,6 +164,7 @@ def test_retried_resolution_does_not_apply_to_the_next_carrier():
     assert site.state.tasks.loads == {'r2': 't'}
 
 
+@pytest.mark.slow
 def test_failures_never_end_a_loaded_transport():
     site = held_at('dropoff', attempts=1)
     site.workers['r1'].end(ReportKind.FAILED)
@@ -167,6 +175,7 @@ def test_failures_never_end_a_loaded_transport():
     assert site.state.tasks.record('t').status.name == 'DONE'
 
 
+@pytest.mark.slow
 def test_worker_without_transports_gets_none():
     site = Carriers()
     for worker in site.workers.values():

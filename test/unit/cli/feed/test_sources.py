@@ -197,6 +197,7 @@ def test_mcap_with_unknown_definitions_and_unordered_messages_is_played(tmp_path
     assert sorted(item.stream for item in items) == ['/a'] * 3 + ['/b'] * 3
 
 
+@pytest.mark.slow
 def test_sqlite_with_an_empty_definition_and_a_write_ahead_log_is_played(tmp_path):
     bag = write_bag(tmp_path / 'bag', [('/scan', LOGGED_NS, LaserScan())], mcap=False)
     bag = bag.rename(tmp_path / 'run#1')

@@ -23,6 +23,7 @@ finite = st.floats(allow_nan=False, allow_infinity=False)
 some = st.lists(finite, min_size=1, max_size=9).map(sorted)
 
 
+@pytest.mark.slow
 @given(st.floats(-745.0, 0.0))
 def test_exp_is_accurate_to_two_ulps(x: float) -> None:
     truth = math.exp(x)

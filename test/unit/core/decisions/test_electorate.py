@@ -84,6 +84,7 @@ def test_leader_with_strict_policy_does_not_block_majority(level: Level) -> None
     assert len(answers(swarm)) == 3
 
 
+@pytest.mark.slow
 @LEVELS
 def test_low_confidence_under_majority_policy_is_not_published_as_decided(level: Level) -> None:
     guessing = strict(level, decide_at_deadline=True, quorum=1)

@@ -147,6 +147,7 @@ def test_averaging_converges_on_every_topology(graph: object, loss: float) -> No
     Ledger(swarm).conserved(everybody)
 
 
+@pytest.mark.slow
 def test_averaging_message_size_does_not_grow_with_swarm() -> None:
     """The message size does not grow with the number of partners."""
     sizes = {}

@@ -64,6 +64,7 @@ def test_flow_model_matches_protocol_in_every_round(graph: str, robots: int, los
         assert sums is not None and np.abs(sums - truth).max() < 1.0
 
 
+@pytest.mark.slow
 def test_flow_model_takes_same_rounds_as_protocol_without_loss() -> None:
     """Without loss there is no randomness, so both take the same number of rounds."""
     real = average(Case('ring', 20, rounds_max=3000, real_max=3000))
@@ -72,6 +73,7 @@ def test_flow_model_takes_same_rounds_as_protocol_without_loss() -> None:
     assert real.rounds == flowed.rounds
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('moving', [False, True])
 def test_flow_model_takes_similar_rounds_as_protocol_with_loss(moving: bool) -> None:
     """The round counts are only similar, because the runs draw different losses and splits."""
@@ -82,6 +84,7 @@ def test_flow_model_takes_similar_rounds_as_protocol_with_loss(moving: bool) -> 
     assert 0.7 <= flowed.rounds / real.rounds <= 1.4
 
 
+@pytest.mark.slow
 def test_flow_model_rejects_unsettled_topology() -> None:
     """`Flows` rejects isolated robots, several roots, half-open links and too many partners."""
     random = Random(1)

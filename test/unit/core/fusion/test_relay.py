@@ -77,6 +77,7 @@ def test_full_mesh_relays_no_items() -> None:
     assert swarm.items_sent - before == 20
 
 
+@pytest.mark.slow
 def test_relay_sends_fewer_items_than_flooding_in_large_swarm() -> None:
     """Flooding would make every robot send every item once."""
     swarm = RelaySwarm(geometric(100, Random(1)), 1, spread_ticks=8)
@@ -88,6 +89,7 @@ def test_relay_sends_fewer_items_than_flooding_in_large_swarm() -> None:
     assert swarm.items_sent - before < 0.6 * 100 * 100
 
 
+@pytest.mark.slow
 def test_late_robot_catches_up_with_few_messages() -> None:
     """Only a few neighbours update a late robot, and they skip the items it already has."""
     swarm = RelaySwarm(full(30, Random(2)), 2)

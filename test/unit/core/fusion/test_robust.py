@@ -116,6 +116,7 @@ def test_faulty_robots_cannot_move_estimates_out_of_honest_range(seed: int) -> N
         assert (estimates >= low - 1e-9).all() and (estimates <= high + 1e-9).all(), f'seed {seed}'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('lie', sorted(LIES))
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 def test_honest_robots_converge_on_robust_graph(lie: str, loss: float) -> None:
@@ -166,6 +167,7 @@ def test_estimate_equals_mean_without_trimming(seed: int) -> None:
     assert crowd.estimates() == pytest.approx(expected, abs=1e-4)
 
 
+@pytest.mark.slow
 def test_old_evidence_fades_and_new_evidence_enters_estimate() -> None:
     """Old evidence fades and new evidence enters at a rate of ANCHOR per round."""
     crowd = Crowd(full(5, Random(1)), {}, 0, 1)

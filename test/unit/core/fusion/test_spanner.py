@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
+import pytest
 from swarm_testing.seeds import seeds
 from swarm_testing.simulations.fusion.graphs import (
     Graph,
@@ -47,6 +48,7 @@ def test_spanner_is_connected_and_symmetric(seed: int) -> None:
         assert all(robot in links[other] for other in others)
 
 
+@pytest.mark.slow
 def test_spanner_keeps_only_link_between_two_clusters() -> None:
     """The only link between two groups is chosen despite many alternatives."""
     for seed in range(30):
@@ -58,6 +60,7 @@ def test_spanner_keeps_only_link_between_two_clusters() -> None:
         assert 39 in chosen(graph)[bridge]
 
 
+@pytest.mark.slow
 def test_partner_count_in_full_mesh_is_within_bounds() -> None:
     """A robot has about 0.9 sqrt(n) partners, and at least as many as it can serve at a time."""
     graph = full(100, Random(1))

@@ -23,6 +23,7 @@ from swarm_consensus.views.findings import ALARMS_PER_CODE, alarm_lines
 ROOT = Path(__file__).resolve().parents[4]
 
 
+@pytest.mark.slow
 def test_findings_follow_the_loss_of_voters():
     swarm = VirtualSwarm(3)
     leader = swarm.elect()
@@ -72,6 +73,7 @@ def test_alarms_report_number_of_omitted_findings():
     assert len(lines) == ALARMS_PER_CODE + 1 and lines[-1] == 'and 2 more of the kind a'
 
 
+@pytest.mark.slow
 def test_the_manual_explains_every_code():
     texts = (each.read_text() for each in (ROOT / 'swarm_consensus').rglob('*.py'))
     codes = {

@@ -34,6 +34,7 @@ def check(tmp_path, capsys):
     return run
 
 
+@pytest.mark.slow
 def test_zenoh_settings_from_manual_are_valid(check, tls):
     routers = ['base.example.org', '[::1]:7448', 'quic/10.0.0.1:7447?mixed_rel=1']
     assert check(routers=routers, certificates='tls') == (0, '')

@@ -143,6 +143,7 @@ def test_wait_returns_on_wakeup_or_frame(member):
     two.forget()
 
 
+@pytest.mark.slow
 def test_peers_with_tls_have_only_encrypted_connections(member, tls):
     one, two = (member(name, certificates=tls['own']) for name in ('robot_1', 'robot_2'))
     deliver(one, frame('robot_1'), two)

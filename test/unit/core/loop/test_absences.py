@@ -40,6 +40,7 @@ def decide(swarm: VirtualSwarm, subject: str, robots: Sequence[str], slow: str =
     raise AssertionError(f'no answer on {subject}')
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('seed', SEEDS)
 @pytest.mark.parametrize('level', [Level.COMMITTED, Level.FUSED])
 @pytest.mark.parametrize('victim', ['leader', 'follower'])
@@ -81,6 +82,7 @@ def test_a_robot_that_returns_is_awaited_again(seed: int) -> None:
     assert decide(swarm, 'animal/2', [leader, *others], slow).voters == swarm.robots
 
 
+@pytest.mark.slow
 def test_a_restarted_robot_is_awaited_only_after_its_first_evidence() -> None:
     swarm, leader, (slow, *others) = started(1)
     swarm.world.crash(slow)
@@ -93,6 +95,7 @@ def test_a_restarted_robot_is_awaited_only_after_its_first_evidence() -> None:
     assert decide(swarm, 'animal/3', [leader, *others], slow).voters == swarm.robots
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('seed', SEEDS)
 def test_a_robot_that_is_heard_only_through_relays_is_awaited(seed: int) -> None:
     swarm, leader, (far, *others) = started(seed, level=Level.FUSED)

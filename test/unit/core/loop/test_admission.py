@@ -69,6 +69,7 @@ def value_at(swarm: VirtualSwarm, robot: str) -> bytes | str:
     return answer.items[0].value if answer.items else answer.reason
 
 
+@pytest.mark.slow
 def test_robot_added_to_swarm_file_is_admitted_by_suggested_command() -> None:
     """A new robot reports the fix once in its log and in every response; the leader lists all."""
     swarm = with_another_file(*names(5))
@@ -100,6 +101,7 @@ def test_robot_serves_requests_immediately_after_admission() -> None:
     assert answer is not None and answer.status is Status.DECIDED, answer
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     'robots',
     [
@@ -147,6 +149,7 @@ def test_removed_robot_is_reported_as_absent_and_unlisted() -> None:
     assert swarm.status('r1').status.voters == ('r1',)
 
 
+@pytest.mark.slow
 def test_unlisted_robot_can_be_removed_while_another_remains() -> None:
     """One of two robots that no swarm.yaml lists can be removed while the other remains."""
     swarm = with_another_file(*names(3), before=5)
@@ -158,6 +161,7 @@ def test_unlisted_robot_can_be_removed_while_another_remains() -> None:
     assert swarm.status('r1').status.voters == names(3)
 
 
+@pytest.mark.slow
 def test_robot_unlisted_by_peers_reports_problem_and_fix() -> None:
     """A robot that its peers do not list reports the problem and a fix that works."""
     swarm = VirtualSwarm(3, own={'r1': {'robots': names(2)}, 'r2': {'robots': names(2)}})

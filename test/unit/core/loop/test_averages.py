@@ -100,6 +100,7 @@ def test_partitions_average_separately_and_merge_after_healing() -> None:
     check(swarm, swarm.robots[1:], [rows[r] for r in swarm.robots[1:]], 'log_linear')
 
 
+@pytest.mark.slow
 def test_a_robot_that_restarts_is_counted_once() -> None:
     """A restarted robot counts once, and its new evidence replaces the old."""
     swarm = VirtualSwarm(3, policies=[averaged(3)])
@@ -116,6 +117,7 @@ def test_a_robot_that_restarts_is_counted_once() -> None:
     check(swarm, swarm.robots, ROWS[:3], 'log_linear')
 
 
+@pytest.mark.slow
 def test_robot_without_evidence_averages_and_old_evidence_expires() -> None:
     """Once all evidence has expired, the subject closes and causes no more traffic."""
     swarm = VirtualSwarm(3, policies=[averaged(3, evidence_age_max_ns=20 * SECOND)])
@@ -133,6 +135,7 @@ def test_robot_without_evidence_averages_and_old_evidence_expires() -> None:
     assert after - before < 3 * 10 * 20
 
 
+@pytest.mark.slow
 def test_averaging_without_quorum_ends_undecided() -> None:
     """The quorum counts contributing robots; without it, the subject ends undecided."""
     swarm = VirtualSwarm(3, policies=[averaged(3, quorum=2, deadline_ns=20 * SECOND)])

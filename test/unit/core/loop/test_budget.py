@@ -173,6 +173,7 @@ def test_producers_get_rate_limit_that_is_later_lifted() -> None:
     assert began_ns < swarm.world.now_ns
 
 
+@pytest.mark.slow
 def test_presence_rate_drops_under_pressure_without_false_failures() -> None:
     radio = Radio()
     swarm = swarm_of(3, radio)
@@ -188,6 +189,7 @@ def test_presence_rate_drops_under_pressure_without_false_failures() -> None:
     assert all(len(swarm.status(robot).status.alive) == 3 for robot in swarm.robots)
 
 
+@pytest.mark.slow
 def test_proposals_over_budget_are_refused_without_retransmissions() -> None:
     radio = Radio()
     swarm = swarm_of(3, radio)
@@ -214,6 +216,7 @@ def test_proposals_over_budget_are_refused_without_retransmissions() -> None:
     check_counts(swarm)
 
 
+@pytest.mark.slow
 def test_snapshot_is_sent_in_small_chunks_while_log_advances() -> None:
     radio = Radio()
     swarm = swarm_of(3, radio, snapshot_entries=20, trailing_entries=0, bytes_per_second=0)

@@ -21,6 +21,7 @@ def fill(swarm: VirtualSwarm, robot: str, count: int, prefix: str = 'p') -> None
         assert decision is not None and decision.status is Status.DECIDED
 
 
+@pytest.mark.slow
 def test_reboot_after_log_compaction_restores_state() -> None:
     """Entries covered by a snapshot are removed from the log, and no state is lost."""
     swarm = VirtualSwarm(3, **SMALL)
@@ -44,6 +45,7 @@ def test_reboot_after_log_compaction_restores_state() -> None:
     assert decision.choice == 'p66'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 def test_lagging_robot_catches_up_from_snapshot(loss: float) -> None:
     """A returning robot publishes each missed decision once, then follows the log."""
@@ -70,6 +72,7 @@ def test_lagging_robot_catches_up_from_snapshot(loss: float) -> None:
     assert swarm.decision_for(key).status is Status.DECIDED
 
 
+@pytest.mark.slow
 def test_large_snapshot_is_transferred_in_chunks() -> None:
     """A snapshot spanning many frames is transferred while the swarm keeps deciding."""
     swarm = VirtualSwarm(3, **SMALL)
@@ -89,6 +92,7 @@ def test_large_snapshot_is_transferred_in_chunks() -> None:
     assert len(set(swarm.digests().values())) == 1
 
 
+@pytest.mark.slow
 def test_robot_with_lost_disk_votes_only_after_rejoining() -> None:
     """A robot that lost its disk does not vote until a majority of the others has agreed."""
     swarm = VirtualSwarm(3, **SMALL)

@@ -53,6 +53,7 @@ class Log:
         assert encode_state(self.state) == data
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('mark', 'uuid_is'), [('~', 'repeated'), ('', 'expired')])
 def test_ordinary_calls_do_not_evict_named_ids(mark, uuid_is):
     """Released clients do not mark their ids, so those share a class with a program's UUIDs."""
@@ -65,6 +66,7 @@ def test_ordinary_calls_do_not_evict_named_ids(mark, uuid_is):
     assert [log.put(ordinary[n]) for n in (0, -1)] == ['expired', 'repeated']
 
 
+@pytest.mark.slow
 def test_duplicate_is_refused_after_its_outcome_is_evicted():
     log = Log()
     ids = [f'session {n}#1' for n in range(12_000)]
@@ -92,6 +94,7 @@ def test_cached_outcomes_are_bounded_in_bytes(monkeypatch):
     assert [log.put(each) for each in 'abc'] == ['expired', 'repeated', 'repeated']
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('form', 'promised'), [('s{}', 200_000), ('{:030x}00', 50_000), ('~{:030x}00', 25_000)]
 )
@@ -171,6 +174,7 @@ def test_no_id_is_applied_twice_across_the_upgrade_and_restarts(seed, monkeypatc
     assert encode_state(log.state) == encode_state(twin.state)
 
 
+@pytest.mark.slow
 def test_a_swarm_refuses_an_expired_duplicate_at_any_robot_after_an_update(monkeypatch):
     monkeypatch.setattr(sessions, 'SESSIONS_MAX', 10)
     monkeypatch.setattr(deduplication, 'CACHED_MAX', 10)

@@ -56,6 +56,7 @@ def test_swarm_broadcasts_while_robot_with_older_format_is_present():
     assert len(set(swarm.digests().values())) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('format_max', [0, 13])
 def test_status_counts_sent_bytes_and_packets(format_max):
     swarm, leader, _ = led(5, format_max=format_max)
@@ -67,6 +68,7 @@ def test_status_counts_sent_bytes_and_packets(format_max):
         assert radio(swarm, robot).sent_packets == pytest.approx(network.packets_by[robot], rel=0.1)
 
 
+@pytest.mark.slow
 @seeds(8)
 def test_a_robot_catches_up_over_a_lossy_link(seed):
     swarm, leader, last = led(seed=seed)
@@ -80,6 +82,7 @@ def test_a_robot_catches_up_over_a_lossy_link(seed):
     assert network.bytes - before < 400_000
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('loss', 'mtu'), [(0.2, 1_500), (0.0, 1_280)])
 def test_large_values_reach_all_robots_over_a_bad_link(loss, mtu):
     swarm, leader, last = led(faults=Faults(loss=loss))
@@ -89,6 +92,7 @@ def test_large_values_reach_all_robots_over_a_bad_link(loss, mtu):
     assert len(set(swarm.digests().values())) == 1
 
 
+@pytest.mark.slow
 def test_a_link_shows_its_loss_and_round_trip_time():
     delay_ns = 5 * MILLISECOND
     swarm, leader, last = led(faults=Faults(0.2, 0.0, delay_ns, delay_ns))
@@ -99,6 +103,7 @@ def test_a_link_shows_its_loss_and_round_trip_time():
         assert (figures.lag, figures.problem) == (0, '')
 
 
+@pytest.mark.slow
 def test_stalled_replication_warns_on_both_sides_until_recovery():
     swarm, leader, last = led()
     # Heartbeats fit the MTU, but pieces do not.
@@ -116,6 +121,7 @@ def test_stalled_replication_warns_on_both_sides_until_recovery():
     assert link(swarm, leader, last).problem == radio(swarm, last).problem == ''
 
 
+@pytest.mark.slow
 def test_a_robot_that_sends_but_receives_nothing_is_not_alive():
     swarm, leader, last = led()
     swarm.world.network.miss((robot, last) for robot in swarm.robots)
@@ -126,6 +132,7 @@ def test_a_robot_that_sends_but_receives_nothing_is_not_alive():
     assert last in swarm.status(leader).status.alive
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('format_max', [0, 13])
 def test_radio_budget_covers_all_unicast_copies(format_max):
     rate = 60_000

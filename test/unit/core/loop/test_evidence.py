@@ -75,6 +75,7 @@ def check(swarm: VirtualSwarm, robots: Sequence[str], rule: str = 'log_linear') 
         assert decision.spread == pytest.approx(apart, abs=1e-9)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('rule', ['log_linear', 'linear', 'median'])
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 @pytest.mark.parametrize('signed', [False, True], ids=['no keys', 'keys'])
@@ -92,6 +93,7 @@ def test_a_chain_of_robots_fuses_all_evidence(rule: str, loss: float, signed: bo
     check(swarm, swarm.robots, rule)
 
 
+@pytest.mark.slow
 def test_reported_evidence_age_includes_time_in_transit() -> None:
     """The reported age includes the initial 0.5 s and a further 1 s of waiting."""
     swarm = VirtualSwarm(5, policies=[fused(5)])
@@ -108,6 +110,7 @@ def test_reported_evidence_age_includes_time_in_transit() -> None:
         assert 1.5 <= decision.oldest_age_s <= 1.5 + 0.5
 
 
+@pytest.mark.slow
 def test_partitions_fuse_own_evidence_and_merge_after_healing() -> None:
     """Evidence of unreachable robots is dropped, and restored when they reconnect."""
     swarm = VirtualSwarm(6, policies=[fused(6)])
@@ -137,6 +140,7 @@ def test_partitions_fuse_own_evidence_and_merge_after_healing() -> None:
     assert len(answers) == 1
 
 
+@pytest.mark.slow
 def test_evidence_of_crashed_robot_is_dropped_across_relays() -> None:
     """The far end of a chain detects a crash by the missing presence messages."""
     swarm = VirtualSwarm(4, policies=[fused(4)])
@@ -151,6 +155,7 @@ def test_evidence_of_crashed_robot_is_dropped_across_relays() -> None:
     check(swarm, swarm.robots[1:])
 
 
+@pytest.mark.slow
 def test_a_robot_that_restarts_is_counted_once() -> None:
     """A restarted robot's evidence replaces that of its previous boot on all robots."""
     swarm = VirtualSwarm(4, policies=[fused(4)])

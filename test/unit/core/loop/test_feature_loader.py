@@ -104,6 +104,7 @@ def loaded(swarm: VirtualSwarm, kind: type[Feature]) -> list[str]:
     return [robot for robot, each in runtimes.items() if each and each.features.loaded(kind)]
 
 
+@pytest.mark.slow
 def test_a_fresh_process_imports_each_feature_at_its_first_use() -> None:
     watched = [*NEVER_LOADED, *[name for names in LOADED_BY.values() for name in names]]
     done = subprocess.run([sys.executable, '-c', PROGRAM, *watched], capture_output=True, text=True)
@@ -111,6 +112,7 @@ def test_a_fresh_process_imports_each_feature_at_its_first_use() -> None:
     assert {label: new for label, *new in map(str.split, done.stdout.splitlines())} == LOADED_BY
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('first', 'kind'), [(WRITE, SharedFeature), (TASK, TaskFeature), (MISSION, MissionFeature)]
 )
@@ -165,6 +167,7 @@ def use_everything_late(observer: Observer) -> VirtualSwarm:
     return swarm
 
 
+@pytest.mark.slow
 def test_lazy_loading_changes_no_frame_write_or_output() -> None:
     lazy, eager = Trace(), Eager()
     swarm = use_everything_late(lazy)

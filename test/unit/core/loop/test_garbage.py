@@ -23,6 +23,7 @@ def settings() -> Iterator[None]:
     gc.set_threshold(*thresholds)
 
 
+@pytest.mark.slow
 def test_gc_freezes_existing_objects_and_raises_thresholds() -> None:
     with tamed_garbage_collector():
         assert gc.get_threshold() == GARBAGE_THRESHOLDS
@@ -36,6 +37,7 @@ def test_gc_settings_are_restored_after_error() -> None:
     assert gc.get_freeze_count() == 0
 
 
+@pytest.mark.slow
 def test_nested_gc_context_keeps_outer_settings() -> None:
     with tamed_garbage_collector():
         with tamed_garbage_collector():

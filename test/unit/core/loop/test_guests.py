@@ -127,6 +127,7 @@ def test_guest_runs_no_mission_activities(missions: MissionDriver) -> None:
     assert missions.finish('late') in (MissionStatus.COMPLETED, MissionStatus.FAILED)
 
 
+@pytest.mark.slow
 def test_guest_can_neither_add_nor_receive_tasks(missions: MissionDriver) -> None:
     """A guest gets no task even if it is ready and nearest, and it reports this once."""
     swarm = missions.swarm

@@ -35,6 +35,7 @@ def lost_quorum(swarm: VirtualSwarm, robot: str) -> bool:
     return 'no-quorum' in found and any(each.startswith('no quorum') for each in found)
 
 
+@pytest.mark.slow
 @seeds(3)
 @pytest.mark.parametrize('robots', [2, 3, 7])
 def test_leadership_transfer_causes_no_warning(robots, seed):
@@ -47,6 +48,7 @@ def test_leadership_transfer_causes_no_warning(robots, seed):
     assert between and not any(status.has_quorum for status in between)
 
 
+@pytest.mark.slow
 def test_a_handover_by_priority_causes_no_warning():
     swarm, leader, others = settled(3, own={'r2': {'priority': 5}})
     swarm.transfer(leader, others[0])
@@ -56,6 +58,7 @@ def test_a_handover_by_priority_causes_no_warning():
     assert not complaints(swarm, *swarm.robots)
 
 
+@pytest.mark.slow
 @seeds(3)
 def test_a_leader_that_shuts_down_is_replaced_without_an_election_timeout(seed):
     swarm, leader, others = settled(3, seed)
@@ -66,6 +69,7 @@ def test_a_leader_that_shuts_down_is_replaced_without_an_election_timeout(seed):
     assert not complaints(swarm, *others)
 
 
+@pytest.mark.slow
 def test_a_leader_that_leaves_without_a_transfer_causes_no_warning(monkeypatch):
     swarm, leader, others = settled(3)
     # As a leader of an earlier release does.

@@ -49,6 +49,7 @@ def test_probes_raise_write_throughput_at_50_percent_loss(monkeypatch):
     assert after >= max(1.3 * before, 24)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     'settings',
     [

@@ -60,11 +60,13 @@ def test_neighbours_are_mutual_and_at_most_four(count):
     assert all(robot in ring[other] for robot in ring for other in ring[robot])
 
 
+@pytest.mark.slow
 def test_the_idle_traffic_of_a_robot_does_not_grow_with_the_swarm():
     few, many = (packets(settled(robots, crowd=True), 4) / 4 / robots for robots in (10, 30))
     assert many < 1.2 * few < 25
 
 
+@pytest.mark.slow
 def test_write_costs_one_packet_per_learner_and_arrives_immediately():
     swarm = settled(20)
     idle = packets(swarm, 4)
@@ -79,6 +81,7 @@ def test_write_costs_one_packet_per_learner_and_arrives_immediately():
     assert (total - idle) / 20 <= 15 + 3 * 4 + 3
 
 
+@pytest.mark.slow
 @seeds(4)
 def test_learners_fill_their_gaps_and_serve_their_own_writes_despite_loss(seed):
     swarm = settled(seed=seed, faults=Faults(loss=0.2), crowd=True)
@@ -106,6 +109,7 @@ def test_failure_detection_is_as_fast_as_with_broadcasts():
     assert direct <= broadcast
 
 
+@pytest.mark.slow
 @seeds(4)
 def test_packet_loss_does_not_mark_robots_dead(seed):
     swarm = settled(seed=seed, faults=Faults(loss=0.1), crowd=True)
@@ -114,6 +118,7 @@ def test_packet_loss_does_not_mark_robots_dead(seed):
         assert alive(swarm) == {tuple(sorted(swarm.robots))}
 
 
+@pytest.mark.slow
 def test_alive_sets_follow_partition_and_healing():
     swarm = settled(crowd=True)
     halves = swarm.robots[:7], swarm.robots[7:]
@@ -126,6 +131,7 @@ def test_alive_sets_follow_partition_and_healing():
     assert alive(swarm) == {tuple(sorted(swarm.robots))}
 
 
+@pytest.mark.slow
 def test_stop_reaches_all_robots_in_one_hop_and_all_report_at_rest():
     swarm = settled()
     run_gates(swarm, 4)
@@ -138,6 +144,7 @@ def test_stop_reaches_all_robots_in_one_hop_and_all_report_at_rest():
     assert [each.motion for each in answer.robots] == [Motion.AT_REST] * ROBOTS
 
 
+@pytest.mark.slow
 def test_motion_gates_stay_open_during_election_and_close_without_majority():
     swarm = settled(crowd=True)
     run_gates(swarm, 4)
@@ -150,6 +157,7 @@ def test_motion_gates_stay_open_during_election_and_close_without_majority():
     assert set(first_held(swarm, began_ns)) == set(swarm.robots[8:])
 
 
+@pytest.mark.slow
 def test_evidence_on_a_committed_subject_goes_to_the_voters_only():
     def cost(format_max):
         swarm = settled(20, policies=[policy(20, revise=True)], format_max=format_max, crowd=True)
@@ -164,6 +172,7 @@ def test_evidence_on_a_committed_subject_goes_to_the_voters_only():
     assert cost(0) < cost(13) / 4
 
 
+@pytest.mark.slow
 def test_evidence_on_a_fused_subject_reaches_all_robots_despite_loss():
     fused = policy(ROBOTS, level=Level.FUSED, quorum=ROBOTS, deadline_ns=4 * SECOND)
     swarm = settled(policies=[fused], faults=Faults(loss=0.2), crowd=True)

@@ -98,6 +98,7 @@ def test_transfer_without_quorum_ends_with_no_quorum() -> None:
     )
 
 
+@pytest.mark.slow
 def test_highest_priority_robot_becomes_leader() -> None:
     """The first leader hands over to the highest-priority robot once that has caught up."""
     swarm = VirtualSwarm(3)

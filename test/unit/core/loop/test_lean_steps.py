@@ -36,6 +36,7 @@ def work_per_decision(monkeypatch: pytest.MonkeyPatch) -> dict[str, float]:
     return {name: count / DECISIONS for name, count in calls.items()}
 
 
+@pytest.mark.slow
 def test_a_decision_needs_few_full_steps(monkeypatch: pytest.MonkeyPatch) -> None:
     """With all work in every step, the counts are 7.5 and 48."""
     work = work_per_decision(monkeypatch)

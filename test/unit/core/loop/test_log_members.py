@@ -101,6 +101,7 @@ def test_admitted_guests_serve_keys_tasks_and_beliefs() -> None:
     assert swarm.decisions('r2')[-1].voters == ('g1', 'g2', 'r1')
 
 
+@pytest.mark.slow
 def test_returning_robot_follows_previously_unknown_leader() -> None:
     """A returning robot follows a leader that was only a guest when the robot left."""
     swarm = open_swarm(replace_ns=3600 * SECOND)
@@ -145,6 +146,7 @@ def test_data_loss_of_admitted_guest_voter_is_detected(older: bool) -> None:
     assert write(swarm, 'g1', 'b') is Status.DECIDED
 
 
+@pytest.mark.slow
 def test_guests_with_keys_are_admitted_to_signed_swarm() -> None:
     keys = deal('zoo', (*names(3), *GUESTS), 0, Random(1).randbytes)
     swarm = open_swarm(keys=keys)
@@ -152,6 +154,7 @@ def test_guests_with_keys_are_admitted_to_signed_swarm() -> None:
     assert [write(swarm, robot, robot) for robot in GUESTS] == [Status.DECIDED] * 3
 
 
+@pytest.mark.slow
 def test_unlisted_member_becomes_guest_again_after_removal() -> None:
     swarm = open_swarm()
     let_in(swarm)
@@ -173,6 +176,7 @@ def test_admission_is_refused_for_absent_robot_or_closed_swarm() -> None:
     assert 'in swarm.yaml of every robot first' in answer.reason
 
 
+@pytest.mark.slow
 def test_robots_with_newer_swarm_file_are_admitted_by_existing_members() -> None:
     """Newcomers are admitted even if they form the majority in their own swarm.yaml."""
     swarm = VirtualSwarm(3, open_membership=True, replace_ns=3600 * SECOND)

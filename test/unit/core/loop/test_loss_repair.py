@@ -59,6 +59,7 @@ def findings(swarm):
     return {each.code for robot in swarm.robots for each in swarm.status(robot).status.findings}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('level', LEVELS)
 def test_repair_at_least_halves_the_time_to_a_decision_at_30_percent_loss(level):
     swarms = [started(level, loss=0.3, loss_repair=repair) for repair in (False, True)]
@@ -66,6 +67,7 @@ def test_repair_at_least_halves_the_time_to_a_decision_at_30_percent_loss(level)
     assert max(fast) < 150 and 2 * sum(fast) < sum(slow)
 
 
+@pytest.mark.slow
 def test_lossless_links_carry_no_more_bytes_before_and_after_a_lossy_period():
     plain = bytes_of_decisions(started(robots=3, loss_repair=False))
     swarm = started(robots=3)
@@ -78,6 +80,7 @@ def test_lossless_links_carry_no_more_bytes_before_and_after_a_lossy_period():
     assert bytes_of_decisions(swarm) < 1.03 * plain
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('queue_packets', [10, 1000])
 def test_a_full_channel_is_offered_about_as_many_packets_as_without_repair(queue_packets):
     offered = []
@@ -93,6 +96,7 @@ def test_a_full_channel_is_offered_about_as_many_packets_as_without_repair(queue
     assert offered[1] < 1.1 * offered[0]
 
 
+@pytest.mark.slow
 def test_congestion_is_reported_and_repair_resumes_after_it_each_time():
     swarm = started(robots=3, loss=0.2)
     for _ in range(2):
@@ -105,6 +109,7 @@ def test_congestion_is_reported_and_repair_resumes_after_it_each_time():
         assert max(decide(swarm) for _ in range(8)) < 45
 
 
+@pytest.mark.slow
 def test_a_crash_is_still_detected_on_an_overloaded_channel():
     swarm = started()
     set_radio(swarm, delay_min_ns=80 * MILLISECOND, delay_max_ns=100 * MILLISECOND)
@@ -130,6 +135,7 @@ def test_entries_for_idle_learners_of_a_large_swarm_are_not_repeated(monkeypatch
     assert repaired == set(swarm.status(swarm.leader).status.voters)
 
 
+@pytest.mark.slow
 def test_a_learners_proposal_is_repaired_in_a_large_swarm():
     swarm = started(robots=12, loss=0.2, voters_max=3)
     learner = next(r for r in swarm.robots if r not in swarm.status(r).status.voters)
@@ -140,6 +146,7 @@ def test_a_learners_proposal_is_repaired_in_a_large_swarm():
         swarm.run(0.1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('level', LEVELS)
 @pytest.mark.parametrize('leads', [False, True])
 def test_a_roaming_robot_catches_up_within_100_ms_without_an_election(level, leads):
@@ -158,6 +165,7 @@ def test_a_roaming_robot_catches_up_within_100_ms_without_an_election(level, lea
     assert len({each.term for each in reports}) == 1
 
 
+@pytest.mark.slow
 def test_a_leader_keeps_its_term_through_500_ms_at_every_phase_of_its_heartbeat():
     swarm = started(robots=3)
     leader, world = swarm.leader, swarm.world
@@ -169,6 +177,7 @@ def test_a_leader_keeps_its_term_through_500_ms_at_every_phase_of_its_heartbeat(
     assert {swarm.status(robot).status.term for robot in swarm.robots} == {term}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('level', [Level.FUSED, Level.COMMITTED])
 def test_a_roaming_learner_catches_up_within_100_ms(level):
     swarm = started(level, robots=12, voters_max=3)
@@ -182,6 +191,7 @@ def test_a_roaming_learner_catches_up_within_100_ms(level):
         assert 0 <= decide(swarm, 0.8) - gap_ms < 100
 
 
+@pytest.mark.slow
 def test_learners_do_not_mistake_the_pause_after_an_append_for_a_gap(monkeypatch):
     swarm, random, requests = started(robots=12, voters_max=3), Random(1), []
     swarm.run(6)

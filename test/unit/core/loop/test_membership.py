@@ -41,6 +41,7 @@ def test_first_robots_become_voters_and_the_rest_learners() -> None:
     assert swarm.leader in ('r1', 'r2', 'r3', 'r4', 'r5')
 
 
+@pytest.mark.slow
 def test_any_robot_can_request_voter_change() -> None:
     """A learner can itself request to replace a voter."""
     swarm = VirtualSwarm(4, voters_max=3, replace_ns=3600 * SECOND)
@@ -77,6 +78,7 @@ def test_invalid_membership_change_is_refused_with_reason(
     assert members(swarm, 'r2') == (('r1', 'r2', 'r3'), ('r4',))
 
 
+@pytest.mark.slow
 def test_membership_change_times_out_without_quorum() -> None:
     """Without a quorum, the request times out and the membership is unchanged."""
     swarm = VirtualSwarm(4, voters_max=3, replace_ns=3600 * SECOND)
@@ -90,6 +92,7 @@ def test_membership_change_times_out_without_quorum() -> None:
     assert members(swarm, 'r1') == (('r1', 'r2', 'r3'), ('r4',))
 
 
+@pytest.mark.slow
 def test_absent_voter_is_replaced_and_returns_as_learner() -> None:
     """After an absent voter is replaced, the swarm tolerates the loss of a second one."""
     swarm = VirtualSwarm(4, voters_max=3, replace_ns=3 * SECOND)
@@ -109,6 +112,7 @@ def test_absent_voter_is_replaced_and_returns_as_learner() -> None:
     assert len(swarm.status('r1').status.voters) == 3
 
 
+@pytest.mark.slow
 def test_committed_membership_survives_reboot_and_changed_swarm_file() -> None:
     """The committed membership takes precedence over a later swarm.yaml."""
     swarm = VirtualSwarm(4, voters_max=3, replace_ns=3600 * SECOND)

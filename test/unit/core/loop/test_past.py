@@ -33,6 +33,7 @@ def errors(swarm: VirtualSwarm, robot: str) -> list[str]:
     return [notice.text for notice in swarm.outputs(robot, Notice) if notice.error]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('reboots', [0, 1], ids=['of this boot', 'of an earlier boot'])
 def test_robot_restored_from_old_disk_copy_is_treated_as_lost_log(reboots: int) -> None:
     swarm, victim = swarm_of(3)
@@ -56,6 +57,7 @@ def test_robot_restored_from_old_disk_copy_is_treated_as_lost_log(reboots: int) 
     assert len(set(swarm.digests().values())) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('snapshot_entries', [10_000, 2])
 def test_diverged_logs_are_kept_and_reported(snapshot_entries: int) -> None:
     """
@@ -97,6 +99,7 @@ def test_diverged_logs_are_kept_and_reported(snapshot_entries: int) -> None:
     assert 'r1' in finding.text and 'r3' in finding.text
 
 
+@pytest.mark.slow
 def test_later_snapshot_does_not_overwrite_diverged_log() -> None:
     """A diverged log is not overwritten by a later snapshot from the other two robots."""
     swarm = VirtualSwarm(3, name_probe_ns=SECOND, snapshot_entries=5, trailing_entries=0)
@@ -124,6 +127,7 @@ def test_later_snapshot_does_not_overwrite_diverged_log() -> None:
     assert world.disk('r2').stored == kept
 
 
+@pytest.mark.slow
 def test_a_robot_that_only_rebooted_keeps_its_log() -> None:
     swarm, victim = swarm_of(3)
     for robot in (victim, swarm.leader):
@@ -134,6 +138,7 @@ def test_a_robot_that_only_rebooted_keeps_its_log() -> None:
     assert [swarm.world.disk(robot).replaced for robot in swarm.robots] == [0, 0, 0]
 
 
+@pytest.mark.slow
 def test_robot_with_new_disk_and_clock_in_past_can_rejoin() -> None:
     """A new incarnation exceeds all that peers have seen, regardless of the robot's clock."""
     swarm, victim = swarm_of(3)

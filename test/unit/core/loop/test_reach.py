@@ -42,6 +42,7 @@ def write(swarm: VirtualSwarm, robot: str, seconds: float) -> float:
     raise AssertionError(f'{robot} wrote nothing in {seconds} s')
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('ways', WAYS)
 @pytest.mark.parametrize('robots', [3, 5])
 def test_robot_cut_off_from_leader_can_write_and_read(robots: int, ways: str) -> None:
@@ -58,6 +59,7 @@ def test_robot_cut_off_from_leader_can_write_and_read(robots: int, ways: str) ->
     assert len(moves(swarm)) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('ways', WAYS)
 def test_robot_cut_off_from_leader_can_write_despite_packet_loss(ways: str) -> None:
     for seed in range(3):
@@ -68,6 +70,7 @@ def test_robot_cut_off_from_leader_can_write_despite_packet_loss(ways: str) -> N
         write(swarm, other, 20.0)
 
 
+@pytest.mark.slow
 def test_packet_loss_alone_does_not_move_leadership() -> None:
     swarm = VirtualSwarm(5, faults=Faults(loss=0.3))
     swarm.elect()
@@ -75,6 +78,7 @@ def test_packet_loss_alone_does_not_move_leadership() -> None:
     assert not moves(swarm)
 
 
+@pytest.mark.slow
 def test_leader_stays_if_no_robot_is_better_connected() -> None:
     """The leader stays in a ring of four, where no robot reaches the opposite one."""
     swarm = VirtualSwarm(4)
@@ -86,6 +90,7 @@ def test_leader_stays_if_no_robot_is_better_connected() -> None:
     assert not moves(swarm)
 
 
+@pytest.mark.slow
 def test_high_priority_robot_leads_only_after_its_link_is_restored() -> None:
     """The highest-priority robot leads again only after its link is restored."""
     swarm = VirtualSwarm(3, own={'r1': {'priority': 5}})

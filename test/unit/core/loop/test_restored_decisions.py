@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from swarm_testing.archives import backed_up, boot_from, write_swarm_file
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.virtual_swarm import VirtualSwarm
@@ -28,6 +29,7 @@ def restored(swarm, robot):
     return [(each.subject, each.choice) for each in output.decisions]
 
 
+@pytest.mark.slow
 def test_restart_republishes_snapshot_decisions_once_as_restored():
     swarm = VirtualSwarm(snapshot_entries=20, trailing_entries=5)
     decide_and_compact(swarm)
@@ -40,6 +42,7 @@ def test_restart_republishes_snapshot_decisions_once_as_restored():
         swarm.told.clear()
 
 
+@pytest.mark.slow
 def test_a_restored_swarm_announces_the_decisions_of_the_archive(tmp_path):
     old, new = VirtualSwarm(), VirtualSwarm()
     decide_and_compact(old)

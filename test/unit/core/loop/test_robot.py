@@ -168,6 +168,7 @@ def test_invalid_proposals_are_refused_with_reason(
     assert reason in answer.reason
 
 
+@pytest.mark.slow
 def test_minority_reports_no_quorum_and_recovers() -> None:
     """An isolated minority reports NO_QUORUM, and catches up when the partition heals."""
     swarm = VirtualSwarm(5, policies=[policy(5, quorum=1)])
@@ -203,6 +204,7 @@ def test_minority_reports_no_quorum_and_recovers() -> None:
     assert 'alone' not in [d.choice for d in swarm.decisions('r5')]
 
 
+@pytest.mark.slow
 def test_leader_crash_loses_no_acknowledged_proposal() -> None:
     """Acknowledged proposals reach every robot, including the restarted leader."""
     swarm = VirtualSwarm(5)
@@ -258,6 +260,7 @@ def test_revise_policy_controls_whether_new_evidence_changes_decision() -> None:
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('level', [Level.COMMITTED, Level.FUSED])
 @pytest.mark.parametrize('revise', [False, True])
 @pytest.mark.parametrize('sure', ['cat', 'dog'])
@@ -398,6 +401,7 @@ def test_isolated_robot_probes_its_name_longer_before_serving() -> None:
     assert answer is not None and answer.status is Status.NO_QUORUM
 
 
+@pytest.mark.slow
 def test_fast_reboot_causes_no_name_conflict() -> None:
     """In-flight frames of the previous boot are not mistaken for a duplicate name."""
     faults = Faults(delay_max_ns=200 * MILLISECOND)
@@ -410,6 +414,7 @@ def test_fast_reboot_causes_no_name_conflict() -> None:
         assert not swarm.outputs(victim, NameTaken), f'seed {seed}'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('lots_ms', [(700,), (400, 600, 800)])
 def test_delayed_frames_of_previous_boot_cause_no_name_conflict(lots_ms: tuple[int, ...]) -> None:
     """Frames of the last boot that a congested link delivers during name probing are ignored."""
@@ -452,6 +457,7 @@ def test_overlong_subject_is_dropped_and_counted() -> None:
     assert swarm.status('r1').status.evidence_dropped == {'SUBJECT_TOO_LONG': 1}
 
 
+@pytest.mark.slow
 def test_same_seed_produces_same_outputs() -> None:
     """Two runs with the same seed produce the same outputs at the same times."""
 
@@ -470,6 +476,7 @@ def test_same_seed_produces_same_outputs() -> None:
     assert told(5) != told(6)
 
 
+@pytest.mark.slow
 @seeds(25, costly=True)
 def test_random_faults_neither_lose_nor_duplicate_proposals(seed: int) -> None:
     """

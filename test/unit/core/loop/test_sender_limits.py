@@ -55,6 +55,7 @@ def commits(swarm: VirtualSwarm, robot: str) -> bool:
     return answer is not None and answer.status is Status.DECIDED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('seed', range(2))
 def test_flooding_robot_is_rate_limited_and_reported_while_others_commit(seed: int) -> None:
     keys = swarm_keys(names(3))
@@ -84,6 +85,7 @@ def test_flooding_robot_is_rate_limited_and_reported_while_others_commit(seed: i
     assert [each.text for each in swarm.outputs(leader, Notice)].count(limited.problem) == 1
 
 
+@pytest.mark.slow
 def test_honest_robots_are_never_rate_limited_under_load_and_faults() -> None:
     faults, random = Faults(loss=0.02), Random(3)
     swarm = VirtualSwarm(
@@ -104,6 +106,7 @@ def test_honest_robots_are_never_rate_limited_under_load_and_faults() -> None:
     assert not any(swarm.status(robot).status.limited for robot in swarm.robots)
 
 
+@pytest.mark.slow
 def test_large_swarm_reaches_newest_format_and_uses_macs() -> None:
     """The leader must learn the format of robots that are not its neighbours."""
     seen = LogFrames()

@@ -39,6 +39,7 @@ def revised(robots: int = 3, **changes: object) -> Policy:
     return policy(robots, revise=True, **changes)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('level', list(Level))
 def test_stale_stamps_warning_gives_age_and_limit(level: Level) -> None:
     swarm = VirtualSwarm(policies=[revised(level=level)])
@@ -95,6 +96,7 @@ def test_rejected_belief_causes_one_warning(
     assert words in said
 
 
+@pytest.mark.slow
 def test_robot_without_beliefs_warns_if_peers_have_some() -> None:
     swarm = VirtualSwarm(policies=[revised()])
     swarm.elect()
@@ -106,6 +108,7 @@ def test_robot_without_beliefs_warns_if_peers_have_some() -> None:
     assert swarm.status('r3').status.sees == "no beliefs about 'animal'"
 
 
+@pytest.mark.slow
 def test_inference_node_problem_and_silence_are_reported() -> None:
     swarm = VirtualSwarm(policies=[revised()])
     swarm.elect()
@@ -122,6 +125,7 @@ def test_inference_node_problem_and_silence_are_reported() -> None:
     assert said.startswith("the model for 'animal' is silent")
 
 
+@pytest.mark.slow
 def test_label_order_mismatch_is_reported_on_both_sides() -> None:
     other = revised(labels=REVERSED, labels_hash=labels_hash(REVERSED))
     swarm = VirtualSwarm(policies=[revised()], own={'r3': {'policies': (other,)}})
@@ -134,6 +138,7 @@ def test_label_order_mismatch_is_reported_on_both_sides() -> None:
     assert seen == ['yes', 'yes', "labels of 'animal' differ from those of r1, r2"]
 
 
+@pytest.mark.slow
 def test_undecided_reason_names_robots_without_evidence() -> None:
     """The reason names the robots without evidence, and the cause if it is known locally."""
     swarm = VirtualSwarm(4, policies=[revised(4)])
@@ -150,6 +155,7 @@ def test_undecided_reason_names_robots_without_evidence() -> None:
     assert answer is not None and 'none of' in answer.reason
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('level', list(Level))
 def test_peers_report_why_robot_has_no_evidence_until_it_recovers(level: Level) -> None:
     """Peers learn why a robot has no evidence, once all robots support that message type."""
@@ -181,6 +187,7 @@ def test_low_confidence_reason_names_robots_without_evidence(level: Level) -> No
     assert (said.status, said.reason) == (Status.LOW_CONFIDENCE, 'evidence of 2 robots; none of r3')
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('level', list(Level))
 def test_repeating_a_belief_adds_no_evidence(level: Level) -> None:
     swarm = VirtualSwarm(policies=[policy(3, level=level, quorum=1, support=1, revise=True)])

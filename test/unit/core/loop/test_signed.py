@@ -75,6 +75,7 @@ def test_signed_swarm_decides_and_all_frames_are_authenticated() -> None:
         assert counters.accepted > 0 and counters.forged == counters.impostor == 0
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('keys', [None, STRANGE], ids=['no keys', 'other keys'])
 def test_robot_without_swarm_keys_is_isolated(keys: object) -> None:
     mixed = {**KEYS, 'r3': STRANGE['r3']}
@@ -95,6 +96,7 @@ def test_robot_without_swarm_keys_is_isolated(keys: object) -> None:
         assert swarm.status(robot).status.frames.forged > 0
 
 
+@pytest.mark.slow
 def test_forged_frames_are_only_counted() -> None:
     swarm = VirtualSwarm(3, keys=KEYS)
     swarm.elect()
@@ -132,6 +134,7 @@ def test_forged_frames_do_not_block_name_probing() -> None:
     assert not any(swarm.outputs(robot, NameTaken) for robot in ROBOTS)
 
 
+@pytest.mark.slow
 def test_unsigned_frames_do_not_shorten_name_probing() -> None:
     """Unsigned frames for other robots do not shorten an isolated robot's name probing."""
     swarm = VirtualSwarm(3, keys=KEYS, name_probe_ns=SECOND)
@@ -147,6 +150,7 @@ def test_unsigned_frames_do_not_shorten_name_probing() -> None:
     assert answer is not None and answer.status is Status.NO_QUORUM
 
 
+@pytest.mark.slow
 def test_replayed_frames_of_earlier_boots_cause_no_name_conflict() -> None:
     """Replayed frames have valid signatures, so only a newer boot or a reply to us counts."""
     swarm = VirtualSwarm(3, keys=KEYS, name_probe_ns=SECOND)
@@ -167,6 +171,7 @@ def test_replayed_frames_of_earlier_boots_cause_no_name_conflict() -> None:
     decides(swarm)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('tellers', 'refused'), [(['r4'], False), (['r3', 'r4'], True)])
 def test_faulty_robot_cannot_fake_name_conflict(tellers: list[str], refused: bool) -> None:
     """A name conflict is accepted only if more robots report it than are allowed to lie."""
@@ -235,6 +240,7 @@ def test_key_conflict_between_active_robots_stops_exactly_one() -> None:
     assert len(namesakes(SECOND, probe_ns=0)) == 1
 
 
+@pytest.mark.slow
 def test_refused_duplicate_name_does_not_evict_original_robot() -> None:
     swarm = VirtualSwarm(3, keys=KEYS, name_probe_ns=SECOND)
     leader = swarm.elect()
@@ -248,6 +254,7 @@ def test_refused_duplicate_name_does_not_evict_original_robot() -> None:
     decides(swarm)
 
 
+@pytest.mark.slow
 def test_fast_reboot_causes_no_name_conflict() -> None:
     faults = Faults(delay_max_ns=200 * MILLISECOND)
     for seed in range(5):

@@ -107,6 +107,7 @@ def test_snapshot_plus_log_suffix_equals_full_replay(
     assert len(whole.keyvalue) > 5
 
 
+@pytest.mark.slow
 def test_state_encoding_is_independent_of_hash_seed() -> None:
     """The encoded state does not depend on the iteration order of sets and dicts."""
     program = (

@@ -101,6 +101,7 @@ def test_newer_boot_is_detected_and_older_boot_is_ignored():
     assert me.told(News.RETURNED) == ['b'] and me.swim.state('b') is MemberState.ALIVE
 
 
+@pytest.mark.slow
 def test_claim_order_does_not_affect_member_state():
     claims = [
         alive('b', 1), suspect('b', 'a', 1), dead('b', 'a', 1), alive('b', 1, 1),
@@ -178,6 +179,7 @@ def test_malformed_claims_are_counted(claim):
     assert me.swim.dropped['MALFORMED'] == 1 and len(me.swim.members()) == 1
 
 
+@pytest.mark.slow
 def test_random_claims_never_crash_or_lower_member_version():
     for seed in range(200):
         random = Random(seed)

@@ -307,6 +307,7 @@ def test_local_stall_degrades_local_health():
     assert me.swim.health == 1
 
 
+@pytest.mark.slow
 def test_skipping_idle_ticks_equals_stepping_through_them():
     for seed in range(20):
         stepped, jumping = Lone('a', 'b', seed=seed), Lone('a', 'b', seed=seed)

@@ -17,6 +17,7 @@ def test_membership_invariants_hold_under_random_faults(seed):
     run_seed(seed)
 
 
+@pytest.mark.slow
 def test_forgotten_member_rejoins_as_newcomer():
     # In this seed, a robot that all peers had forgotten, with its refutations, returns between two
     # checks.

@@ -11,6 +11,7 @@ import sys
 from typing import get_args
 
 from msgspec import Struct
+import pytest
 
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.node.consensus_node import CORE_PARTS
@@ -58,6 +59,7 @@ def test_every_runtime_output_has_one_handler():
         assert 'key' in names, f'no part publishes {output.__name__}, and nobody asked for it'
 
 
+@pytest.mark.slow
 def test_tracking_is_not_imported_unless_configured():
     program = (
         'import sys, swarm_consensus.core.node.consensus_node; '

@@ -103,6 +103,7 @@ except Exception as error:
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('stderr', ['kept', 'replaced'])
 def test_coroutines_are_also_parked_with_the_futures_of_newer_rclpy(
     ros_environment: dict[str, str], stderr: str

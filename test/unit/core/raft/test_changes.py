@@ -67,6 +67,7 @@ def quorums(membership: Membership) -> list[set[str]]:
     ]
 
 
+@pytest.mark.slow
 def test_membership_encoding_round_trips() -> None:
     random = Random(1)
     for _ in range(3000):
@@ -148,6 +149,7 @@ def test_illegal_change_reports_reason(
     assert 'under way' in fault(Membership(('a',), outgoing=('b',)), ('a',), ())
 
 
+@pytest.mark.slow
 def test_quorums_of_consecutive_change_steps_intersect() -> None:
     random = Random(5)
     apart = 0

@@ -94,6 +94,7 @@ def robot(role: Role) -> Raft:
     return raft
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('role', Role)
 @settings(max_examples=150, derandomize=True)
 @given(steps=steps)

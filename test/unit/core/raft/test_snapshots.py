@@ -325,6 +325,7 @@ def test_invalid_chunks_are_counted_and_ignored(message: SnapshotChunk, reason: 
     assert (raft.commit_index, raft.status().last_index, raft.term) == (2, 4, 5)
 
 
+@pytest.mark.slow
 def test_out_of_order_chunks_use_bounded_memory() -> None:
     raft = follower('11', 1, snapshot_bytes_max=10**6)
     state = bytes(10**6)

@@ -273,6 +273,7 @@ def test_station_calls_are_replayed(tmp_path: Path, monkeypatch: pytest.MonkeyPa
     assert replay(path, maker(config, keys['r1'])).divergence is not None
 
 
+@pytest.mark.slow
 def test_every_boot_of_every_robot_replays_identically(studio: Studio) -> None:
     """Every boot replays frame for frame, including a killed boot and the next one."""
     assert len(studio.configs) == 4
@@ -288,6 +289,7 @@ def test_every_boot_of_every_robot_replays_identically(studio: Studio) -> None:
     assert sum(studio.replay(path).whole for path in studio.configs) == 1
 
 
+@pytest.mark.slow
 def test_replay_reproduces_signatures_common_coin_and_byte_budget(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -420,6 +422,7 @@ def test_replay_is_independent_of_hash_seed(studio: Studio) -> None:
         assert int(done.stdout) == len(studio.replay(path).decisions)
 
 
+@pytest.mark.slow
 def test_replay_with_other_settings_reports_first_divergence(studio: Studio) -> None:
     for path, config in studio.configs.items():
         found = studio.replay(path, heartbeat_ticks=config.heartbeat_ticks + 1)
@@ -441,6 +444,7 @@ def changed(path: Path, change: Callable[[int, Any], Any]) -> Path:
     return other
 
 
+@pytest.mark.slow
 def test_replay_reports_diverging_decision(studio: Studio) -> None:
     path = next(path for path in studio.configs if studio.replay(path).whole)
 
@@ -456,6 +460,7 @@ def test_replay_reports_diverging_decision(studio: Studio) -> None:
     assert found.decisions == ()
 
 
+@pytest.mark.slow
 def test_truncated_recording_replays_up_to_truncation(studio: Studio) -> None:
     path = next(iter(studio.configs))
     data = path.read_bytes()
@@ -515,6 +520,7 @@ def test_a_replay_ignores_the_frames_that_the_recorded_release_ignored(recorded,
     assert (report.status.frames.received, report.status.frames.not_for_us) == (1, ignored)
 
 
+@pytest.mark.slow
 def test_recording_with_former_request_names_is_replayed(studio: Studio) -> None:
     """Recordings of releases that defined all requests in one module still replay."""
     earlier = {now: name for name, now in FORMER_NAMES.items()}
@@ -576,6 +582,7 @@ def messages(path: Path) -> tuple[list[Any], str]:
     return found, ''
 
 
+@pytest.mark.slow
 def test_corrupt_recording_yields_intact_prefix_and_reports_damage(studio: Studio) -> None:
     """Messages before a corrupt byte are intact, and the damage is reported."""
     path = next(iter(studio.configs))
@@ -607,6 +614,7 @@ def test_invalid_recording_is_rejected_with_reason(
         replay(path, maker(None))  # type: ignore[arg-type]
 
 
+@pytest.mark.slow
 def test_a_recording_of_another_version_is_refused(studio: Studio) -> None:
     path = next(iter(studio.configs))
 

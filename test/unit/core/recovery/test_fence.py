@@ -144,6 +144,7 @@ def fenced(swarm, *robots):
     return all(codes(swarm, robot) == ['fenced'] for robot in robots)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('robots', 'surviving'), [(3, 1), (5, 2)])
 @seeds(4, groups=2, soak=4)
 def test_old_majority_cannot_commit_after_recovery(seed, robots, surviving):
@@ -308,6 +309,7 @@ def test_survivor_with_longer_log_is_fenced_and_keeps_its_log():
     assert stored(swarm, 'r2').entries == entries
 
 
+@pytest.mark.slow
 def test_learners_and_new_disks_follow_but_do_not_bootstrap_log():
     swarm = recovered(robots=4, name_probe_ns=SECOND)
     for robot in ('r2', 'r3'):
@@ -326,6 +328,7 @@ def test_learners_and_new_disks_follow_but_do_not_bootstrap_log():
     until(swarm, lambda: all(keys_of(swarm, r) == {'before', 'after'} for r in swarm.robots))
 
 
+@pytest.mark.slow
 def test_joined_robot_is_promoted_manually_without_automatic_voters():
     swarm = recovered(voters_max=0)
     for robot in ('r2', 'r3'):
@@ -370,6 +373,7 @@ def test_fenced_robot_propagates_fence_and_recovers_only_by_force():
     assert put(swarm, 'r2', 'token') > token + INDEX_GAP // 2
 
 
+@pytest.mark.slow
 def test_a_restored_swarm_and_the_old_one_ignore_each_other():
     swarm = VirtualSwarm(3)
     put(swarm, 'r1', 'old')
@@ -436,6 +440,7 @@ def test_one_faulty_robot_cannot_fence_swarm_at_agreed_level():
     assert announce(swarm, 'r3', Signer(keys['r3'].signing_key))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('new_disks', [0, 3])
 def test_agreed_level_resumes_once_enough_robots_have_joined(new_disks):
     keys = swarm_keys(names(4), dealt_for='zoo')

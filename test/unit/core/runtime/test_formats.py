@@ -43,6 +43,7 @@ def formats(swarm: VirtualSwarm) -> set[int]:
     return {swarm.status(robot).status.format for robot in swarm.robots}
 
 
+@pytest.mark.slow
 def test_swarm_negotiates_newest_common_format() -> None:
     """The format is negotiated despite 30 % loss, and its key is hidden from users."""
     swarm = VirtualSwarm(3, faults=Faults(loss=0.3))
@@ -65,6 +66,7 @@ def test_swarm_negotiates_newest_common_format() -> None:
     assert [event.key for event in swarm.watched(watch)] == ['swarm', 'tail']
 
 
+@pytest.mark.slow
 def test_format_max_on_one_member_blocks_format_upgrade() -> None:
     """The swarm keeps the old format until the last robot restarts without `format_max`."""
     swarm = VirtualSwarm(3, own={'r3': {'format_max': 1}})
@@ -88,6 +90,7 @@ def test_absent_member_blocks_format_upgrade() -> None:
     assert {swarm.status(robot).status.format for robot in ('r1', 'r2')} == {1}
 
 
+@pytest.mark.slow
 def test_downgraded_robot_is_reported_as_lagging() -> None:
     swarm = VirtualSwarm(3)
     swarm.elect()

@@ -56,6 +56,7 @@ def join(swarm: VirtualSwarm, **changes: object) -> None:
     swarm.world.add(replace(config, **changes))  # type: ignore[arg-type]
 
 
+@pytest.mark.slow
 def test_crashed_robot_is_suspected_then_declared_dead() -> None:
     swarm = VirtualSwarm(5)
     swarm.elect()
@@ -74,6 +75,7 @@ def test_crashed_robot_is_suspected_then_declared_dead() -> None:
     assert all(swarm.status(r).status.alive == swarm.robots for r in swarm.robots)
 
 
+@pytest.mark.slow
 def test_leaving_robot_is_marked_left_and_never_dead() -> None:
     swarm = VirtualSwarm(3)
     swarm.elect()
@@ -100,6 +102,7 @@ class SwarmObserver(Observer):
             self.kinds.update(type(message) for message in MESSAGES.decode_batch(frame.batch))
 
 
+@pytest.mark.slow
 def test_an_idle_swarm_sends_no_probes() -> None:
     """No probes are needed while all robots receive the presence messages."""
     ears = SwarmObserver()
@@ -115,6 +118,7 @@ def test_an_idle_swarm_sends_no_probes() -> None:
     assert ears.kinds[Presence] >= 5 * 2 * 59
 
 
+@pytest.mark.slow
 def test_isolated_robot_detects_isolation_without_declaring_peers_dead() -> None:
     swarm = VirtualSwarm(5)
     swarm.elect()
@@ -132,6 +136,7 @@ def test_isolated_robot_detects_isolation_without_declaring_peers_dead() -> None
     assert not told(swarm, 'r1', News.DIED)
 
 
+@pytest.mark.slow
 def test_indirectly_reachable_robot_stays_alive() -> None:
     swarm = VirtualSwarm(4)
     swarm.elect()
@@ -152,6 +157,7 @@ def test_lossy_radio_marks_no_robot_dead(loss: float) -> None:
     assert not any(told(swarm, r, News.DIED) for r in swarm.robots)
 
 
+@pytest.mark.slow
 def test_stalled_robot_suspects_no_peer_after_resuming() -> None:
     swarm = VirtualSwarm(3)
     swarm.elect()
@@ -169,6 +175,7 @@ def test_stalled_robot_suspects_no_peer_after_resuming() -> None:
     assert states(swarm, 'r2')['r1'] is MemberState.ALIVE
 
 
+@pytest.mark.slow
 def test_guest_joins_open_swarm_and_counts_only_at_fused_level() -> None:
     swarm = open_swarm()
     swarm.elect()
@@ -218,6 +225,7 @@ def test_guest_refuses_committed_and_agreed_requests() -> None:
     assert swarm.status('r1').status.voters == swarm.robots
 
 
+@pytest.mark.slow
 def test_departed_guest_is_forgotten_and_frees_its_slot() -> None:
     swarm = open_swarm(members_max=4, member_keep_ns=10 * SECOND)
     swarm.elect()
@@ -275,6 +283,7 @@ def test_invalid_membership_settings_are_rejected(changes: dict[str, object], me
         replace(config, **changes)  # type: ignore[arg-type]
 
 
+@pytest.mark.slow
 def test_guest_evidence_is_relayed_to_distant_robots() -> None:
     swarm = open_swarm()
     swarm.elect()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
+import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
@@ -53,6 +54,7 @@ def test_acked_covers_all_ids_below_lowest_open_request() -> None:
             assert ids.open == tuple(opened)
 
 
+@pytest.mark.slow
 def test_proposals_committed_out_of_order_are_each_applied_once() -> None:
     """Retried proposals may commit out of order, and none is mistaken for a duplicate."""
     reordered = 0

@@ -80,6 +80,7 @@ def test_an_invalid_first_message_is_reported_like_a_later_one(codec: Codec[obje
             codec.decode_batch(codec.join([PRESENCE, INVALID_NOTE]))
 
 
+@pytest.mark.slow
 def test_only_the_messages_that_arrive_are_imported() -> None:
     program = """
 import sys

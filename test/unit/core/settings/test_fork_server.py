@@ -52,6 +52,7 @@ def server() -> Iterator[ForkServer]:
         yield server
 
 
+@pytest.mark.slow
 def test_forked_program_behaves_like_ordinary_process(
     server: ForkServer, program: str, tmp_path: Path
 ) -> None:
@@ -90,6 +91,7 @@ def test_program_starts_normally_without_fork_server(program: str) -> None:
     process.release()
 
 
+@pytest.mark.slow
 def test_forked_program_dies_with_requester_not_with_server(program: str) -> None:
     code = (
         'import os, signal, sys\n'
@@ -117,6 +119,7 @@ def test_no_fork_server_for_few_or_external_programs() -> None:
         assert server is None
 
 
+@pytest.mark.slow
 def test_preloaded_modules_start_no_thread_and_load_no_ros() -> None:
     """Forking does not copy threads, and ROS libraries start threads when loaded."""
     code = (

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from hypothesis import given
 from hypothesis import strategies as st
+import pytest
 import yaml
 
 from swarm_consensus.core.base.node_spec import NodeSpec
@@ -31,6 +32,7 @@ SCALARS = (
 VALUES = st.one_of(*SCALARS, *(st.lists(scalar) for scalar in SCALARS))
 
 
+@pytest.mark.slow
 @given(st.dictionaries(TEXT.filter(bool), VALUES))
 def test_parameter_values_round_trip_with_their_types(parameters: dict[str, Value]) -> None:
     text = parameter_yaml('/robot_1/node', parameters)

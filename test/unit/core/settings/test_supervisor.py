@@ -168,6 +168,7 @@ def test_signal_is_deferred_while_child_is_importing(watch: Watch) -> None:
     assert ('a/node', 'Traceback (most recent call last):') not in watch.lines
 
 
+@pytest.mark.slow
 def test_individual_robots_can_be_stopped_killed_and_started(watch: Watch) -> None:
     supervisor = watch(
         command(POLITE, 'a', 'x'), command(POLITE, 'a', 'y'), command(POLITE, 'b', 'x')
@@ -192,6 +193,7 @@ def test_process_killed_on_request_is_not_respawned(watch: Watch) -> None:
     assert watch.said(ProcessEventKind.RESTARTING) == []
 
 
+@pytest.mark.slow
 def test_crashed_process_is_restarted_with_backoff(watch: Watch) -> None:
     supervisor = watch(command('raise SystemExit(3)'), respawn=QUICK)
     supervisor.start()
@@ -217,6 +219,7 @@ def test_restart_delay_doubles_up_to_maximum() -> None:
     assert [rule.delay(n) for n in (1, 2, 3, 4, 5, 6, 1000)] == [0.5, 1, 2, 4, 8, 10, 10]
 
 
+@pytest.mark.slow
 def test_healthy_run_resets_restart_backoff(watch: Watch) -> None:
     rule = Respawn(delay_min=0.01, delay_max=10.0, healthy_after=0.0)
     supervisor = watch(command('raise SystemExit(3)'), respawn=rule)
@@ -328,6 +331,7 @@ def test_unterminated_line_and_invalid_utf8_are_forwarded(watch: Watch) -> None:
     assert watch.lines == [('a/node', 'a\ufffdb'), ('a/node', 'no newline')]
 
 
+@pytest.mark.slow
 def test_output_flood_and_endless_line_are_split_and_forwarded(watch: Watch) -> None:
     code = 'import os\nfor _ in range(200): os.write(1, b"x" * 9999)\nprint()\nprint("end")'
     supervisor = watch(command(code), command(POLITE, 'b'))

@@ -181,6 +181,7 @@ def flip(path: Path, offset: int, bit: int = 0) -> None:
     path.write_bytes(data)
 
 
+@pytest.mark.slow
 def test_bit_flip_inside_wal_is_reported_with_offset(crashed: Path, tmp_path: Path) -> None:
     folder = copy_of(crashed, tmp_path)
     offset = frames((folder / WAL_FILE).read_bytes())[20]
@@ -189,6 +190,7 @@ def test_bit_flip_inside_wal_is_reported_with_offset(crashed: Path, tmp_path: Pa
     assert error.where == f'offset {offset}' and error.path.name == WAL_FILE
 
 
+@pytest.mark.slow
 def test_torn_last_transaction_is_discarded(crashed: Path, tmp_path: Path) -> None:
     """A torn last transaction is discarded, and all earlier ones are kept."""
     whole = (crashed / WAL_FILE).read_bytes()
@@ -223,6 +225,7 @@ def test_aborted_transaction_pages_after_wal_tail_are_ignored(
         assert read(folder) == states(WRITES)[-1 if any(tail[:24]) else -2]
 
 
+@pytest.mark.slow
 def test_corrupt_commit_header_is_detected(crashed: Path, tmp_path: Path) -> None:
     """A corrupt commit header is detected; otherwise the last two transactions would be lost."""
     whole = (crashed / WAL_FILE).read_bytes()
@@ -237,6 +240,7 @@ def test_corrupt_commit_header_is_detected(crashed: Path, tmp_path: Path) -> Non
         assert read(folder) == states(WRITES)[-2]
 
 
+@pytest.mark.slow
 def test_large_torn_transaction_is_discarded_at_any_tear_point(
     crashed: Path, tmp_path: Path, repository: Path
 ) -> None:
@@ -257,6 +261,7 @@ def test_large_torn_transaction_is_discarded_at_any_tear_point(
         assert read(folder) == replace(states(WRITES)[-1], incarnation=1001)
 
 
+@pytest.mark.slow
 def test_corrupt_wal_header_is_detected(crashed: Path, tmp_path: Path) -> None:
     for offset in range(0, 32, 5):
         folder = copy_of(crashed, tmp_path)
@@ -292,6 +297,7 @@ def test_failed_open_closes_database(closed: Path, tmp_path: Path) -> None:
     assert not [file for file in files if file.startswith(str(folder))], caught.value
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('statement', 'where'),
     [
@@ -488,6 +494,7 @@ def test_corrupt_application_id_is_reported_as_damage(
     assert damage_twice(folder).where == 'offset 60'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('which', ['database', 'wal'])
 def test_random_corruption_never_yields_wrong_state(
     which: str, closed: Path, crashed: Path, tmp_path: Path
@@ -521,6 +528,7 @@ def test_random_corruption_never_yields_wrong_state(
     assert found > 30
 
 
+@pytest.mark.slow
 def test_bit_flip_in_any_page_is_harmless_or_detected(closed: Path, tmp_path: Path) -> None:
     """Corruption is detected in every database page that is in use."""
     original = (closed / DATABASE_FILE).read_bytes()

@@ -45,6 +45,7 @@ sys.stdin.read()
 """
 
 
+@pytest.mark.slow
 def test_lock_error_names_holder_and_lock_is_freed_on_exit(
     tmp_path: Path, repository: Path
 ) -> None:

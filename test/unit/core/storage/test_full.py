@@ -130,6 +130,7 @@ def snapshot(index: int, size: int) -> Snapshot:
     return Snapshot(SnapshotMark(index, 1, Membership(('r1',))), b'%07d ' % index * (size // 8))
 
 
+@pytest.mark.slow
 def test_snapshot_on_full_disk_loses_nothing_and_can_be_retried(small_disk: Path) -> None:
     storage = open_at(small_disk / 'r')
     storage.write(Persist(HardState(1, ''), tuple(entry(index) for index in range(1, 21))))

@@ -111,6 +111,7 @@ def test_append_syncs_one_block_and_does_not_touch_database(
     assert old[:BLOCK_BYTES] + old[2 * BLOCK_BYTES :] == new[:BLOCK_BYTES] + new[2 * BLOCK_BYTES :]
 
 
+@pytest.mark.slow
 def test_random_writes_and_kills_match_reference_storage(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -202,6 +203,7 @@ def test_the_commit_index_survives_a_kill(tmp_path: Path, format_in_force: int) 
     assert loaded(tmp_path / 'other').committed == 0
 
 
+@pytest.mark.slow
 def test_previous_release_reads_all_entries_or_refuses_to_open(
     tmp_path: Path, repository: Path
 ) -> None:

@@ -9,6 +9,7 @@ import subprocess
 import sys
 import time
 
+import pytest
 from swarm_testing import record_writer, snapshot_writer
 from swarm_testing.patience import WAIT_S
 
@@ -60,6 +61,7 @@ def kill(
     child.wait()
 
 
+@pytest.mark.slow
 def test_acknowledged_writes_survive_kills(tmp_path: Path, repository: Path) -> None:
     seed = 7
     rng = random.Random(seed)
@@ -114,6 +116,7 @@ def test_acknowledged_writes_survive_kills(tmp_path: Path, repository: Path) -> 
     print(f'{writes} acknowledged writes, {boots} boots')
 
 
+@pytest.mark.slow
 def test_snapshots_and_compaction_survive_kills(tmp_path: Path, repository: Path) -> None:
     """The state holds all acknowledged writes and at most one more, each complete."""
     seed = 11
@@ -154,6 +157,7 @@ def test_snapshots_and_compaction_survive_kills(tmp_path: Path, repository: Path
     print(f'{told_term} writes, {snapshots} snapshots, {boots} boots')
 
 
+@pytest.mark.slow
 def test_records_and_log_survive_kills_atomically(tmp_path: Path, repository: Path) -> None:
     """The state holds all acknowledged writes and at most one more, each complete."""
     seed = 13

@@ -7,6 +7,8 @@ from pathlib import Path
 import sqlite3
 import threading
 
+import pytest
+
 from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import (
@@ -59,6 +61,7 @@ def test_storage_can_be_used_from_another_thread(tmp_path: Path) -> None:
     assert loaded(tmp_path).hard_state == HardState(1, 'r2')
 
 
+@pytest.mark.slow
 def test_small_writes_do_not_grow_preallocated_wal(tmp_path: Path) -> None:
     """The write-ahead log is reused, because a growing file syncs more slowly."""
     storage = open_at(tmp_path)
@@ -90,6 +93,7 @@ def test_records_and_log_in_one_batch_are_one_transaction(tmp_path: Path) -> Non
     storage.close()
 
 
+@pytest.mark.slow
 def test_space_of_deleted_records_is_reused(tmp_path: Path) -> None:
     """Neither the files nor the slots grow, even if batches span many pages."""
     storage = open_at(tmp_path)
@@ -145,6 +149,7 @@ def stored_rows(storage: SqliteStorage) -> int:
     return count
 
 
+@pytest.mark.slow
 def test_compacted_rows_are_deleted_incrementally_and_space_is_reused(tmp_path: Path) -> None:
     storage = open_at(tmp_path)
     threshold, index, sizes = 2000, 0, []

@@ -219,6 +219,7 @@ def test_entries_not_contiguous_with_snapshot_are_rejected(
     storage.write(Persist(None, (entry(8),)))
 
 
+@pytest.mark.slow
 def test_large_snapshot_round_trips(open_storage: Open) -> None:
     data = b''.join(b'%08d' % i for i in range(1_250_000))
     storage = open_storage()
@@ -402,6 +403,7 @@ def batch_from(twin: ListTwin, step: object) -> Persist:
     return Persist(None if vote is None else HardState(*vote), entries, new)
 
 
+@pytest.mark.slow
 @given(steps)
 @settings(
     max_examples=80,

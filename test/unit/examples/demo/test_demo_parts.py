@@ -118,6 +118,7 @@ def test_trained_model_classifies_unseen_signs(tmp_path: Path) -> None:
     assert swarm.subjects['sign']['labels'] == list(LABELS)
 
 
+@pytest.mark.slow
 def test_display_and_report_show_the_same_score(tmp_path: Path) -> None:
     """The status line, live display, final table and plot all reflect the same score."""
     result = outcome(tmp_path)

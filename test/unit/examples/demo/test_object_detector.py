@@ -31,6 +31,7 @@ def test_model_card_and_metadata_match_the_detector_file() -> None:
     assert told['names'] == str(dict(enumerate(LABELS)))
 
 
+@pytest.mark.slow
 @needs_mujoco
 def test_rendered_views_are_reproducible_and_have_valid_boxes() -> None:
     """Rendered views are reproducible, and their boxes are valid and inside the image."""
@@ -43,6 +44,7 @@ def test_rendered_views_are_reproducible_and_have_valid_boxes() -> None:
     assert (again.pictures == views.pictures[:3]).all() and (again.boxes == views.boxes[:3]).all()
 
 
+@pytest.mark.slow
 @needs_mujoco
 def test_detector_recall_on_new_views_matches_the_model_card() -> None:
     """Recall matches the card on 60 views of arenas outside the training and test sets."""

@@ -100,6 +100,7 @@ def test_steering_goes_straight_when_clear_and_avoids_obstacles() -> None:
     assert steer(here, (7.0, 4.0), np.full(RAYS, HALF_WIDTH_M)) == (0.0, 1.0)
 
 
+@pytest.mark.slow
 @needs_mujoco
 def test_moving_objects_avoid_walls_and_each_other() -> None:
     arena = draw(2, ('r',), 5, moving=2)
@@ -151,6 +152,7 @@ def test_search_robots_avoid_walls_and_each_other() -> None:
         assert min(apart) > 0.2
 
 
+@pytest.mark.slow
 @needs_mujoco
 def test_search_sim_prints_a_report_and_writes_an_image(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]

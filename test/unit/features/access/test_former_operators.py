@@ -172,6 +172,7 @@ def test_keys_command_refuses_history_confirmed_by_only_one_robot(fleet, monkeyp
         fleet.command(fleet.swarm.keys[OPERATOR], with_fields(REVOKE_OTTO, force=True))
 
 
+@pytest.mark.slow
 def test_without_a_majority_of_witnesses_the_operator_can_trust_a_digest(fleet):
     fleet.command(fleet.swarm.keys[OPERATOR], REPLACE_OLGA)
     fleet.off = {'r2', 'r3'}

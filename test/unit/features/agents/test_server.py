@@ -169,6 +169,7 @@ def test_refusal_reason_is_quoted_after_server_message() -> None:
     assert json.loads(reason) == EVIL
 
 
+@pytest.mark.slow
 def test_errors_and_unpaginated_responses_have_bounded_size() -> None:
     fine, text = call('recall', {}, recall=MemoryList(Status.REFUSED, 'a' * 200_000))
     assert not fine and len(text) <= ANSWER_BYTES_MAX and 'REFUSED' in text

@@ -93,6 +93,7 @@ def only(fleet, finding, text, robots=()):
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('finding', 'text', 'seconds', 'cause'),
     [
@@ -135,6 +136,7 @@ def test_tasks_stall_while_all_robots_charge():
     assert not fleet.findings()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('finding', 'text', 'states'),
     [
@@ -180,6 +182,7 @@ def test_a_worker_with_one_problem_has_one_finding(cause, symptom, reason):
     assert [each.code for each in without_symptoms(found)] == [cause]
 
 
+@pytest.mark.slow
 def test_a_robot_without_a_quorum_does_not_report_its_stale_state():
     fleet = Fleet()
     fleet.missions.begin('r1', 'm', 'fail')
@@ -190,6 +193,7 @@ def test_a_robot_without_a_quorum_does_not_report_its_stale_state():
     assert not any(each.shared for each in fleet.swarm.status('r1').status.findings)
 
 
+@pytest.mark.slow
 def test_a_long_queue_a_late_task_a_patient_mission_and_a_stop_give_no_finding():
     fleet = Fleet()
     for number in range(100):

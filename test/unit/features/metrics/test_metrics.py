@@ -51,6 +51,7 @@ def robot(status) -> Watched:
     return watched
 
 
+@pytest.mark.slow
 def test_metrics_reflect_robot_status(robot, status):
     expected = {
         **dict.fromkeys(('active', 'live', 'healthy', 'has_quorum', 'is_leader', 'is_voter'), 1),
@@ -143,6 +144,7 @@ def test_waits_for_right_of_way_are_measured_and_end_with_the_node(robot):
     assert after((True, 60.0), (True, 62.0)) == [2, 2, 5]
 
 
+@pytest.mark.slow
 def test_quorum_loss_counter_counts_crash_but_not_leadership_transfer():
     swarm, robot = VirtualSwarm(3), Watched()
     first = swarm.elect()

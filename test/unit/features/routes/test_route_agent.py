@@ -244,6 +244,7 @@ def test_route_after_long_work_keeps_clear_of_the_other_locations():
     assert phase(world, 0) == phase(world, 1) == RoutePhase.ARRIVED
 
 
+@pytest.mark.slow
 def test_robots_of_different_speeds_queue_for_a_goal_in_a_dead_end():
     world = fleet(*range(5), speeds=[0.3, 0.5, 0.7, 1.0, 1.5], noise=0.02)
     for index in range(5):
@@ -326,6 +327,7 @@ def test_goal_outside_the_map_fails_and_the_next_goal_works():
     assert world.run(50).done == 1
 
 
+@pytest.mark.slow
 def test_busy_fleet_needs_few_entries_and_no_robot_starves():
     points = [tuple(each) for each in roadmap().graph.points.tolist()]
     world = fleet(
@@ -358,6 +360,7 @@ def test_waiting_robot_keeps_its_route_if_no_other_is_faster():
     assert world.entries['ProposeRoute'] == before
 
 
+@pytest.mark.slow
 def test_waiting_robot_searches_less_often_in_a_large_fleet(monkeypatch):
     def searches():
         world = fleet(cell(14, 2), EAST)

@@ -133,6 +133,7 @@ def test_overlapping_claims_are_a_finding_and_cannot_be_cleared(settings):
     assert not fleet.findings()
 
 
+@pytest.mark.slow
 def test_goal_behind_a_closed_area_is_a_finding_until_it_is_reopened(settings):
     fleet = Fleet(settings, {'r1': (0.6, 0.6)})
     spill = CloseFloor(closure_of(settings.site, 'spill', 'door', 0.5, 'oil'))
@@ -151,6 +152,7 @@ def test_goal_behind_a_closed_area_is_a_finding_until_it_is_reopened(settings):
     assert math.dist(fleet.poses['r1'], EAST) < 0.15 and not fleet.findings()
 
 
+@pytest.mark.slow
 def test_right_of_way_that_is_not_in_force_is_a_finding(settings):
     fleet = Fleet(settings, {}, format_max=20)
     fleet.work(32)
@@ -158,6 +160,7 @@ def test_right_of_way_that_is_not_in_force_is_a_finding(settings):
     assert fleet.listing().status is Status.REFUSED
 
 
+@pytest.mark.slow
 def test_listing_without_a_quorum_says_that_it_may_be_stale(settings):
     fleet = Fleet(settings, {'r1': (0.6, 0.6)})
     fleet.work(4)
@@ -183,6 +186,7 @@ def test_invalid_area_is_refused(settings, name, place, radius, problem):
         closure_of(settings.site, name, place, radius, '')
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('verb', ['check', 'site'])
 def test_capacity_is_that_of_the_planner(settings, tmp_path, monkeypatch, capsys, verb):
     monkeypatch.chdir(tmp_path)
@@ -213,6 +217,7 @@ def test_invalid_goal_is_refused(work, speed):
         messages.RouteGoal(1, EAST, work, speed)
 
 
+@pytest.mark.slow
 def test_goal_with_very_long_work_is_reached(settings):
     fleet = Fleet(settings, {'r1': (3.0, 2.0)})
     fleet.swarm.world.put('r1', messages.RouteGoal(1, (4.0, 2.0), 1e9, 0.5))
@@ -220,6 +225,7 @@ def test_goal_with_very_long_work_is_reached(settings):
     assert fleet.listing().routes[0].state == 'at_goal'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('point', 'uncertainty', 'code', 'text'),
     [

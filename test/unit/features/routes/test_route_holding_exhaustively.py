@@ -156,6 +156,7 @@ class Search:
         return self
 
 
+@pytest.mark.slow
 def test_holding_is_safe_and_live_at_a_junction():
     assert Search('tee', ('lose', 'yield'), 2000).run().completed
 
@@ -182,6 +183,7 @@ def test_the_search_finds_a_missing_cut_back(monkeypatch):
         Search('tee', ('lose',), 2000).run()
 
 
+@pytest.mark.slow
 def test_the_search_finds_a_missing_check_for_circles(monkeypatch):
     assert ops.RouteStatus.CIRCULAR in Search('loop', (), 2000).run().statuses
     monkeypatch.setattr(holding, 'is_circular', lambda *_: False)

@@ -201,6 +201,7 @@ def test_search_gives_up_at_its_limit(monkeypatch):
     assert Floor(a=(1, 1)).plan('a', DEAD_END).reason == NoRouteReason.GAVE_UP
 
 
+@pytest.mark.slow
 def test_corridors_hold_as_many_robots_as_the_capacity_says():
     roadmap = roadmap_of(['.' * 12] * 2 + ['#' * 10 + '..'] + ['.' * 12] * 2)
     goals = [(0, 0), (0, 4)]
@@ -215,6 +216,7 @@ def test_corridors_hold_as_many_robots_as_the_capacity_says():
     floor.finish()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('seed', range(3))
 def test_table_accepts_every_plan_in_dense_traffic(seed):
     rng = random.Random(seed)
@@ -260,6 +262,7 @@ def test_urgent_robot_waits_for_held_floor():
     assert floor.plan('urgent', (1, 6), passes=('slow',)) == floor.plan('urgent', (1, 6))
 
 
+@pytest.mark.slow
 def test_urgent_routes_arrive_earlier_and_delay_only_the_robots_that_give_way():
     roadmap, gains = roadmap_of(ROOMS), []
     cells = [(x, y) for x in (0, 2, 4, 10, 12) for y in (0, 2, 4, 6)]

@@ -249,6 +249,7 @@ def test_the_geometry_agrees_with_sampled_distances_at_its_bounds():
         assert close[distance < clearance].all() and not close[distance > clearance + 250].any()
 
 
+@pytest.mark.slow
 def test_a_replica_that_is_restored_at_each_entry_stays_equal():
     rng = random.Random(1)
     table, copy = Table(), RouteTable()

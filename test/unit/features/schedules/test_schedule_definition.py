@@ -77,6 +77,7 @@ def test_invalid_definitions_are_explained(given, problem):
         spec(**given)
 
 
+@pytest.mark.slow
 def test_a_swarm_without_schedules_loads_neither_their_runtime_nor_cron():
     code = """if True:
         import sys

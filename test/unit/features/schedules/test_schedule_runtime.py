@@ -35,6 +35,7 @@ def started(schedules=ROUND, **more):
     return driver
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('policy', 'begun', 'live', 'skipped'),
     [
@@ -62,6 +63,7 @@ def test_cancel_other_waits_for_the_end_of_the_mission():
     assert (driver.row().buffered, driver.row().skipped) == (*ids(40), 1)
 
 
+@pytest.mark.slow
 def test_a_robot_with_the_code_runs_each_mission():
     async def double(mission, number):
         return 2 * number
@@ -102,6 +104,7 @@ def test_refusals():
     assert driver.change(stale).outcome.status is table.ScheduleStatus.STALE
 
 
+@pytest.mark.slow
 def test_a_refused_task_is_reported_until_one_begins(monkeypatch):
     driver = started()
     with monkeypatch.context() as patch:
@@ -113,6 +116,7 @@ def test_a_refused_task_is_reported_until_one_begins(monkeypatch):
     assert driver.tasks() == ids(20, 40) and not driver.findings()
 
 
+@pytest.mark.slow
 def test_downtime_is_caught_up_within_the_window():
     driver = started(ROUND.replace('}', ', catch_up: 30 s}'))
     driver.restart(down_s=77)
@@ -120,6 +124,7 @@ def test_downtime_is_caught_up_within_the_window():
     assert (driver.tasks(), driver.row().missed) == (ids(20, 80, 90, 100, 110), 1)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('error_s', [-2 * START_S, -DAY_S, -45, 45, DAY_S, 1e15])
 @pytest.mark.parametrize('leads', [True, False])
 def test_one_wrong_clock_changes_nothing(error_s, leads):
@@ -133,6 +138,7 @@ def test_one_wrong_clock_changes_nothing(error_s, leads):
     assert driver.tasks() == ids(20, 30, 40, 50)
 
 
+@pytest.mark.slow
 def test_without_a_majority_of_clocks_the_agreed_time_runs_on_until_a_restart():
     driver = started()
     first, second = (x for x in ROBOTS if x != driver.simulation.leader)
@@ -148,6 +154,7 @@ def test_without_a_majority_of_clocks_the_agreed_time_runs_on_until_a_restart():
     assert driver.tasks() == ids(*range(20, 120, 10)) and not driver.findings()
 
 
+@pytest.mark.slow
 def test_clocks_that_all_go_back_repeat_nothing():
     driver = started()
     driver.simulation.clock_errors_s = dict.fromkeys(ROBOTS, -DAY_S)
@@ -158,6 +165,7 @@ def test_clocks_that_all_go_back_repeat_nothing():
     assert driver.tasks() == ids(*range(20, 80, 10))
 
 
+@pytest.mark.slow
 def test_clocks_that_all_jump_ahead_begin_only_the_window_and_resume_turns_back():
     driver = started(ROUND.replace('}', ', catch_up: 10 s}'))
     driver.simulation.clock_errors_s = dict.fromkeys(ROBOTS, DAY_S)
@@ -170,6 +178,7 @@ def test_clocks_that_all_jump_ahead_begin_only_the_window_and_resume_turns_back(
     assert driver.tasks() == ids(20, DAY_S + 20, DAY_S + 30, 50)
 
 
+@pytest.mark.slow
 def test_a_restore_does_not_repeat_what_began_after_the_backup():
     driver = started()
     backup = encode_state(driver.state())
@@ -186,6 +195,7 @@ def test_a_restore_does_not_repeat_what_began_after_the_backup():
     assert driver.tasks() == ids(20, 50, 60)
 
 
+@pytest.mark.slow
 def test_a_changed_file_counts_once_most_voters_have_it():
     driver = started()
     driver.change('PAUSE')
@@ -201,6 +211,7 @@ def test_a_changed_file_counts_once_most_voters_have_it():
             assert all(x.phase is table.SchedulePhase.PAUSED for x in rows)
 
 
+@pytest.mark.slow
 def test_replicas_need_no_cron_library(monkeypatch):
     driver = ScheduleDriver("round: {cron: '1 7 * * *', time_zone: Europe/Berlin, at: '1, 2'}")
     driver.swarm.run_to(55)
@@ -215,6 +226,7 @@ def test_replicas_need_no_cron_library(monkeypatch):
     assert 'needs croniter' in driver.findings(follower)['schedule-failed']
 
 
+@pytest.mark.slow
 def test_schedules_wait_for_their_format():
     driver = ScheduleDriver(robots=[*robots_with(ROUND)[:2], robots_with('', 'format_max: 21')[2]])
     driver.swarm.run_to(40)

@@ -181,6 +181,7 @@ def test_huge_and_useless_maps_are_refused(tmp_path):
         load_roadmap(FloorGrid(np.ones((9, 9), bool), 0.05), RADIUS)
 
 
+@pytest.mark.slow
 def test_the_cache_is_used_and_repaired_and_may_be_unwritable(tmp_path, monkeypatch):
     builds, build = [], cache.build_graph
     monkeypatch.setattr(cache, 'build_graph', lambda *given: builds.append(1) or build(*given))

@@ -97,6 +97,7 @@ def test_site_reaches_the_nodes_with_absolute_paths(tmp_path):
     assert site.roadmap.distance((3, 3.5), (5, 3.5)) > 3
 
 
+@pytest.mark.slow
 def test_swarm_without_site_imports_nothing_heavy(tmp_path):
     program = (
         'import sys; from swarm_consensus.core.settings import compose, swarm_file\n'
@@ -110,6 +111,7 @@ def test_swarm_without_site_imports_nothing_heavy(tmp_path):
     subprocess.run([sys.executable, '-c', program], check=True)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('site', 'door', 'message'),
     [
@@ -137,6 +139,7 @@ def test_bad_input_names_cause_and_place(tmp_path, capsys, verb, site, door, mes
     assert message in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_narrow_door_is_a_warning_and_is_drawn(tmp_path, capsys):
     file = written(tmp_path, plus('keepout: mask.yaml').replace('7.0', '3.0'), 0.4)
     for verb in ('check', 'site', 'site'):
@@ -157,6 +160,7 @@ def test_route_graph_edges_without_room_are_a_warning(tmp_path, capsys):
     assert 'lack of room: 1; (1.00, 2.00) to (7.00, 2.00)' in capsys.readouterr().out
 
 
+@pytest.mark.slow
 def test_huge_map_is_refused(tmp_path, capsys):
     file = written(tmp_path)
     Image.new('1', (9000, 9000)).save('map.png')
@@ -222,6 +226,7 @@ def differences(swarm: InProcessSwarm) -> list[str]:
     return [each.text for each in found if each.code == 'settings-differ']
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('site', 'named'),
     [

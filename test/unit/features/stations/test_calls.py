@@ -149,6 +149,7 @@ def test_under_faults_a_call_runs_at_most_once_and_streams_have_no_gap(seed: int
     assert [stations.contacts(place) for place in places] == [{'r1': '', 'r2': ''}] * 2
 
 
+@pytest.mark.slow
 def test_large_call_over_lossy_link_does_not_block_small_calls() -> None:
     stations = started(faults=Faults(0.03, 0.01, MILLISECOND, 2 * MILLISECOND))
     swarm = stations.swarm
@@ -162,6 +163,7 @@ def test_large_call_over_lossy_link_does_not_block_small_calls() -> None:
     assert (stations.items(large), stations.ended(large)) == ([payload], CallEnded(large, OK))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('budget', ['bytes_per_second', 'radio_bytes_per_second'])
 def test_images_use_spare_bandwidth_and_delay_no_stop_or_commit(budget: str) -> None:
     stations = started(3, **{budget: 60_000})
@@ -186,6 +188,7 @@ def test_images_use_spare_bandwidth_and_delay_no_stop_or_commit(budget: str) -> 
     assert all(item[1:] == image for item in stations.items(call))
 
 
+@pytest.mark.slow
 def test_stream_over_backlog_limit_is_closed_without_affecting_others() -> None:
     stations = started()
     swarm = stations.swarm
@@ -250,6 +253,7 @@ def test_urgent_call_evicts_oldest_unanswered_call() -> None:
     ]
 
 
+@pytest.mark.slow
 def test_station_and_process_counts_are_bounded() -> None:
     swarm = VirtualSwarm(1, stations=True)
     stations = StationDriver(swarm)
@@ -324,6 +328,7 @@ def test_loss_of_all_large_frames_ends_call_with_mtu_hint() -> None:
     assert ended is not None and ended.status is INTERRUPTED and 'MTU' in ended.reason
 
 
+@pytest.mark.slow
 def test_station_discovers_guest_and_removes_it_after_departure() -> None:
     swarm = VirtualSwarm(3, stations=True, open_membership=True)
     stations = StationDriver(swarm)
@@ -338,6 +343,7 @@ def test_station_discovers_guest_and_removes_it_after_departure() -> None:
     assert stations.contacts(OPERATOR) == {'r1': '', 'r2': 'it does not answer', 'r3': ''}
 
 
+@pytest.mark.slow
 def test_idle_station_exchanges_one_small_frame_per_second() -> None:
     stations = started(6, crowd=True)
     swarm = stations.swarm

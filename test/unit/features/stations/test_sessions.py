@@ -158,6 +158,7 @@ def test_new_station_ignores_replayed_robot_frames() -> None:
     assert not swarm.outputs('later', RobotHeard)
 
 
+@pytest.mark.slow
 def test_concurrent_and_successive_processes_can_share_one_station_key() -> None:
     stations = started()
     swarm = stations.swarm

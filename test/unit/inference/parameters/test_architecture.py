@@ -102,6 +102,7 @@ def test_hash_depends_on_tensor_names_types_shapes_and_order():
     assert ARCHITECTURE.hash == ('6d97c57cf8f610cd8d2a962f382c8f1cde38c6bad588f18489f6cbebfca8f3c6')
 
 
+@pytest.mark.slow
 @given(st.lists(st.floats(width=32, allow_nan=False, allow_infinity=False), min_size=1))
 def test_vector_bytes_round_trip(values):
     vector = np.array(values, np.float32)

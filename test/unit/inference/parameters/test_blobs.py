@@ -27,6 +27,7 @@ def pattern(size: int) -> bytes:
     return np.arange(-(-size // 4), dtype='>u4').tobytes()[:size]
 
 
+@pytest.mark.slow
 @given(st.integers(1, 40 * CHUNK_BYTES))
 @example(1)
 @example(CHUNK_BYTES)

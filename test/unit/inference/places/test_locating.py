@@ -110,6 +110,7 @@ def test_image_without_detections_yields_an_empty_result() -> None:
 # -- matching images with range data ---------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_boxes_wait_for_the_matching_depth_image() -> None:
     locating = robot(RangeSource.DEPTH)
     locating.measure(depth(NOW - S // 30, closer_m=1.0))

@@ -87,6 +87,7 @@ def holds(shares: dict[float, float]) -> bool:
     return all(low <= shares[share] <= high for share, (low, high) in WITHIN.items())
 
 
+@pytest.mark.slow
 @seeds(1, groups=1)
 @pytest.mark.parametrize('way', ['depth', 'scan', 'ground', 'size'])
 def test_confidence_ellipsoid_has_its_stated_coverage(seed, way):

@@ -69,6 +69,7 @@ def test_world_model_and_bridge_paths_expand_tilde(planned_world, tmp_path, repo
     assert planned_world(**options) == 'hall'
 
 
+@pytest.mark.slow
 def test_gz_downloads_a_world_once(tmp_path):
     found = gazebo.require()
     served = tmp_path / 'served'

@@ -36,6 +36,7 @@ def plan(tmp_path):
     )
 
 
+@pytest.mark.slow
 def test_gazebo_world_matches_the_sim_node_world_for_the_same_settings(plan, tmp_path):
     text = 'simulation: {seed: 5, objects: 3, real_time_factor: 2, image_width: 96, scan_rate: 0}'
     plan(text)
@@ -54,12 +55,14 @@ def test_gazebo_world_matches_the_sim_node_world_for_the_same_settings(plan, tmp
     assert [each.findtext('.//width') for each in robot.iter('sensor')] == ['96', '96']
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('world', ['', WORLD], ids=['arena', 'own'])
 def test_gazebo_accepts_the_files_without_a_warning(plan, tmp_path, world):
     plan(world=world, overview=True)
     assert gazebo.gz('sdf', '-k', tmp_path / WORLD_FILE).strip() == 'Valid.'
 
 
+@pytest.mark.slow
 def test_settings_without_effect_in_gazebo_are_reported(plan):
     text = 'simulation: {objects: 3, camera_rate: 2, radio_range: 5}'
 
@@ -71,16 +74,19 @@ def test_settings_without_effect_in_gazebo_are_reported(plan):
     assert named(model=MODEL) == ['simulation.camera_rate']
 
 
+@pytest.mark.slow
 def test_custom_world_limits_radio_range_only_if_configured(plan):
     assert plan(world=WORLD).nodes[0].parameters['radio_range'] == 1000.0
     assert plan('simulation: {radio_range: 5}', world=WORLD).nodes[0].parameters['radio_range'] == 5
 
 
+@pytest.mark.slow
 def test_built_in_navigator_can_be_disabled_for_nav2(plan):
     assert plan('worker: nav2').nodes[0].parameters['navigator'] == 'cmd_vel'
     assert plan("worker: nav2\nsimulation: {navigator: ''}").nodes[0].parameters['navigator'] == ''
 
 
+@pytest.mark.slow
 def test_bridge_follows_renamed_topics_and_stays_on_loopback(plan, tmp_path, monkeypatch):
     monkeypatch.delenv('GZ_IP', raising=False)
     monkeypatch.delenv('GZ_PARTITION', raising=False)
@@ -96,6 +102,7 @@ def test_bridge_follows_renamed_topics_and_stays_on_loopback(plan, tmp_path, mon
     assert 'GZ_IP' not in plan('network: {discovery: subnet}').programs[0].environment
 
 
+@pytest.mark.slow
 def test_a_missing_egl_driver_is_named_before_the_server_starts(plan, monkeypatch, tmp_path):
     monkeypatch.setenv('__EGL_VENDOR_LIBRARY_FILENAMES', str(tmp_path / 'none.json'))
     monkeypatch.delenv('DISPLAY', raising=False)
@@ -105,6 +112,7 @@ def test_a_missing_egl_driver_is_named_before_the_server_starts(plan, monkeypatc
     assert plan('simulation: {camera_rate: 0, scan_rate: 0}').programs
 
 
+@pytest.mark.slow
 def test_gazebo_does_not_share_its_shader_cache_with_another_mesa(plan, monkeypatch, tmp_path):
     monkeypatch.setenv('XDG_CACHE_HOME', str(tmp_path))
     monkeypatch.delenv('MESA_SHADER_CACHE_DIR', raising=False)
@@ -112,6 +120,7 @@ def test_gazebo_does_not_share_its_shader_cache_with_another_mesa(plan, monkeypa
     assert [cache] == [str(each) for each in (tmp_path / 'swarm_consensus').glob('mesa_*')]
 
 
+@pytest.mark.slow
 def test_worlds_that_come_with_gazebo_are_found_by_name(plan):
     assert 'does not load gz-sim-sensors-system' in plan(world='shapes.sdf').notes[0]
     with pytest.raises(ValueError, match='cannot read nowhere.sdf'):
@@ -126,6 +135,7 @@ def test_world_copy_keeps_relative_uris_and_xml_prefixes(tmp_path):
     assert f'<uri gz:type="a">{tmp_path}/shelf.dae<' in (tmp_path / 'copy.sdf').read_text()
 
 
+@pytest.mark.slow
 def test_robots_start_apart_and_outside_the_inner_wall():
     world = sdf.read(Path(WORLD))[0]
     for count in range(1, 41):
@@ -180,6 +190,7 @@ def test_invalid_options_are_refused(arguments, why, capsys, monkeypatch, tmp_pa
     assert why in capsys.readouterr().err
 
 
+@pytest.mark.slow
 def test_missing_package_manager_gives_a_short_install_hint(tmp_path):
     program = (
         'import pathlib, sys, install_gazebo as i;'

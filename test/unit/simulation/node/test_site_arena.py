@@ -44,6 +44,7 @@ def variant(directory, origin='0.0, 0.0, 0.0', black=None):
     return directory / 'map.yaml'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('name', 'chargers'), [('two_rooms', 1), ('warehouse', 3)])
 def test_example_is_current_and_has_room_for_its_robots(name, chargers, tmp_path):
     subprocess.check_call([sys.executable, ROOT / 'tools' / 'example_sites.py', tmp_path])
@@ -60,6 +61,7 @@ def test_example_is_current_and_has_room_for_its_robots(name, chargers, tmp_path
     assert read_arena(tmp_path / 'arena.json') == arena
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('yaw', [0.0, math.pi / 2, -0.6])
 def test_walls_follow_the_origin_of_the_map(tmp_path, yaw):
     file = variant(tmp_path, f'-40.02, 25.0, {yaw}')
@@ -81,6 +83,7 @@ def test_nothing_is_placed_in_a_closed_room(tmp_path):
     assert min(each.x_m for each in arena.things) > 7.0
 
 
+@pytest.mark.slow
 def test_navigator_avoids_the_keepout_mask_which_is_no_wall(tmp_path):
     arena = world(site=f'keepout: {variant(tmp_path, black=(60, 40, 70, 160))}')
     assert arena.wall_distance(np.asarray([(3.25, 2.0)]))[0] > 1.0
@@ -97,6 +100,7 @@ def test_invalid_worlds_are_explained(monkeypatch):
         world()
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there')
 @pytest.mark.parametrize('black', [None, (139, 0, 141, 75)], ids=['0.9 m', '0.7 m'])
 def test_robot_drives_through_the_door(tmp_path, black):

@@ -31,6 +31,7 @@ def drive(place: Pose, arena: Arena = ARENA, held: bool = False) -> tuple[int, P
         return nav2.take_results()[0].code, physics.pose('a'), physics.time_s
 
 
+@pytest.mark.slow
 def test_robot_reaches_a_goal_pose_in_another_room() -> None:
     code, (x_m, y_m, yaw), _ = drive((8.5, 6.5, 1.0))
     assert code == 0
@@ -44,6 +45,7 @@ def test_occupied_goal_is_reached_by_stopping_beside_it() -> None:
     assert math.dist((x_m, y_m), (CRATE.x_m, CRATE.y_m)) < BESIDE_M + 0.05
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('start', 'thing', 'goal'),
     [
@@ -62,6 +64,7 @@ def test_robot_detours_around_a_narrow_gap(
     assert code == 0 and time_s < 25.0
 
 
+@pytest.mark.slow
 def test_unreachable_goal_ends_with_the_code_of_nav2() -> None:
     assert drive((10.5, 4.0, 0.0))[0] == 204
     assert drive((8.5, 6.5, 0.0), held=True)[0] == 105

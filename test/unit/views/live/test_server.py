@@ -102,6 +102,7 @@ def talk(
     asyncio.run(run())
 
 
+@pytest.mark.slow
 def test_page_and_assets_are_served_without_external_links() -> None:
     async def question(client: TestClient, _: MadeUp) -> None:
         for path in ('/', *(f'/page/{each.name}' for each in PAGE.iterdir())):
@@ -248,6 +249,7 @@ def test_foreign_origin_and_host_headers_are_rejected() -> None:
     talk(question)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('path', ['/api/propose', '/api/transfer', '/api/questions', '/api/answer'])
 @pytest.mark.parametrize(
     ('token', 'headers', 'status'),

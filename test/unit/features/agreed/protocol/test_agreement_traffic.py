@@ -90,6 +90,7 @@ def test_isolated_robot_retransmits_with_backoff() -> None:
     assert not robot.up.idle
 
 
+@pytest.mark.slow
 def test_piece_retransmission_traffic_is_proportional_to_loss() -> None:
     swarm = Swarm(2, 7, 2, loss=0.2)
     large(swarm)

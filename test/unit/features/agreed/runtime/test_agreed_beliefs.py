@@ -215,7 +215,6 @@ def test_evidence_that_changes_revises_the_decision() -> None:
     assert len({tuple(d.revision for d in swarm.decisions(r)) for r in swarm.robots}) == 1
 
 
-@pytest.mark.slow
 def test_revise_never_drops_beliefs_on_decided_subject() -> None:
     swarm = start_agreed(4)
     for robot in swarm.robots:
@@ -303,7 +302,6 @@ def test_second_decide_request_does_not_clear_progress_of_first() -> None:
     assert told and all(view.robots for view in told)
 
 
-@pytest.mark.slow
 def test_decide_ends_at_its_deadline_with_the_reason() -> None:
     swarm = start_agreed(4)
     key = swarm.decide('r1', 'animal', timeout=0.5)

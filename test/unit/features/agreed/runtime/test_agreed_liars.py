@@ -116,6 +116,7 @@ def test_proof_reaches_all_robots_despite_heavy_frame_loss() -> None:
         assert all(len(proved(swarm, robot)) == 1 for robot in HONEST), f'seed {seed}'
 
 
+@pytest.mark.slow
 def test_exclude_policy_mutes_liar_and_removes_it_from_voters() -> None:
     swarm, liar = swarm_with_liar(agreed_exclude=True)
     leader = swarm.elect()
@@ -143,6 +144,7 @@ def test_exclude_policy_mutes_liar_and_removes_it_from_voters() -> None:
     assert decision is not None and decision.status is Status.DECIDED
 
 
+@pytest.mark.slow
 def test_a_liar_with_two_inputs_cannot_make_honest_robots_differ() -> None:
     for seed in range(1, 5):
         swarm = start_agreed(4, seed, keyed=True)
@@ -171,6 +173,7 @@ class Checks:
         monkeypatch.setattr(Verifier, 'signed', signed)
 
 
+@pytest.mark.slow
 def test_invalid_accusations_are_dropped_with_bounded_verification_cost(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

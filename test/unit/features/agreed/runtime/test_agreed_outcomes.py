@@ -85,6 +85,7 @@ def test_oversized_rule_result_keeps_current_decision() -> None:
     assert [end.status for end in found.requests] == [Status.UNDECIDED, Status.REFUSED]
 
 
+@pytest.mark.slow
 def test_liar_cannot_get_oversized_value_decided() -> None:
     swarm = start_agreed(4, keyed=True, value_bytes_max=2000)
     liar = Liar(swarm, 'r4')
@@ -112,6 +113,7 @@ def rule() -> Iterator[Callable[[int], str]]:
     del sys.modules[module.__name__]
 
 
+@pytest.mark.slow
 def test_oversized_rule_result_is_undecided(rule: Callable[[int], str]) -> None:
     swarm = start_agreed(4, subject={'fusion': rule(3000)}, value_bytes_max=2000)
     for robot in swarm.robots:

@@ -137,6 +137,7 @@ def test_proposal_with_unknown_label_is_refused() -> None:
     assert ended(swarm, key).status is Status.REFUSED
 
 
+@pytest.mark.slow
 def test_maximum_size_value_reaches_all_robots_despite_loss() -> None:
     swarm = start_agreed(4, 2, Faults(loss=0.2))
     value = Random(1).randbytes(32_768)
@@ -146,6 +147,7 @@ def test_maximum_size_value_reaches_all_robots_despite_loss() -> None:
     assert [d.value for d in published(swarm, 'r4')] == [value]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('apart', [0.004, 0.3])
 def test_f_plus_1_matching_proposals_are_decided(apart: float) -> None:
     """Since one robot may lie, two must propose the same, though not at the same time."""
@@ -161,6 +163,7 @@ def test_f_plus_1_matching_proposals_are_decided(apart: float) -> None:
     assert all(is_quiet(swarm, robot) for robot in swarm.robots)
 
 
+@pytest.mark.slow
 def test_proposal_without_support_is_undecided_at_deadline() -> None:
     swarm = start_agreed(4)
     key = swarm.propose('r1', 'north', 'pact', timeout=1.0)
@@ -183,6 +186,7 @@ def cut_off(swarm: VirtualSwarm) -> None:
     swarm.run(2.5)
 
 
+@pytest.mark.slow
 def test_sent_ballot_without_a_quorum_is_unknown_and_decided_when_robots_return() -> None:
     swarm = start_agreed(4)
     cut_off(swarm)
@@ -226,6 +230,7 @@ def test_epoch_started_without_quorum_completes_when_robots_return() -> None:
     assert all(is_quiet(swarm, robot) for robot in ('r1', 'r2', 'r3'))
 
 
+@pytest.mark.slow
 def test_a_proposal_in_a_partition_is_decided_on_the_larger_side_only() -> None:
     swarm = start_agreed(4)
     swarm.world.network.split([('r1', 'r2', 'r3'), ('r4',)])
@@ -241,6 +246,7 @@ def test_a_proposal_in_a_partition_is_decided_on_the_larger_side_only() -> None:
     assert {in_force(swarm, robot) for robot in swarm.robots} == {(1, 'charger')}
 
 
+@pytest.mark.slow
 def test_even_partition_decides_nothing_until_healed() -> None:
     swarm = start_agreed(4)
     swarm.world.network.split([('r1', 'r2'), ('r3', 'r4')])
@@ -254,6 +260,7 @@ def test_even_partition_decides_nothing_until_healed() -> None:
     assert sorted(ended(swarm, key).status.name for key in keys).count('DECIDED') == 1
 
 
+@pytest.mark.slow
 def test_robot_catches_up_after_short_partition() -> None:
     """A robot catches up even after a partition shorter than peer_timeout."""
     swarm = start_agreed(4)
@@ -287,6 +294,7 @@ def test_concurrent_proposals_converge_despite_loss(keyed: bool) -> None:
     assert len({in_force(swarm, robot) for robot in swarm.robots}) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('robots', 'lies', 'bears'),
     [(1, False, 0), (2, False, 0), (3, False, 1), (5, False, 2), (4, True, 1), (7, True, 2)],

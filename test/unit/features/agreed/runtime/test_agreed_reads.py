@@ -76,6 +76,7 @@ def test_linearizable_read_is_never_stale_under_faults(
     assert confirmed > 15
 
 
+@pytest.mark.slow
 def test_concurrent_reads_share_confirming_epochs() -> None:
     swarm = start_agreed(4)
     done = swarm.propose('r1', 'charger', 'goal')
@@ -131,6 +132,7 @@ def test_unconfirmed_read_times_out_as_unknown() -> None:
     assert answer.status is Status.UNKNOWN
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('seed', range(1, 9))
 def test_read_is_not_confirmed_by_an_older_ballot(seed: int) -> None:
     """

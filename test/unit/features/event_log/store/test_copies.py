@@ -82,6 +82,7 @@ def test_robot_with_new_disk_restores_records_and_continues_offsets() -> None:
     assert copy(logs, 'r1') == copy(logs, OTHER) == {0: b'a', 1: b'b'}
 
 
+@pytest.mark.slow
 def test_offsets_are_not_reused_while_copy_holder_is_offline() -> None:
     logs = swarm()
     assert append(logs, 'a', 2) == [Appended(0)]
@@ -97,6 +98,7 @@ def test_offsets_are_not_reused_while_copy_holder_is_offline() -> None:
     assert copy(logs, OTHER) == {0: b'a', result.offset: b'b'}
 
 
+@pytest.mark.slow
 def test_copy_that_diverges_from_writer_is_set_aside() -> None:
     """The writer's disk was restored from an old backup while the holder of the copy was down."""
     logs = swarm()

@@ -102,6 +102,7 @@ def test_crash_at_any_step_neither_loses_nor_duplicates_records(compacted: bool)
             assert end == len(acknowledged_again), where
 
 
+@pytest.mark.slow
 def test_full_disk_refuses_append_without_data_loss_and_recovers() -> None:
     for room in range(500, 14_000, 97):
         disk = FragileFolder({}, room=room)
@@ -158,6 +159,7 @@ def readable(stream: Stream) -> tuple[set[int], set[int]]:
     return {record.offset for record in page.records}, gone
 
 
+@pytest.mark.slow
 def test_corruption_is_reported_and_intact_records_are_served() -> None:
     disk = FragileFolder({})
     write(opened(disk, False), 0, [])
@@ -217,6 +219,7 @@ def told(tmp_path: Path) -> Iterator[Path]:
     yield path
 
 
+@pytest.mark.slow
 def test_acknowledged_records_survive_sigkill(tmp_path: Path, told: Path) -> None:
     folder = tmp_path / 'stream'
     folder.mkdir()

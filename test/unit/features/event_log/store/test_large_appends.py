@@ -34,6 +34,7 @@ def peak_bytes(work):
         tracemalloc.stop()
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('count', 'size'), [(10_000, 100), (4, 250_000)])
 def test_large_append_memory_use_is_proportional_to_data_size(tmp_path, count, size):
     (tmp_path / 'copy').mkdir()
@@ -54,6 +55,7 @@ def test_large_append_memory_use_is_proportional_to_data_size(tmp_path, count, s
     copy.close()
 
 
+@pytest.mark.slow
 def test_packed_records_are_stored_and_copied_like_unpacked_ones():
     parts = [b'%d' % number * (number % 7) for number in range(9_000)]
     keys = ['' if number < 5 else f'é{number}' for number in range(9_000)]

@@ -98,6 +98,7 @@ def test_streams_share_one_sync_if_the_format_allows_it(
     assert not (tmp_path / JOURNAL_FILE).exists()
 
 
+@pytest.mark.slow
 def test_a_power_failure_loses_no_record_that_was_readable(
     tmp_path: Path, synced: SyncedFiles
 ) -> None:

@@ -28,6 +28,7 @@ def run(play: Coroutine[Any, Any, None]) -> None:
     asyncio.run(asyncio.wait_for(play, WAIT_S))
 
 
+@pytest.mark.slow
 def test_lock_is_exclusive_and_every_waiter_acquires_it() -> None:
     calls = LocalKeys()
     inside: list[str] = []

@@ -151,6 +151,7 @@ def test_invalid_changes_are_refused_with_reason(operation: Put, reason: str) ->
     assert answer.status is Status.REFUSED and reason in answer.reason
 
 
+@pytest.mark.slow
 def test_writes_and_linearizable_ranges_report_no_quorum() -> None:
     """Without a quorum, a local range read still returns this robot's data."""
     swarm = VirtualSwarm(3)
@@ -184,6 +185,7 @@ def expiry_s(swarm: VirtualSwarm, robot: str, watch: int, limit: float) -> float
     return (swarm.world.now_ns - start) / SECOND
 
 
+@pytest.mark.slow
 def test_lease_expires_shortly_after_ttl() -> None:
     """A lease's keys expire at every robot, and the log is idle before and after."""
     swarm = VirtualSwarm(3)
@@ -207,6 +209,7 @@ def test_lease_expires_shortly_after_ttl() -> None:
     assert swarm.status(leader).status.commit_index == after
 
 
+@pytest.mark.slow
 def test_lease_expires_only_after_keep_alives_stop() -> None:
     """A lease expires only after the keep-alives stop."""
     swarm = VirtualSwarm(3)
@@ -222,6 +225,7 @@ def test_lease_expires_only_after_keep_alives_stop() -> None:
     assert 0.9 <= expiry_s(swarm, 'r2', watch, 4.0)
 
 
+@pytest.mark.slow
 @seeds(8)
 def test_leader_changes_never_shorten_a_lease(seed: int) -> None:
     """Crashes and partitions can extend a lease, but it still expires."""
@@ -306,6 +310,7 @@ def test_slow_watch_is_closed_and_compacted_start_index_is_refused(
     assert swarm.outputs('r1', WatchEnded)[-1].end is WatchEnd.COMPACTED
 
 
+@pytest.mark.slow
 @seeds(15, costly=True)
 def test_retried_changes_are_applied_once_under_faults(seed: int) -> None:
     """Each change is applied once when clients retry under loss, partitions and crashes."""
@@ -426,6 +431,7 @@ def test_snapshot_completes_included_requests_and_ends_skipped_watches() -> None
     assert outputs == [WatchEnded(5, WatchEnd.COMPACTED, 3), WatchBegun(6, 3)]
 
 
+@pytest.mark.slow
 def test_snapshot_install_restores_keys_sessions_and_leases() -> None:
     """After a snapshot install, watches end, duplicates are detected and leases expire."""
     swarm = VirtualSwarm(3, snapshot_entries=20, trailing_entries=5)
@@ -454,6 +460,7 @@ def test_snapshot_install_restores_keys_sessions_and_leases() -> None:
     assert len(set(swarm.digests().values())) == 1
 
 
+@pytest.mark.slow
 def test_request_included_in_snapshot_is_not_proposed_again() -> None:
     """A change with a user-supplied id that is already in the snapshot is not proposed again."""
     swarm = VirtualSwarm(3, snapshot_entries=20, trailing_entries=5)
@@ -477,6 +484,7 @@ def test_request_included_in_snapshot_is_not_proposed_again() -> None:
     assert runtime._raft.status().proposals == 0
 
 
+@pytest.mark.slow
 def test_transaction_is_refused_until_all_robots_support_it() -> None:
     """Once all robots support it, a transaction is applied once, at a single index."""
     swarm = VirtualSwarm(3, own={'r3': {'format_max': 2}})

@@ -442,6 +442,7 @@ def test_awaiting_non_mission_awaitable_fails_mission() -> None:
     assert end.kind == 'RuntimeError' and 'test_features.py' in end.message
 
 
+@pytest.mark.slow
 def test_busy_loop_in_mission_code_is_stopped() -> None:
     async def spinning(mission: Mission, _: Any) -> None:
         async def turn() -> None:

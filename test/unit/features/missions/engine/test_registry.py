@@ -69,6 +69,7 @@ def test_wrong_signatures_and_names_are_refused() -> None:
         registry.add_mission(deliver)
 
 
+@pytest.mark.slow
 def test_fingerprint_depends_on_code_and_is_stable_across_processes(tmp_path: Path) -> None:
     assert fingerprint(deliver) != fingerprint(other)
     module = tmp_path / 'printed.py'

@@ -6,6 +6,7 @@ from collections import Counter
 from random import Random
 from typing import Any
 
+import pytest
 from swarm_testing.mission_play import Play, replays
 from swarm_testing.seeds import seeds
 
@@ -171,6 +172,7 @@ async def patrol(mission: Mission, steps: Any) -> object:
     return len(seen)
 
 
+@pytest.mark.slow
 def test_ten_thousand_events_are_replayed() -> None:
     history = long_history(3_333)
     assert len(history) >= 10_000 and isinstance(history[-1].event, MissionCompleted)

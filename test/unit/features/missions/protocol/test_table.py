@@ -580,6 +580,7 @@ def random_operation(log: Log, chance: Random) -> None:
         log.elapse(chance.randrange(1500))
 
 
+@pytest.mark.slow
 @seeds(8)
 def test_restored_state_evolves_identically(seed: int) -> None:
     """Equal states always serialize to the same bytes, whether restored or not."""

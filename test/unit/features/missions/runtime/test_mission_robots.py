@@ -101,6 +101,7 @@ class Crew:
         return list(dict.fromkeys(jobs))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('place', [0, 1, 2])
 def test_robot_block_runs_all_steps_on_nearest_robot(place: int) -> None:
     crew = Crew()
@@ -129,6 +130,7 @@ def test_reserved_robot_serves_one_mission_and_no_tasks() -> None:
         assert all(one[1] < two[0] for one, two in zip(found, found[1:], strict=False)), found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('victim', ['robot', 'leader', 'worker'])
 def test_robot_assignment_survives_restart_of_any_robot(victim: str) -> None:
     crew = Crew(seed=3, takes_ms=400)
@@ -144,6 +146,7 @@ def test_robot_assignment_survives_restart_of_any_robot(victim: str) -> None:
     assert crew.result('m') == ['r3'] == crew.ran('m')
 
 
+@pytest.mark.slow
 def test_absent_robot_is_replaced_after_timeout() -> None:
     crew = Crew(takes_ms=400)
     crew.missions.begin('r1', 'm', 'carry', {'at': [21, 0], 'patience': 10})
@@ -171,6 +174,7 @@ def paused_in_a_mission(patience: float) -> Crew:
     return crew
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('pause_s', 'off_duty', 'result'),
     [
@@ -189,6 +193,7 @@ def test_mission_waits_for_paused_robot_until_patience_expires(
     assert crew.result('m') == result
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('patience', 'before_s'), [(0.1, 0.1), (10, 6)])
 def test_fleet_stop_does_not_count_against_patience_timeout(
     patience: float, before_s: float
@@ -204,6 +209,7 @@ def test_fleet_stop_does_not_count_against_patience_timeout(
     assert crew.result('m') == ['r3']
 
 
+@pytest.mark.slow
 def test_paused_robot_keeps_task_until_it_reports_stopped() -> None:
     crew = Crew()
     crew.swarm.world.put('r2', TaskRequest(1, AddTask(Task('t', 0.0, 0.0)), 't', SECOND))
@@ -217,6 +223,7 @@ def test_paused_robot_keeps_task_until_it_reports_stopped() -> None:
     assert crew.swarm.outputs('r2', TaskGo)
 
 
+@pytest.mark.slow
 def test_robot_search_reports_waiting_and_times_out() -> None:
     """A mission reports that it is waiting for a robot, then times out."""
     crew = Crew()
@@ -232,6 +239,7 @@ def test_robot_search_reports_waiting_and_times_out() -> None:
     assert crew.result('m') == 'no robot was found in time'
 
 
+@pytest.mark.slow
 def test_cancelled_mission_releases_its_robot() -> None:
     crew = Crew(takes_ms=400)
     crew.missions.begin('r1', 'm', 'carry', {'at': [21, 0]})
@@ -243,6 +251,7 @@ def test_cancelled_mission_releases_its_robot() -> None:
     assert crew.result('n') == ['r3']
 
 
+@pytest.mark.slow
 def test_cleanup_does_not_wait_for_lost_robot() -> None:
     crew = Crew()
     crew.missions.begin('r2', 'm', 'stubborn')
@@ -255,6 +264,7 @@ def test_cleanup_does_not_wait_for_lost_robot() -> None:
     crew.swarm.run(1)
 
 
+@pytest.mark.slow
 @seeds(3, costly=True)
 def test_robot_blocks_use_only_assigned_robots_despite_crashes(seed: int) -> None:
     """Despite crashes, every mission completes and steps run only on its assigned robots."""

@@ -107,6 +107,7 @@ def test_search_runs_once_through_a_failover_and_a_snapshot(tmp_path):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('status', ['CANCELLED', 'FAILED'])
 def test_search_and_its_looks_end_with_the_mission(tmp_path, monkeypatch, status):
     site = Site(tmp_path, 'find', {})
@@ -131,6 +132,7 @@ def test_each_search_returns_its_phase_or_raises_its_refusal(tmp_path):
     assert 'searches are running' in full and 'the area has no floor' in outside
 
 
+@pytest.mark.slow
 def test_malformed_steps_do_not_enter_the_state(tmp_path):
     good = search_input(StartSearch('', '', '', GRID, b'\xff', 1000))
     wrong = (0, '\0'), (0, 'x' * 300), (1, 1), (2, -1), (5, 9.0), (6, 40), (8, 'AAAA'), (8, '?')

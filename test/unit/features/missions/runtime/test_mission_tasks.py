@@ -89,6 +89,7 @@ class Site:
         return self.swarm.response(key, MissionsResponse).missions[0].reason
 
 
+@pytest.mark.slow
 def test_transport_runs_once_through_a_failover_and_a_snapshot():
     site = Site({**TRANSPORT, 'priority': 7, 'data': 'pallet', 'opens_in': 10})
     assert site.carriers.state.tasks.itineraries[TASK].priority == 7
@@ -135,6 +136,7 @@ def test_restored_mission_waits_for_the_same_transport_and_says_why():
     ] == [TASK]
 
 
+@pytest.mark.slow
 def test_result_survives_retention_while_no_robot_runs_the_mission(monkeypatch):
     monkeypatch.setattr(book, 'ENDED_MAX', 0)
     site = Site({**TRANSPORT, 'opens_in': 3}, coded=['r1'])
@@ -145,6 +147,7 @@ def test_result_survives_retention_while_no_robot_runs_the_mission(monkeypatch):
     assert site.end()[0] == TASK and not site.carriers.state.tasks.records()
 
 
+@pytest.mark.slow
 def test_ends_other_than_done_raise_and_names_are_not_confused():
     site = Site({**IMPOSSIBLE, 'data': 'x'})
     assert TASK not in site.carriers.state.tasks.itineraries
@@ -185,6 +188,7 @@ def test_task_is_cancelled_with_its_mission(terminated, monkeypatch):
     assert site.carriers.state.keyvalue.get(data_key(TASK)) is None
 
 
+@pytest.mark.slow
 def test_cancelled_mission_waits_until_the_load_is_resolved():
     site = Site(TRANSPORT)
     for worker in site.carriers.workers.values():

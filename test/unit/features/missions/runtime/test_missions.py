@@ -159,6 +159,7 @@ def test_restarted_robot_resumes_its_missions_immediately() -> None:
     assert missions.jobs[3][2].repeated and missions.jobs[3][2].token == missions.jobs[2][2].token
 
 
+@pytest.mark.slow
 def test_at_most_once_activity_is_not_rerun_after_crash() -> None:
     swarm = VirtualSwarm(missions=code)
     missions = MissionDriver(swarm, takes_ms=300)
@@ -172,6 +173,7 @@ def test_at_most_once_activity_is_not_rerun_after_crash() -> None:
     assert set(missions.runs.values()) == {1}
 
 
+@pytest.mark.slow
 def test_partitioned_worker_is_replaced_and_fenced() -> None:
     swarm = VirtualSwarm(missions=code)
     missions = MissionDriver(swarm, takes_ms=400)
@@ -227,6 +229,7 @@ def test_activity_interrupted_by_partition_is_retried_as_possible_repeat(
         assert missions.jobs[1][2].repeated and not missions.jobs[2][2].repeated
 
 
+@pytest.mark.slow
 def test_timers_never_fire_early_and_survive_worker_crash() -> None:
     swarm = VirtualSwarm(missions=code)
     missions = MissionDriver(swarm)
@@ -281,6 +284,7 @@ def test_child_missions_are_spread_across_robots() -> None:
     assert len(workers) > 1
 
 
+@pytest.mark.slow
 def test_activities_run_on_requested_robot() -> None:
     swarm = VirtualSwarm(missions=code)
     missions = MissionDriver(swarm)
@@ -301,6 +305,7 @@ def test_activities_run_on_requested_robot() -> None:
     assert isinstance(last, MissionFailed) and "has no activity 'nothing'" in last.message
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('heartbeat', 'most'), [(0, 12), (0.9, 30)])
 def test_frequent_heartbeats_cause_few_commits(heartbeat: float, most: int) -> None:
     """Progress reported 100 times per second causes only a few commits."""
@@ -338,6 +343,7 @@ def test_frequent_heartbeats_cause_few_commits(heartbeat: float, most: int) -> N
     assert result(missions.events('m')) == b'7'
 
 
+@pytest.mark.slow
 def test_nondeterministic_code_halts_mission_and_fixed_code_resumes_it() -> None:
     async def right(mission: Mission, _: Any) -> object:
         await mission.activity('step', 1)
@@ -380,6 +386,7 @@ def test_nondeterministic_code_halts_mission_and_fixed_code_resumes_it() -> None
     assert set(missions.runs.values()) == {1}
 
 
+@pytest.mark.slow
 def test_only_robots_with_active_missions_keep_a_lease() -> None:
     """A waiting mission costs one lease and the time commits; a finished one costs nothing."""
     swarm = VirtualSwarm(missions=code)
@@ -401,6 +408,7 @@ def test_only_robots_with_active_missions_keep_a_lease() -> None:
     assert state.index == index, 'nothing is committed any more'
 
 
+@pytest.mark.slow
 def test_missions_continue_after_snapshot_catch_up() -> None:
     """A robot learns from a snapshot which missions have ended and notifies its watchers."""
     swarm = VirtualSwarm(missions=code, snapshot_entries=40, trailing_entries=5)
@@ -431,6 +439,7 @@ def test_missions_continue_after_snapshot_catch_up() -> None:
     assert not len(state.keyvalue.leases)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('reboots', [False, True])
 def test_first_mission_received_by_snapshot_wakes_dormant_feature(reboots) -> None:
     swarm = VirtualSwarm(missions=code, snapshot_entries=10, trailing_entries=0)
@@ -497,6 +506,7 @@ async def hurried(mission: Mission, robot: Any) -> object:
     return 'it came'
 
 
+@pytest.mark.slow
 def test_step_on_lost_robot_hits_schedule_to_close_timeout() -> None:
     def more(robot: str) -> Registry:
         registry = code(robot)
@@ -523,6 +533,7 @@ async def waits_again(mission: Mission, robot: Any) -> object:
     return 'it came'
 
 
+@pytest.mark.slow
 def test_schedule_to_start_timeout_applies_to_every_attempt() -> None:
     """A step does not wait forever for a robot that started it and then crashed."""
 

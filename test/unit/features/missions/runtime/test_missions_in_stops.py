@@ -85,6 +85,7 @@ def test_step_timeout_resumes_after_stop_release():
     assert fleet.missions.finish('m', seconds=11) is MissionStatus.FAILED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('name', 'given'), [('once', None), ('step', {'schedule_to_start': 2})])
 def test_no_step_starts_during_a_stop(name, given):
     fleet = Fleet()
@@ -100,6 +101,7 @@ def test_no_step_starts_during_a_stop(name, given):
     assert fleet.missions.finish('m') is MissionStatus.COMPLETED
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('format_max', [12, 13])
 def test_stop_fails_at_most_once_step_with_fleet_stop_error(format_max):
     fleet = Fleet(format_max=format_max)
@@ -114,6 +116,7 @@ def test_stop_fails_at_most_once_step_with_fleet_stop_error(format_max):
         assert end.kind == 'ActivityUnknownError'
 
 
+@pytest.mark.slow
 def test_sleeps_and_harmless_steps_continue_during_stop():
     fleet = Fleet(mission_activities_max=1)
     fleet.start('chat')
@@ -123,6 +126,7 @@ def test_sleeps_and_harmless_steps_continue_during_stop():
     ) == 1
 
 
+@pytest.mark.slow
 def test_a_paused_mission_can_be_cancelled():
     fleet = Fleet()
     fleet.start('step', {})

@@ -128,6 +128,7 @@ def test_running_mission_keeps_old_version_and_new_mission_uses_new_one() -> Non
     assert missions.runs == Counter({'old/1.1': 1, 'new/1.1': 1})
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('killed', range(4))
 def test_compensations_run_once_in_reverse_despite_worker_crash(killed: int) -> None:
     """Each compensation step takes effect once, even if the worker is killed during it."""
@@ -170,6 +171,7 @@ def test_compensations_run_once_in_reverse_despite_worker_crash(killed: int) -> 
     assert len(undone) == 3
 
 
+@pytest.mark.slow
 def test_retry_backoff_grows_and_survives_worker_crash() -> None:
     failures = iter(range(3))
 
@@ -202,6 +204,7 @@ def test_retry_backoff_grows_and_survives_worker_crash() -> None:
     assert [job.attempt.attempt for _, _, job in missions.jobs] == [1, 2, 3, 4]
 
 
+@pytest.mark.slow
 def test_children_and_parallel_steps_survive_crash_of_every_worker() -> None:
     async def parent(mission: Mission, _: Any) -> object:
         return await mission.gather(

@@ -46,6 +46,7 @@ MANIFESTS = st.builds(
 )
 
 
+@pytest.mark.slow
 @given(st.lists(MANIFESTS, max_size=12), st.randoms(use_true_random=False))
 def test_manifest_join_is_order_independent_and_idempotent(heard, order):
     first = Contributions()

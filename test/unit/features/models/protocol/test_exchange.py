@@ -41,6 +41,7 @@ def learnt(net: ModelSwarm, seed: int) -> dict[str, np.ndarray]:
     }
 
 
+@pytest.mark.slow
 @settings(max_examples=15)
 @given(
     seed=st.integers(0, 2**32),
@@ -67,6 +68,7 @@ def test_merged_model_is_mean_of_contributions():
     assert np.allclose(net.agreed(), mean, atol=1e-6)
 
 
+@pytest.mark.slow
 def test_error_feedback_carries_over_versions():
     net = swarm(3, encoding=Encoding.INT8)
     # Every robot takes the same small step each round; rounding alone would lose most of it.

@@ -31,6 +31,7 @@ def updates(seed: int, robots: int, count: int) -> list[Update]:
     return [Update(f'r{n}', float(weights[n]), values[n]) for n in range(robots)]
 
 
+@pytest.mark.slow
 @given(
     seed=st.integers(0, 2**32),
     robots=st.integers(1, 12),
@@ -48,6 +49,7 @@ def test_merge_is_bit_identical_for_any_contribution_order(seed, robots, count, 
         assert merge(base, came, rule).tobytes() == first.tobytes()
 
 
+@pytest.mark.slow
 @given(st.integers(0, 2**32))
 def test_merge_is_bit_identical_for_any_slice_size(seed):
     came, base = updates(seed, 7, 100), np.zeros(100, np.float32)
@@ -92,6 +94,7 @@ def test_trimmed_mean_drops_extremes_per_coordinate():
     assert merge(np.zeros(2, np.float32), came, trimmed(2)).tolist() == [2, 7]
 
 
+@pytest.mark.slow
 @given(
     seed=st.integers(0, 2**32),
     trim=st.integers(1, 3),

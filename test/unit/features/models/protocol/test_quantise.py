@@ -29,6 +29,7 @@ def updates(seed: int, count: int, number: int) -> np.ndarray:
     return ((random.normal(size=(number, count)) + steady) * scale).astype(np.float32)
 
 
+@pytest.mark.slow
 @given(st.lists(FLOATS, min_size=1, max_size=3 * BLOCK), st.sampled_from(Encoding))
 def test_encoded_update_has_declared_size_and_bounded_error(values, encoding):
     vector = np.array(values, np.float32)
@@ -67,6 +68,7 @@ def test_invalid_update_bytes_are_rejected(data, encoding, count):
         decode(data, encoding, count)
 
 
+@pytest.mark.slow
 @settings(max_examples=30)
 @given(st.integers(0, 2**32), st.sampled_from(LOSSY), st.integers(1, 600))
 def test_error_feedback_bounds_cumulative_quantization_error(seed, encoding, count):

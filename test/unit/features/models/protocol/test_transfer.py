@@ -142,6 +142,7 @@ def give(robot: Robot, data: bytes) -> Blob:
     return blob
 
 
+@pytest.mark.slow
 @settings(max_examples=60)
 @given(
     seed=st.integers(0, 2**32),
@@ -176,6 +177,7 @@ def test_blob_arrives_despite_network_faults(seed, size, loss, repeat, late_max,
     assert reader.transfer.counters.wrong_hash == 0
 
 
+@pytest.mark.slow
 def test_each_chunk_is_sent_once_per_robot_without_loss():
     # Use a long timeout: at first, all requests queue at the only robot that has the blob.
     net = swarm(4, config=TransferConfig(answer_ticks=40))

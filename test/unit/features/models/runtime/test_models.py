@@ -122,6 +122,7 @@ class ModelWorkers:
             )
 
 
+@pytest.mark.slow
 def test_contributions_merge_into_same_model_on_all_robots():
     workers = ModelWorkers(faults=Faults(loss=0.1))
     workers.swarm.elect()
@@ -162,6 +163,7 @@ def test_leader_merges_automatically_with_enough_contributions():
     assert np.allclose(workers.vector('r3'), INITIAL + 1, atol=1e-3)
 
 
+@pytest.mark.slow
 def test_restarted_and_returning_robots_catch_up():
     workers = ModelWorkers(4, merge_at=3)
     workers.swarm.elect()
@@ -179,6 +181,7 @@ def test_restarted_and_returning_robots_catch_up():
     assert len({workers.vector(robot).tobytes() for robot in workers.swarm.robots}) == 1
 
 
+@pytest.mark.slow
 def test_decided_parameters_survive_full_swarm_shutdown():
     """Decided parameters survive a full shutdown, even if a robot waits long for its peers."""
     workers = ModelWorkers(merge_at=3)
@@ -201,6 +204,7 @@ def test_decided_parameters_survive_full_swarm_shutdown():
     assert used.chunks >= set(cut(decided)[1]) and not FIRST_CHUNKS.keys() & used.chunks
 
 
+@pytest.mark.slow
 def test_unavailable_decided_parameters_are_reported(monkeypatch):
     monkeypatch.setattr(model_feature, 'LACKING_NS', 2 * SECOND)
     workers = ModelWorkers(merge_at=3)
@@ -219,6 +223,7 @@ def test_unavailable_decided_parameters_are_reported(monkeypatch):
     assert lack.startswith('model net: revision 1 was decided but has not arrived within 2 s')
 
 
+@pytest.mark.slow
 def test_nan_contribution_is_excluded_and_reported():
     workers = ModelWorkers(4, rule=Rule(RuleKind.TRIMMED_MEAN, 1))
     workers.swarm.elect()

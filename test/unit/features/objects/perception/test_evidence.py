@@ -59,6 +59,7 @@ class Robots:
         return existence * objects.beliefs[0, objects.labels.index(label)]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('degrees', [0.0, None])
 @pytest.mark.parametrize(('score', 'mapped'), [(0.3, 0.0), (0.6, 0.6), (0.9, 0.9)])
 def test_stationary_robot_confidence_equals_detector_score(score, mapped, degrees):
@@ -67,6 +68,7 @@ def test_stationary_robot_confidence_equals_detector_score(score, mapped, degree
     assert robots.mapped() == pytest.approx(mapped, abs=0.03)
 
 
+@pytest.mark.slow
 def test_only_a_new_viewpoint_adds_evidence():
     robots = Robots().look({'cup': 0.6})
     assert robots.look({'cup': 0.6}, 25.0).tracked() == pytest.approx(0.6, abs=1e-4)
@@ -76,11 +78,13 @@ def test_only_a_new_viewpoint_adds_evidence():
     assert robots.look({'cup': 0.6}, distance=1.2).tracked() > second + 0.03
 
 
+@pytest.mark.slow
 def test_other_robots_add_evidence():
     one, two, three = (Robots(count).look({'cup': 0.65}).mapped() for count in (1, 2, 3))
     assert one + 0.1 < two < three and three > 0.8
 
 
+@pytest.mark.slow
 def test_low_scores_stay_undecided_across_viewpoints_and_robots():
     robots = Robots(5)
     for degrees in range(0, 720, 60):
@@ -88,12 +92,14 @@ def test_low_scores_stay_undecided_across_viewpoints_and_robots():
     assert 0.3 < robots.tracked() < 0.55 and robots.mapped() < 0.8
 
 
+@pytest.mark.slow
 def test_long_observation_from_one_viewpoint_does_not_outweigh_another():
     robots = Robots().look({'jug': 0.9}, images=100).look({'cup': 0.9}, 180.0)
     assert robots.tracked('cup') == pytest.approx(robots.tracked('jug'))
     assert robots.mapped('cup') < 0.6 and robots.mapped('jug') < 0.6
 
 
+@pytest.mark.slow
 def test_map_confidence_drops_with_detection_scores():
     robots = Robots(2).look({'cup': 0.95})
     assert robots.mapped() > 0.95

@@ -61,6 +61,7 @@ def team_maps(origin, along_m):
     return maps
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('along_m', [0.05, 1.5])
 @pytest.mark.parametrize('origin', ORIGINS.values(), ids=ORIGINS)
 def test_a_far_map_equals_the_map_at_the_origin(origin, along_m, tmp_path):
@@ -140,6 +141,7 @@ for body in sys.argv[1:]:
 """
 
 
+@pytest.mark.slow
 def test_second_release_encodes_same_bytes_and_drops_wide_pages(repository, tmp_path):
     narrow = [encode_page(page).hex() for at in (0, 2**31 - 1, -(2**31)) for page in pages_at(at)]
     wide = [encode_page(page).hex() for at in (2**31, -(2**31) - 1) for page in pages_at(at)]

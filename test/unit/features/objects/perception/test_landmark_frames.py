@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import numpy as np
+import pytest
 from swarm_testing.object_team import Team
 from swarm_testing.things import LABELS, Floats
 
@@ -80,6 +81,7 @@ def test_ambiguous_alignment_is_refused_with_reason() -> None:
         assert frames.mates == ()
 
 
+@pytest.mark.slow
 def test_matching_peer_is_found_among_many_unmatched_robots() -> None:
     team = team_of(6)
     for _ in range(3):

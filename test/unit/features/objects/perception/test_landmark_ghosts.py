@@ -231,6 +231,7 @@ class Pair:
         return [len(robot.map.objects() or ()) for robot in self.robots]
 
 
+@pytest.mark.slow
 def test_robot_seen_before_alignment_is_not_mapped_as_object() -> None:
     pair = Pair()
     pair.see([[('box', pair.positions[1].tolist())], []], 12)
@@ -239,6 +240,7 @@ def test_robot_seen_before_alignment_is_not_mapped_as_object() -> None:
     assert pair.counts() == [len(ROOM)] * 2
 
 
+@pytest.mark.slow
 def test_map_distortion_does_not_duplicate_objects() -> None:
     bent = [(label, (x + 0.45, y)) for label, (x, y) in ROOM[-2:]]
     pair = Pair()
@@ -246,6 +248,7 @@ def test_map_distortion_does_not_duplicate_objects() -> None:
     assert pair.counts() == [len(ROOM)] * 2
 
 
+@pytest.mark.slow
 def test_objects_that_one_robot_maps_again_are_uncertain_until_another_robot_sees_them() -> None:
     def certainty() -> list[list[float]]:
         maps = [robot.map.objects() for robot in pair.robots]
@@ -271,6 +274,7 @@ def test_robots_with_a_localization_make_no_duplicates() -> None:
     assert len(with_duplicates(objects, {'robot_2'}).duplicates) == 1
 
 
+@pytest.mark.slow
 def test_robots_align_before_new_objects_are_confirmed() -> None:
     pair = Pair()
     pair.see([ROOM[:1], ROOM[:1]], 12)
@@ -278,6 +282,7 @@ def test_robots_align_before_new_objects_are_confirmed() -> None:
     assert pair.counts() == [len(ROOM)] * 2
 
 
+@pytest.mark.slow
 def test_robots_align_by_objects_with_moderate_scores() -> None:
     pair = Pair()
     pair.see([ROOM, ROOM], 22, score=0.6)
@@ -298,6 +303,7 @@ def test_robot_path_survives_frame_change() -> None:
     assert paths.among(tracks).tolist() == [True, False]
 
 
+@pytest.mark.slow
 def test_three_robots_align_without_sufficient_pairwise_overlap() -> None:
     def mates(views: Sequence[Sequence[int]]) -> tuple[str, ...]:
         team = Team(len(views))

@@ -95,6 +95,7 @@ def _after(pose: Floats, way: float, turn: float) -> Floats:
     return np.array([x + way * math.cos(heading), y + way * math.sin(heading), heading + turn])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('seed', [0, 1, 2])
 def test_slam_is_more_accurate_than_odometry(seed: int) -> None:
     drive = Drive(seed)
@@ -107,6 +108,7 @@ def test_slam_is_more_accurate_than_odometry(seed: int) -> None:
     assert np.linalg.norm(drive.odometry[:2] - drive.pose[:2]) > 5.0
 
 
+@pytest.mark.slow
 def test_slam_recovers_from_wheel_slip() -> None:
     drive = Drive(2)
     drive.go(200.0)
@@ -120,12 +122,14 @@ def test_slam_recovers_from_wheel_slip() -> None:
     assert np.linalg.norm(here - drive.pose[:2]) < 0.5
 
 
+@pytest.mark.slow
 def test_passing_robots_are_not_used_as_landmarks() -> None:
     drive = Drive(7, mates=4)
     drive.go(200.0)
     assert (drive.errors() < 0.3).mean() > 0.8
 
 
+@pytest.mark.slow
 def test_new_map_resets_pose_and_does_not_reuse_landmark_numbers() -> None:
     drive = Drive(3)
     drive.go(60.0)

@@ -59,6 +59,7 @@ def find(objects: LikelyObjects, wanted: Thing, reach: float = 0.15) -> int:
     return found[0]
 
 
+@pytest.mark.slow
 @seeds(4, groups=2, costly=True)
 def test_each_object_is_mapped_once_despite_network_faults(seed: int) -> None:
     random = np.random.default_rng(seed)
@@ -79,6 +80,7 @@ def test_each_object_is_mapped_once_despite_network_faults(seed: int) -> None:
         find(objects, each)
 
 
+@pytest.mark.slow
 def test_fusing_several_robots_reduces_position_error() -> None:
     things = [thing('cup', x, y, 0.5) for x in range(-4, 4) for y in range(-4, 4)]
     truth = np.array([place for _, place in things])
@@ -114,6 +116,7 @@ def test_elongated_covariances_fuse_at_their_intersection(along_m: float) -> Non
     np.testing.assert_allclose(found.positions[0], place, atol=1e-3)
 
 
+@pytest.mark.slow
 def test_merge_after_partition_keeps_one_id_and_aliases_the_other() -> None:
     team = Team(4)
     team.sides = (team.names[:2], team.names[2:])
@@ -149,6 +152,7 @@ def test_object_ids_survive_restart() -> None:
     assert find(after, CUP) == find(before, CUP)
 
 
+@pytest.mark.slow
 def test_false_object_is_outvoted_by_two_observers() -> None:
     team = Team(3)
     ghost = thing('cup', 0.0, -3.0, 0.5)
@@ -181,6 +185,7 @@ def test_robot_with_position_offset_is_flagged_and_does_not_shift_map(
         find(objects, each, 0.1)
 
 
+@pytest.mark.slow
 def test_robot_with_mostly_false_objects_is_flagged_and_ignored() -> None:
     random = np.random.default_rng(6)
     ghosts = [('cup', (random.random(3) - 0.5) * 8.0) for _ in range(20)]
@@ -209,6 +214,7 @@ def test_flooding_robot_is_flagged_and_rate_limited() -> None:
     find(team.robots[0].objects(), CUP)
 
 
+@pytest.mark.slow
 def test_robots_join_shared_map_once_their_frames_are_placed() -> None:
     random = np.random.default_rng(8)
     things = [(('cup', 'bowl', 'box')[n % 3], (random.random(3) - 0.5) * 8.0) for n in range(9)]
@@ -234,6 +240,7 @@ def test_robots_join_shared_map_once_their_frames_are_placed() -> None:
         find(objects, each)
 
 
+@pytest.mark.slow
 def test_removed_object_disappears_and_regains_id_on_return() -> None:
     team = Team(3)
     for _ in range(6):
@@ -247,6 +254,7 @@ def test_removed_object_disappears_and_regains_id_on_return() -> None:
     assert find(assert_same(team), CUP) == known
 
 
+@pytest.mark.slow
 def test_offline_robot_is_forgotten_but_stationary_robot_is_not() -> None:
     team = Team(3)
     for _ in range(6):
@@ -265,6 +273,7 @@ def test_offline_robot_is_forgotten_but_stationary_robot_is_not() -> None:
         assert not team.robots[0].receive(gone, number, now_ns)
 
 
+@pytest.mark.slow
 def test_moving_object_keeps_its_id() -> None:
     team = Team(3)
     start = find_after(team, CUP)
@@ -278,6 +287,7 @@ def test_moving_object_keeps_its_id() -> None:
     assert len(objects) == 2
 
 
+@pytest.mark.slow
 def test_object_lost_by_one_robot_keeps_id_with_another_observer() -> None:
     """The stale track of a robot that lost an object does not become a second object."""
     team = Team(2)
@@ -300,6 +310,7 @@ def lost_on_its_way(team: Team, seers: set[int]) -> tuple[int, NDArray[np.float6
     return start, place
 
 
+@pytest.mark.slow
 def test_lost_object_position_comes_from_last_observer() -> None:
     team = Team(3)
     start, _ = lost_on_its_way(team, {1})
@@ -307,6 +318,7 @@ def test_lost_object_position_comes_from_last_observer() -> None:
     assert objects.voters[ids(objects).index(start)] == ('robot_2',)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('away', 'same'), [(1.0, True), (12.0, False)])
 def test_object_lost_by_all_robots_regains_id_when_seen_again(away, same) -> None:
     team = Team(3)
@@ -331,6 +343,7 @@ def test_object_stopped_near_lost_object_keeps_id_between_detections() -> None:
     assert find(assert_same(team), ('cup', stops)) == start
 
 
+@pytest.mark.slow
 def test_track_grouping_is_the_same_with_and_without_ids() -> None:
     """Tracks are grouped into the same objects with and without their ids."""
     team = Team(4)
@@ -356,6 +369,7 @@ def find_after(team: Team, wanted: Thing) -> int:
     return find(assert_same(team), wanted)
 
 
+@pytest.mark.slow
 def test_teammates_are_filtered_without_removing_nearby_objects() -> None:
     team = Team(3)
     for step in range(40):
@@ -369,6 +383,7 @@ def test_teammates_are_filtered_without_removing_nearby_objects() -> None:
     find(objects, CUP)
 
 
+@pytest.mark.slow
 def test_stationary_objects_use_little_bandwidth() -> None:
     things = [thing('cup', x, y, 0.5) for x in range(-5, 5) for y in range(-2, 3)]
     team = Team(2)
@@ -381,6 +396,7 @@ def test_stationary_objects_use_little_bandwidth() -> None:
     assert len(assert_same(team)) == len(things)
 
 
+@pytest.mark.slow
 def test_track_count_is_bounded_and_overflow_is_reported() -> None:
     random = np.random.default_rng(3)
     things = [('cup', place) for place in (random.random((700, 3)) - 0.5) * 100.0]

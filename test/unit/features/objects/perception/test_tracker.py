@@ -64,6 +64,7 @@ def test_position_covariance_is_consistent_with_errors(moving: bool, lasting: fl
 # -- data association ------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @seeds(12, costly=True)
 def test_tracker_beats_nearest_neighbour_with_false_and_missed_detections(seed: int) -> None:
     sensing = Sensing(detected=0.8, false=3.0, label_error=0.1)
@@ -103,6 +104,7 @@ def swaps_in_a_crossing(seed: int) -> bool:
     return later != numbers
 
 
+@pytest.mark.slow
 @seeds(1)
 def test_crossing_objects_keep_their_track_numbers(seed: int) -> None:
     # Occasionally both objects are detected where they would be if they had turned back.
@@ -129,6 +131,7 @@ def test_tracker_corrects_ten_percent_label_noise(seed: int) -> None:
 AHEAD = FieldOfView(np.zeros(3), np.eye(3), math.radians(60.0), math.radians(45.0), 8.0)
 
 
+@pytest.mark.slow
 def test_removed_object_is_dropped_but_occluded_object_is_kept() -> None:
     scene = Scene(1, 3, view=AHEAD, size=0.4)
     # The second object is isolated; the third will move in front of the first.
@@ -155,6 +158,7 @@ def test_removed_object_is_dropped_but_occluded_object_is_kept() -> None:
     assert np.linalg.norm(place - scene.positions[0]) < 0.05
 
 
+@pytest.mark.slow
 def test_out_of_view_object_keeps_its_position() -> None:
     scene = Scene(2, 1, view=AHEAD)
     scene.positions = places((4.0, 0.0, 0.0))
@@ -182,6 +186,7 @@ def test_moving_object_keeps_track_number_through_occlusion() -> None:
     assert list(before.numbers) == list(after.numbers)
 
 
+@pytest.mark.slow
 def test_tracks_are_kept_if_field_of_view_is_unknown() -> None:
     scene = Scene(4, 5)
     ours = tracker()
@@ -229,6 +234,7 @@ def tracking_error(seed: int, *, slow_sensor: bool) -> float:
     return float(np.mean(errors[50:]))
 
 
+@pytest.mark.slow
 @seeds(1)
 def test_late_detections_from_slow_sensor_improve_accuracy(seed: int) -> None:
     # In one scene a false track can cost more than the second sensor gains.

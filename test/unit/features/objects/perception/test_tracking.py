@@ -261,6 +261,7 @@ def test_delocalized_robot_adds_no_tracks() -> None:
 # -- field of view ---------------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('frame', 'left'), [('r/cam', 0), ('r/base_link', 0), ('', 1)])
 def test_missing_object_is_dropped_if_camera_is_known(frame: str, left: int) -> None:
     """
@@ -274,6 +275,7 @@ def test_missing_object_is_dropped_if_camera_is_known(frame: str, left: int) -> 
     assert len(found.tracks.numbers) == left
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(('height', 'left'), [(0.2, 0), (1.5, 1)])
 def test_object_cut_off_by_bottom_image_edge_is_kept(height: float, left: int) -> None:
     robot = Robot()
@@ -284,6 +286,7 @@ def test_object_cut_off_by_bottom_image_edge_is_kept(height: float, left: int) -
     assert len(tracks_of(robot.see(times=60)).tracks.numbers) == left
 
 
+@pytest.mark.slow
 def test_rejected_detection_does_not_count_as_missed_object() -> None:
     robot = Robot()
     robot.tracking.know_camera('r/cam', 1.0, 1.0)

@@ -159,6 +159,7 @@ def test_robots_converge_on_one_map_deterministically_per_seed(odometry_only: bo
     assert again.inputs == team.inputs and again.swarm.told == team.swarm.told
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('limit_s', [2, 30])
 def test_beliefs_come_from_tracks_only_if_landmarks_are_too_old(limit_s: int) -> None:
     limit_ns = limit_s * SECOND
@@ -184,6 +185,7 @@ def test_tracks_wait_for_saved_ids_and_are_shared_without_new_detection() -> Non
     assert isinstance(effects.inputs[0], ObjectPagesUpdate) and len(effects.objects) == 3
 
 
+@pytest.mark.slow
 def test_mapper_does_not_import_ros() -> None:
     program = f'import sys, {ObjectMapper.__module__}; sys.exit("rclpy" in sys.modules)'
     subprocess.run([sys.executable, '-c', program], check=True)

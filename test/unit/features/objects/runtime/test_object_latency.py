@@ -5,6 +5,7 @@ from __future__ import annotations
 from random import Random
 
 import numpy as np
+import pytest
 from swarm_testing.object_team import Member
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm
@@ -48,6 +49,7 @@ def confirmed(robot: Member) -> int:
     return len(robot.sharing.latest[0].numbers)
 
 
+@pytest.mark.slow
 @seeds(4, groups=2)
 def test_confirmed_object_reaches_all_maps_within_network_delay(seed: int) -> None:
     """Neither the runtime's next wake-up nor the rate limit of a page delays a new object."""
@@ -89,6 +91,7 @@ def test_budget_delayed_objects_are_sent_without_another_image(seed: int) -> Non
     assert cost <= budget * now_ns / SECOND
 
 
+@pytest.mark.slow
 def test_a_flood_of_new_objects_leaves_budget_for_the_pose() -> None:
     robot = Member('r1', NAMES, publisher=PublisherSettings(bytes_per_s=5_000.0))
     poses_ns = []

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.features.objects.map.pages import MapPage
@@ -23,6 +24,7 @@ def pages(swarm: VirtualSwarm, robot: str) -> dict[tuple[str, int], bytes]:
     }
 
 
+@pytest.mark.slow
 def test_newest_pages_reach_all_robots_despite_loss_and_via_relay() -> None:
     swarm = VirtualSwarm(3, faults=Faults(loss=0.3), objects=True)
     swarm.elect()
@@ -46,6 +48,7 @@ def test_pages_are_withheld_until_all_members_support_the_format() -> None:
     assert not pages(swarm, 'r2')
 
 
+@pytest.mark.slow
 def test_wide_pages_wait_for_format_support_and_are_reported() -> None:
     def waiting() -> list[bool]:
         return [each.waiting for *_, each in swarm.told if isinstance(each, WidePagesNotification)]
@@ -65,6 +68,7 @@ def test_wide_pages_wait_for_format_support_and_are_reported() -> None:
     assert (pages(swarm, 'r3')['r1', 0], waiting()) == (wide, [True, False])
 
 
+@pytest.mark.slow
 def test_invalid_page_is_counted_and_dropped() -> None:
     swarm = VirtualSwarm(3, objects=True)
     swarm.elect()

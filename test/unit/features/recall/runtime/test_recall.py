@@ -41,7 +41,6 @@ def team() -> Iterator[RecallDriver]:
         yield team
 
 
-@pytest.mark.slow
 def test_recall_merges_results_from_all_robots(team: RecallDriver) -> None:
     answer = team.recall('r2', Query('red box'))
     assert answer.status is Status.DECIDED
@@ -49,6 +48,7 @@ def test_recall_merges_results_from_all_robots(team: RecallDriver) -> None:
     assert answer.coverage.answered == ('r1', 'r2', 'r3')
 
 
+@pytest.mark.slow
 def test_recall_queries_only_selected_robots(team: RecallDriver) -> None:
     answer = team.recall('r2', Query('red box'), robots=('r3',))
     assert (texts(answer), answer.coverage.answered) == (['red door'], ('r3',))
@@ -110,6 +110,7 @@ def test_new_memory_is_found_despite_stale_sketch_and_frame_loss() -> None:
 BEST = (Found(1, SCORE),)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('reply', 'told', 'named_as'),
     [

@@ -41,6 +41,7 @@ def team() -> Iterator[RecallDriver]:
         yield team
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('query', 'steps', 'things'),
     [

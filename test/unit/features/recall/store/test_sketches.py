@@ -6,6 +6,7 @@ from contextlib import closing
 from pathlib import Path
 from random import Random
 
+import pytest
 from swarm_testing.recall_driver import memory
 
 from swarm_consensus.features.recall.protocol.messages import (
@@ -39,6 +40,7 @@ def knows(sketch: Sketch, query: Query) -> bool:
     return may_know(sketch, query, dict(word_stems(query.text)), UNICODE)
 
 
+@pytest.mark.slow
 def test_sketch_has_no_false_negatives_and_few_false_positives() -> None:
     random = Random(1)
 

@@ -102,6 +102,7 @@ def test_a_long_question_costs_a_limited_number_of_lookups() -> None:
     assert len(UNICODE.shares(f'{text} "{" ".join(text[:400])}"')) == UnicodeAnalyzer.WORDS_MAX
 
 
+@pytest.mark.slow
 def test_index_sketch_and_score_check_agree_on_any_text() -> None:
     random = Random(1)
     common = ''.join(ASKED) + '"_*\0\'' * 5
@@ -125,6 +126,7 @@ def test_index_sketch_and_score_check_agree_on_any_text() -> None:
                 )
 
 
+@pytest.mark.slow
 def test_team_keyword_recall_queries_matching_peers_and_accepts_scores() -> None:
     with closing(RecallDriver()) as team:
         team.remember('r1', *map(memory, ASKED))
@@ -172,6 +174,7 @@ def release(repository: Path, tmp_path: Path) -> Any:
     return run
 
 
+@pytest.mark.slow
 def test_old_memories_are_indexed_again_and_survive_a_downgrade(release, tmp_path: Path) -> None:
     path = tmp_path / 'memories.db'
     assert [found for found, _ in release(list(ASKED), 100, ['TV', '红色'])] == [{}, {}]
@@ -187,6 +190,7 @@ def test_old_memories_are_indexed_again_and_survive_a_downgrade(release, tmp_pat
         assert scores(store, 'TV') == {}
 
 
+@pytest.mark.slow
 def test_an_interrupted_migration_is_repeated(release, tmp_path: Path, monkeypatch) -> None:
     release(list(ASKED), 100, [])
     indexed = UnicodeAnalyzer.indexed
@@ -203,6 +207,7 @@ def test_an_interrupted_migration_is_repeated(release, tmp_path: Path, monkeypat
         assert (best(store, 'TV'), best(store, '油')) == (['the TV is on'], ['地上有油'])
 
 
+@pytest.mark.slow
 def test_legacy_scores_and_sketches_are_those_that_release_0_2_expects(release, store) -> None:
     questions = [*ASKED, *(question for question, _ in QUESTIONS), '"TV" shelf', 'empty TV']
     ((_, sketch),) = Sketcher(store).changes(0)

@@ -109,6 +109,7 @@ def test_fields_out_of_bounds_never_reach_a_replica(write: tuple[object, ...]) -
         CODEC.decode(CODEC._encoder.encode((96, ((ID,), (write,), ()))))
 
 
+@pytest.mark.slow
 def test_random_messages_keep_replica_within_limits() -> None:
     """Thousands of random messages raise no exception and exceed no limit."""
     for seed in range(300):
@@ -242,6 +243,7 @@ def test_causally_later_write_gets_later_timestamp_within_skew_bound() -> None:
 # -- contexts and names ----------------------------------------------------------------------------
 
 
+@pytest.mark.slow
 def test_causal_context_matches_set_of_added_dots() -> None:
     """A context matches a set of integers for contains, covers, missing and round trips."""
     for seed in range(500):
@@ -288,6 +290,7 @@ def test_replica_name_encodes_robot_level_and_boot_and_is_validated() -> None:
             replica_id(robot, 0, 0, 0)
 
 
+@pytest.mark.slow
 def test_large_bucket_is_synced_completely_in_ranges() -> None:
     """Buckets whose hashes do not fit in one message are compared in parts, covering all."""
     net = Net(5, 2, listen_ticks=1, message_bytes_max=1_200, value_bytes_max=100)

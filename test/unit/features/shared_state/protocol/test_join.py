@@ -8,6 +8,7 @@ from crdt_ops import deltas, joined, merge, random_op, read, replica, whole
 from crdt_twin import Twin
 from hypothesis import given, settings
 from hypothesis import strategies as st
+import pytest
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.features.shared_state.protocol.messages import Delta
@@ -34,6 +35,7 @@ def history(random: Random, steps: int) -> tuple[list[Replica], list[Delta]]:
     return replicas, told
 
 
+@pytest.mark.slow
 @settings(max_examples=1500)
 @given(st.integers(min_value=0, max_value=2**63), st.integers(min_value=1, max_value=25))
 def test_joins_are_commutative_associative_and_idempotent(seed: int, steps: int) -> None:
@@ -50,6 +52,7 @@ def test_joins_are_commutative_associative_and_idempotent(seed: int, steps: int)
     assert not ab.join(whole(ab))
 
 
+@pytest.mark.slow
 @settings(max_examples=500)
 @given(st.integers(min_value=0, max_value=2**63), st.integers(min_value=1, max_value=40))
 def test_bytes_and_hashes_are_equal_exactly_for_equal_states(seed: int, steps: int) -> None:
@@ -66,6 +69,7 @@ def test_bytes_and_hashes_are_equal_exactly_for_equal_states(seed: int, steps: i
             assert alike == (hashes[0] == hashes[1])
 
 
+@pytest.mark.slow
 @settings(max_examples=700)
 @given(
     st.integers(min_value=0, max_value=2**63),

@@ -108,6 +108,7 @@ def test_settled_robot_returns_under_new_name_without_data_loss(records: int) ->
     assert robot_of(one.name) == 'r4' and one.name in state.context.rows
 
 
+@pytest.mark.slow
 def test_long_absent_robot_reports_discarded_writes() -> None:
     """Only writes that no peer received are reported lost, and removed keys stay removed."""
     net = Net(3, 4, listen_ticks=1)

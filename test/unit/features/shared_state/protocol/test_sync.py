@@ -6,6 +6,7 @@ from random import Random
 
 from crdt_net import Net
 from crdt_ops import deltas, joined, random_op, read, replica, whole
+import pytest
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.features.shared_state.protocol.kinds import SharedKind
@@ -83,6 +84,7 @@ def test_idle_sync_is_infrequent_and_changes_propagate_immediately() -> None:
     assert len(net.states) == 1
 
 
+@pytest.mark.slow
 def test_partitions_converge_quickly_after_healing() -> None:
     """Both sides' additions and removals merge within 2 s (20 ms ticks) at 10 % loss."""
     net = Net(3, 6, listen_ticks=1)
@@ -112,6 +114,7 @@ def test_partitions_converge_quickly_after_healing() -> None:
     assert sorted(counted) == ['r2', 'r6']
 
 
+@pytest.mark.slow
 def test_large_state_syncs_in_bounded_messages_with_few_retransmissions() -> None:
     """A new robot receives 2 MB in pieces at 33 % loss, with few retransmissions."""
     net = Net(4, 2, listen_ticks=1, message_bytes_max=20_000, value_bytes_max=10_000)
@@ -127,6 +130,7 @@ def test_large_state_syncs_in_bounded_messages_with_few_retransmissions() -> Non
     assert net.bytes - before < 4_500_000
 
 
+@pytest.mark.slow
 def test_dots_are_not_reused_after_restart() -> None:
     """A robot that is killed at any point never reuses a dot that it has published."""
     for seed in range(200):

@@ -171,6 +171,7 @@ def test_acknowledged_write_survives_crash_at_any_point(point: DurabilityPoint) 
     assert swarm.world.runtime('r1').feature(SharedFeature).replica.name == name
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('way', ['damaged', 'emptied'])
 def test_robot_with_lost_store_rejoins_under_new_replica_name(way: str) -> None:
     """A robot that lost its store recovers its replicated writes; its old name is settled."""
@@ -210,6 +211,7 @@ def self_level(swarm: VirtualSwarm, robot: str) -> int:
     return swarm.world.runtime(robot).feature(SharedFeature).replica.level
 
 
+@pytest.mark.slow
 def test_long_offline_robot_is_settled_and_returns_with_all_its_writes() -> None:
     swarm = VirtualSwarm(3, seed=7, shared_retire_ns=20 * SECOND)
     user = SharedUser(swarm)
@@ -234,6 +236,7 @@ def test_long_offline_robot_is_settled_and_returns_with_all_its_writes() -> None
     user.until_equal()
 
 
+@pytest.mark.slow
 def test_settlement_requires_quorum(swarm: VirtualSwarm) -> None:
     user = SharedUser(swarm)
     swarm.reconfigure('r1', shared_retire_ns=5 * SECOND)
@@ -329,6 +332,7 @@ def test_full_state_refuses_new_keys_but_allows_updates_and_removals() -> None:
     assert user.done(user.put('r1', 'k/19', bytes(1_000)))
 
 
+@pytest.mark.slow
 def test_slow_watch_still_receives_latest_value_of_each_key(swarm: VirtualSwarm) -> None:
     user = SharedUser(swarm)
 
@@ -389,6 +393,7 @@ def test_states_are_byte_identical_after_network_faults_heal() -> None:
         assert all(answer.status is Status.DECIDED for answer in done)
 
 
+@pytest.mark.slow
 def test_unused_shared_state_stays_inactive(swarm: VirtualSwarm) -> None:
     swarm.run(30.0)
     report = swarm.outputs('r1', StatusReport)[-1].status
@@ -417,6 +422,7 @@ def test_restored_old_disk_does_not_overwrite_peer_writes() -> None:
     assert user.values('r2') == {'a': b'1', 'b': b'2', 'c': b'3', 'd': b'4', 'e': b'5'}
 
 
+@pytest.mark.slow
 def test_restart_keeps_replica_name() -> None:
     """A reboot keeps the replica name; otherwise each boot would add a row to every counter."""
     swarm = VirtualSwarm(3)

@@ -84,6 +84,7 @@ def runaway(seed, **changes):
     return max(gap(each, floor) for each in track[::-3]) - options['leeway'], math.hypot(*track[-1])
 
 
+@pytest.mark.slow
 def test_navigator_that_ignores_its_path_is_stopped_on_the_held_floor():
     runs = {seed: runaway(seed) for seed in range(100)}
     assert not {seed: beyond for seed, (beyond, _) in runs.items() if beyond > 0}
@@ -113,6 +114,7 @@ def pursuing(floor):
     return navigator
 
 
+@pytest.mark.slow
 def test_controller_that_cuts_corners_like_nav2_is_not_throttled():
     floor = (0.0, 0.0), (2.4, 0.0), (2.4, 2.4), (4.8, 2.4)
     track, reduced = drive(pursuing(floor), floor, (0.0, 0.0, 0.0), 22)
@@ -120,6 +122,7 @@ def test_controller_that_cuts_corners_like_nav2_is_not_throttled():
     assert max(gap(each, floor) for each in track) > 0.1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('aside', [0.0, 0.19, 0.25])
 @pytest.mark.parametrize('yaw', [0.0, 0.7, math.pi / 2, math.pi, -2.0])
 def test_robot_beside_its_path_or_facing_away_gets_back_to_it(aside, yaw):

@@ -37,6 +37,7 @@ def motions(
     return found
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('clock', STAMPS)
 @pytest.mark.parametrize('axis', ['x', 'y', 'yaw'])
 def test_pose_motion_is_detected_with_any_clock_source(clock: str, axis: str) -> None:
@@ -44,6 +45,7 @@ def test_pose_motion_is_detected_with_any_clock_source(clock: str, axis: str) ->
     assert set(found[:100]) == {Motion.STOPPING} and found[-1] is Motion.AT_REST
 
 
+@pytest.mark.slow
 def test_a_slow_simulation_does_not_hide_motion() -> None:
     assert Motion.AT_REST not in motions(lambda s: pose(0.005 * s), STAMPS['slow simulation'])
 

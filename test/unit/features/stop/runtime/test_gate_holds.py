@@ -83,6 +83,7 @@ def test_invalid_velocity_hold_clears_when_controller_stops_publishing() -> None
     assert gated.gate.is_open(gated.now_ms)
 
 
+@pytest.mark.slow
 def test_unresponsive_gate_holds_worker_until_it_recovers() -> None:
     gated = GateLoop()
     gated.run(2.0, deaf=True)
@@ -95,12 +96,14 @@ def test_unresponsive_gate_holds_worker_until_it_recovers() -> None:
     assert gated.gate.is_open(gated.now_ms)
 
 
+@pytest.mark.slow
 def test_robot_without_majority_reports_hold() -> None:
     gated = GateLoop()
     gated.swarm.world.network.split([['r1'], ['r2', 'r3']])
     assert gated.reason_at('r1').startswith('held because no majority')
 
 
+@pytest.mark.slow
 def test_robot_is_held_until_first_stop_button_message() -> None:
     gated = GateLoop()
     for awaited in (True, False):

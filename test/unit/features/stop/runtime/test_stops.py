@@ -83,6 +83,7 @@ def test_stop_is_relayed_around_missing_link() -> None:
     assert fleet.answer(key)['r3'] is Motion.AT_REST
 
 
+@pytest.mark.slow
 def test_isolated_robot_holds_itself_and_is_reported_unreachable() -> None:
     fleet = Fleet()
     fleet.swarm.world.network.split([['r1', 'r2'], ['r3']])
@@ -99,6 +100,7 @@ def test_isolated_robot_holds_itself_and_is_reported_unreachable() -> None:
     assert fleet.stops('r3') == fleet.stops('r1') != ()
 
 
+@pytest.mark.slow
 def test_stop_survives_restart_of_all_robots() -> None:
     fleet = Fleet()
     fleet.ask('r1')
@@ -113,6 +115,7 @@ def test_stop_survives_restart_of_all_robots() -> None:
     assert fleet.stops('r3') == stops
 
 
+@pytest.mark.slow
 def test_release_clears_only_the_listed_stops() -> None:
     fleet = Fleet()
     fleet.ask('r1')
@@ -126,6 +129,7 @@ def test_release_clears_only_the_listed_stops() -> None:
     assert [stop.robot for stop in fleet.stops('r2')] == ['r1', 'r3']
 
 
+@pytest.mark.slow
 def test_only_local_override_releases_stop_without_majority() -> None:
     fleet = Fleet()
     fleet.ask('r1')
@@ -143,6 +147,7 @@ def test_only_local_override_releases_stop_without_majority() -> None:
     assert fleet.held() == [True] * 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('valid_s', [1, 30])
 def test_at_rest_report_expires_before_robot_may_move(valid_s: int, monkeypatch) -> None:
     """An at-rest report expires before the robot may move; a 30 s validity would be unsafe."""
@@ -161,6 +166,7 @@ def test_at_rest_report_expires_before_robot_may_move(valid_s: int, monkeypatch)
     assert wrong == (valid_s > 1)
 
 
+@pytest.mark.slow
 def test_robot_without_gate_stops_but_reports_unknown_motion() -> None:
     fleet = Fleet()
     key = fleet.ask('r1')
@@ -168,6 +174,7 @@ def test_robot_without_gate_stops_but_reports_unknown_motion() -> None:
     assert fleet.answer(key)['r2'] is Motion.UNKNOWN
 
 
+@pytest.mark.slow
 def test_stop_in_mixed_version_swarm_holds_originating_robot() -> None:
     fleet = Fleet(own={'r3': {'format_max': 6}})
     assert fleet.held() == [False] * 3
@@ -178,6 +185,7 @@ def test_stop_in_mixed_version_swarm_holds_originating_robot() -> None:
     assert fleet.held() == [False] * 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('up_s', [0.0, 10.0])
 def test_status_query_does_not_hold_robot_without_gate(up_s: float) -> None:
     """A status query does not hold a gateless robot, which would stop clients like nav_worker."""
@@ -193,6 +201,7 @@ def test_status_query_does_not_hold_robot_without_gate(up_s: float) -> None:
         assert not any(told[-1:] if up_s < 3.0 else told), robot
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('before', [False, True])
 def test_late_starting_gate_opens_only_after_majority_contact(before: bool) -> None:
     swarm = VirtualSwarm(3)
@@ -222,6 +231,7 @@ def test_late_starting_gate_opens_only_after_majority_contact(before: bool) -> N
     assert gate.is_open(6000)
 
 
+@pytest.mark.slow
 def test_guest_gate_opens_and_guest_is_never_reported_at_rest() -> None:
     swarm = VirtualSwarm(3, open_membership=True)
     swarm.elect()

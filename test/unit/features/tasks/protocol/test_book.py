@@ -315,6 +315,7 @@ def random_operation(random: Random, log: Log):
     return Report(name, award, random.choice(holders), ReportKind(random.randint(1, 4)))
 
 
+@pytest.mark.slow
 def test_random_operations_never_double_award_and_snapshots_round_trip() -> None:
     seen: set[str] = set()
     for seed in range(60):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 
+import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
@@ -41,6 +42,7 @@ def data_of(swarm: VirtualSwarm, name: str) -> set[bytes | None]:
     return found
 
 
+@pytest.mark.slow
 def test_task_data_is_on_every_robot_until_task_ends() -> None:
     """Task data is deleted however the task ends, and a duplicate task does not replace it."""
     swarm = VirtualSwarm(3, value_bytes_max=100)

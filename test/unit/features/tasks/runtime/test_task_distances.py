@@ -78,6 +78,7 @@ def test_robots_with_different_maps_agree_on_one_winner(roadmap, method):
     assert [bidder.path for bidder in bidders.values()].count(('t',)) == 1
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('x', 'text'), [(13.5, 'no path to (13.50, 0.00) from r1 at'), (40.0, 'no floor for a robot')]
 )
@@ -95,6 +96,7 @@ def test_an_unreachable_task_says_so_at_once(roadmap, x, text):
     assert workers.swarm.outputs('r1', TaskResponse)[-1].reason == ''
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('skills', 'fields', 'code'),
     [({'range_m': 10.0}, {}, 'out_of_range'), ({}, {'deadline_ms': 15_000}, 'too_late')],
@@ -163,6 +165,7 @@ def test_the_next_task_starts_at_the_destination_of_a_transport(roadmap):
     assert (after.range_m, after.free_in_s) == pytest.approx((50 - way_m, way_m), abs=1.5)
 
 
+@pytest.mark.slow
 def test_a_failed_task_is_not_reserved_for_a_robot_without_a_path(roadmap):
     workers = fleet(roadmap)
     workers.says['r2'], workers.ends['r1'] = (
@@ -184,6 +187,7 @@ def test_past_positions_of_a_robot_do_not_stay_in_the_caches(roadmap, monkeypatc
     assert distances.between((1.0, 0.0, 0.0), goal) == ways[0]
 
 
+@pytest.mark.slow
 def test_a_driving_robot_trims_its_caches_without_any_request(roadmap, monkeypatch):
     monkeypatch.setattr(site_distances, 'TRIM_ABOVE', 5)
     monkeypatch.setattr(site_distances, 'TRIM_PER_TASK', 0)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import itertools
 
+import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.decisions.types import Status
@@ -66,6 +67,7 @@ def object_of(swarm: VirtualSwarm, name: str) -> str:
     return '' if item is None else item.value.decode()
 
 
+@pytest.mark.slow
 def test_task_follows_its_object_and_goes_to_nearest_robot() -> None:
     """An open task goes to the robot nearest its object; a holder gets position updates."""
     swarm = begin()
@@ -120,6 +122,7 @@ def test_task_refuses_unknown_object_and_resolves_old_object_id() -> None:
     assert add(swarm, 't', 'object_7', 'mine').status is Status.DECIDED
 
 
+@pytest.mark.slow
 def test_task_is_cancelled_with_its_object_unless_awarded() -> None:
     """A task is cancelled with its object, unless it has a holder, which may have removed it."""
     swarm = begin(value_bytes_max=10)
@@ -151,6 +154,7 @@ def test_task_is_cancelled_with_its_object_unless_awarded() -> None:
     assert record(swarm, 'fetch').status.name == 'DONE'
 
 
+@pytest.mark.slow
 def test_holder_follows_a_moving_object_closely() -> None:
     swarm = begin()
     swarm.world.put('r1', WorkerUpdate(Worker('r1', 0, 0)))

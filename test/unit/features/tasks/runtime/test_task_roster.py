@@ -22,6 +22,7 @@ def failing(count, kind=FAILED):
     return {f'r{number + 1}': kind for number in range(count)}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('method', list(Method))
 def test_three_broken_robots_do_not_fail_a_task(method):
     site = ScriptedWorkers(5, failing(3), tasks=TaskSettings(method=method))
@@ -43,6 +44,7 @@ def test_impossible_tasks_fail_and_make_no_robot_suspect(robots, attempts, tries
     assert not site.state.roster.failures and not site.state.roster.awards
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('returns', [True, False])
 def test_task_waits_a_limited_time_for_a_paused_robot(monkeypatch, returns):
     monkeypatch.setattr(roster, 'ABSENCE_MS', 15_000)
@@ -57,6 +59,7 @@ def test_task_waits_a_limited_time_for_a_paused_robot(monkeypatch, returns):
     assert site.tried.count('r1') == 3
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('kind', [FAILED, STOPPED])
 def test_suspect_survives_restarts_backs_off_and_returns_when_repaired(monkeypatch, kind):
     monkeypatch.setattr(roster, 'SUSPENSION_MS', 12_000)
@@ -92,6 +95,7 @@ def test_hand_back_counts_against_a_robot_except_in_a_stop(code, setbacks):
     assert len(site.state.roster.rows['r1'].setbacks) == setbacks
 
 
+@pytest.mark.slow
 def test_open_tasks_say_why_they_wait():
     site = ScriptedWorkers(3, dict.fromkeys(('r1', 'r2', 'r3')))
     site.says['r1'] = [WorkerUpdate(Worker('r1', 0, 0, capabilities=('gripper',), payload_kg=5))]
@@ -119,6 +123,7 @@ def test_open_tasks_say_why_they_wait():
         assert (found.code, text in found.text) == (code, True), found
 
 
+@pytest.mark.slow
 def test_award_and_hand_back_are_explained():
     site = ScriptedWorkers(3, dict.fromkeys(('r1', 'r2', 'r3')))
     site.add('t', 2, x=3.0)
@@ -133,6 +138,7 @@ def test_award_and_hand_back_are_explained():
     assert (worker.state, worker.code, worker.battery) == ('paused', 'battery', 0.1)
 
 
+@pytest.mark.slow
 def test_silent_workers_are_known_even_after_a_restart():
     site = ScriptedWorkers(5)
     site.says |= {'r3': [WorkerPause()], 'r4': [WorkerUpdate(None)]}
@@ -145,6 +151,7 @@ def test_silent_workers_are_known_even_after_a_restart():
     assert site.states() == ['idle', 'silent', 'silent', 'off_duty', 'silent']
 
 
+@pytest.mark.slow
 def test_idle_worker_proposes_no_description_for_small_changes():
     site = ScriptedWorkers(1)
     rows = []
@@ -156,6 +163,7 @@ def test_idle_worker_proposes_no_description_for_small_changes():
     assert rows[3].battery > 0 and len(set(rows[3:])) == 1
 
 
+@pytest.mark.slow
 def test_swarm_with_an_older_robot_keeps_the_released_rules_and_says_unknown():
     site = ScriptedWorkers(3, failing(1), own={'r3': {'format_max': 17}})
     assert (site.add('t', 5), site.tried) == ('FAILED', ['r1'] * 3)
@@ -164,6 +172,7 @@ def test_swarm_with_an_older_robot_keeps_the_released_rules_and_says_unknown():
     assert site.state.roster.to_image() is None
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ('has', 'needs', 'text'),
     [

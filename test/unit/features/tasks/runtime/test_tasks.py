@@ -85,6 +85,7 @@ def stands(swarm: VirtualSwarm, robot: str, name: str) -> tuple[str, tuple[str, 
     return record.status.name, record.holders, record.reason
 
 
+@pytest.mark.slow
 def test_each_task_is_awarded_to_nearest_robot_and_completed() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
@@ -102,6 +103,7 @@ def test_each_task_is_awarded_to_nearest_robot_and_completed() -> None:
         assert stands(swarm, leader, f't{number}') == ('DONE', (), 'all well')
 
 
+@pytest.mark.slow
 def test_burst_of_tasks_is_completed_exactly_once_each() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
@@ -132,6 +134,7 @@ def test_duplicate_add_request_adds_task_once() -> None:
     assert answer(swarm, other).reason == 'there is a task of this name already'
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('how', ['killed', 'cut off'])
 def test_task_of_lost_robot_is_reassigned_after_it_has_stopped(how: str) -> None:
     swarm = VirtualSwarm(5, tasks=PATIENT)
@@ -161,6 +164,7 @@ def test_task_of_lost_robot_is_reassigned_after_it_has_stopped(how: str) -> None
         assert stop.reason == 'its duty could not be renewed in time'
 
 
+@pytest.mark.slow
 def test_off_duty_robot_stops_before_returning_its_task() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
@@ -183,6 +187,7 @@ def handed_back(swarm: VirtualSwarm, robot: str) -> list[bool]:
     return [told.done for told in swarm.outputs(robot, DrainResponse)]
 
 
+@pytest.mark.slow
 def test_shutdown_hands_task_back_after_worker_has_stopped() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
@@ -206,6 +211,7 @@ def test_shutdown_hands_task_back_after_worker_has_stopped() -> None:
     assert who_goes(swarm, 't') == ['r1', 'r2']
 
 
+@pytest.mark.slow
 def test_task_completed_during_shutdown_is_not_repeated() -> None:
     for seed in range(8):
         swarm = VirtualSwarm(3, seed, tasks=PATIENT)
@@ -237,6 +243,7 @@ def test_a_robot_without_tasks_shuts_down_at_once() -> None:
     assert who_goes(swarm, 't') == ['r3']
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('why', ['no quorum', 'no report', 'full disk'])
 def test_shutdown_handback_times_out(why: str) -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
@@ -265,6 +272,7 @@ def test_shutdown_handback_times_out(why: str) -> None:
         assert who_goes(swarm, 't') == ['r1', 'r2']
 
 
+@pytest.mark.slow
 def test_shutdown_does_not_wait_if_worker_is_unreachable() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
@@ -282,6 +290,7 @@ def test_shutdown_does_not_wait_if_worker_is_unreachable() -> None:
     assert handed_back(swarm, 'r2') == handed_back(swarm, 'r3') == [True]
 
 
+@pytest.mark.slow
 def test_a_cancelled_task_is_stopped_and_then_ends() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
@@ -299,6 +308,7 @@ def test_a_cancelled_task_is_stopped_and_then_ends() -> None:
     assert stands(swarm, leader, 't') == ('CANCELLED', (), 'not needed')
 
 
+@pytest.mark.slow
 def test_failed_task_is_retried_until_attempts_are_exhausted() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
@@ -314,6 +324,7 @@ def test_failed_task_is_retried_until_attempts_are_exhausted() -> None:
     assert stands(swarm, leader, 't') == ('FAILED', (), 'the door is locked')
 
 
+@pytest.mark.slow
 def test_team_task_starts_on_all_members() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
@@ -328,6 +339,7 @@ def test_team_task_starts_on_all_members() -> None:
     assert stands(swarm, leader, 't')[0] == 'DONE'
 
 
+@pytest.mark.slow
 def test_future_task_is_not_awarded_until_departure_time() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
@@ -355,6 +367,7 @@ def test_future_task_is_not_awarded_until_departure_time() -> None:
             assert opens_s >= 20 - (at_ns - asked_ns) / SECOND - 0.6
 
 
+@pytest.mark.slow
 def test_awards_respect_capabilities_and_group_order() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
@@ -389,6 +402,7 @@ def test_missing_capability_is_reported_immediately_and_once() -> None:
     ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('method', Method)
 def test_every_method_respects_deadlines_and_expires_infeasible_tasks(method: Method) -> None:
     swarm = VirtualSwarm(3, tasks=replace(PATIENT, method=method))
@@ -408,6 +422,7 @@ def test_every_method_respects_deadlines_and_expires_infeasible_tasks(method: Me
     assert len(who_goes(swarm, 'team')) == 2 and who_goes(swarm, 'crowd') == []
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('answers', [True, False], ids=['answers', 'silent'])
 def test_tasks_resume_after_full_swarm_restart(answers: bool) -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
@@ -436,6 +451,7 @@ def test_tasks_resume_after_full_swarm_restart(answers: bool) -> None:
     assert sorted(goes) == [('r1', 't0'), ('r2', 't1'), ('r3', 't2')]
 
 
+@pytest.mark.slow
 def test_task_finished_during_partition_is_not_repeated_unless_reassigned() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     swarm.elect()
@@ -452,6 +468,7 @@ def test_task_finished_during_partition_is_not_repeated_unless_reassigned() -> N
     assert who_goes(swarm, 't') == ['r1']
 
 
+@pytest.mark.slow
 def test_a_robot_whose_disk_is_full_stops_in_time() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
@@ -467,6 +484,7 @@ def test_a_robot_whose_disk_is_full_stops_in_time() -> None:
     assert len(who_goes(swarm, 't')) == 2
 
 
+@pytest.mark.slow
 def test_robot_with_silent_worker_loses_task_and_gets_no_new_one() -> None:
     swarm = VirtualSwarm(3, tasks=TaskSettings())
     leader = swarm.elect()
@@ -479,6 +497,7 @@ def test_robot_with_silent_worker_loses_task_and_gets_no_new_one() -> None:
     assert len(swarm.outputs('r1', TaskStop)) == 1
 
 
+@pytest.mark.slow
 def test_stop_order_is_resent_to_restarted_worker() -> None:
     """STOP is resent to a restarted program; otherwise the robot would hold the task forever."""
     swarm = VirtualSwarm(3, tasks=PATIENT)
@@ -497,6 +516,7 @@ def test_stop_order_is_resent_to_restarted_worker() -> None:
     assert len(goes(swarm, 'r1')) == 2
 
 
+@pytest.mark.slow
 def test_go_order_is_renewed_before_it_expires() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
@@ -516,6 +536,7 @@ def test_go_order_is_renewed_before_it_expires() -> None:
     assert ends[-1] <= again_ns
 
 
+@pytest.mark.slow
 def test_go_order_is_renewed_in_time_with_short_duty_ttl() -> None:
     short = TaskSettings(
         duty_ns=SECOND // 2, renew_ns=SECOND // 10, stop_ns=SECOND // 10, silence_ns=3600 * SECOND
@@ -533,6 +554,7 @@ def test_go_order_is_renewed_in_time_with_short_duty_ttl() -> None:
         assert next_at < at + valid_ns
 
 
+@pytest.mark.slow
 def test_longer_settle_time_delays_award() -> None:
     began = []
     for settle_ns in (0, SECOND):
@@ -548,6 +570,7 @@ def test_longer_settle_time_delays_award() -> None:
     assert began[0] < SECOND // 2 and SECOND <= began[1] < 3 * SECOND // 2
 
 
+@pytest.mark.slow
 def test_paging_lists_thousands_of_tasks_despite_cancellations() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
@@ -605,6 +628,7 @@ def test_non_diminishing_scoring_is_reported_once_with_gains(monkeypatch) -> Non
     assert swarm.outputs(leader, StatusReport)[-1].status.bids_bent >= 3
 
 
+@pytest.mark.slow
 def test_mismatched_bid_settings_are_reported_with_robot_and_setting() -> None:
     other = TaskSettings(
         silence_ns=3600 * SECOND,
@@ -639,6 +663,7 @@ def test_mismatched_bid_settings_are_reported_with_robot_and_setting() -> None:
     assert who_goes(swarm, 't') == ['r1']
 
 
+@pytest.mark.slow
 def test_settings_mismatch_clears_when_robot_returns_with_equal_settings() -> None:
     swarm = VirtualSwarm(
         3, tasks=PATIENT, own={'r3': {'tasks': TaskSettings(method=Method.GREEDY)}}
@@ -659,6 +684,7 @@ def test_settings_mismatch_clears_when_robot_returns_with_equal_settings() -> No
     assert texts[-1] == "'r3' now bids for tasks with the same settings as this robot"
 
 
+@pytest.mark.slow
 def test_idle_task_feature_adds_few_wakeups() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     swarm.elect()
@@ -676,6 +702,7 @@ def test_idle_task_feature_adds_few_wakeups() -> None:
     assert swarm.world.steps - before < 1.5 * idle
 
 
+@pytest.mark.slow
 def test_idle_on_duty_robots_wake_rarely() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     swarm.elect()

@@ -54,6 +54,7 @@ def test_allocation_is_independent_of_network_faults(loss: float) -> None:
         assert_greedy(net, tasks, workers, seed)
 
 
+@pytest.mark.slow
 def test_lossy_network_leaves_conflicts_without_hash_comparison() -> None:
     """Hash comparisons are needed to repair losses, which shows that the loss test can fail."""
     wrong = 0
@@ -74,6 +75,7 @@ def test_only_hash_comparisons_are_sent_after_convergence() -> None:
     assert 0 < net.messages - before <= 7 * 200 / 20 * 1.5
 
 
+@pytest.mark.slow
 def test_allocation_converges_with_changing_topology() -> None:
     for seed in range(15):
         net, tasks, workers, random = swarm(seed, loss=0.1)
@@ -90,6 +92,7 @@ def test_allocation_converges_with_changing_topology() -> None:
         assert_greedy(net, tasks, workers, seed)
 
 
+@pytest.mark.slow
 def test_allocation_converges_after_partition_heals() -> None:
     for seed in range(15):
         net, tasks, workers, _ = swarm(seed)
@@ -105,6 +108,7 @@ def test_allocation_converges_after_partition_heals() -> None:
         assert_greedy(net, tasks, workers, seed)
 
 
+@pytest.mark.slow
 def test_allocation_converges_while_tasks_are_added_and_removed() -> None:
     for seed in range(15):
         net, tasks, workers, random = swarm(seed, loss=0.2, delay_max=3)
@@ -120,6 +124,7 @@ def test_allocation_converges_while_tasks_are_added_and_removed() -> None:
         assert_greedy(net, left, workers, seed)
 
 
+@pytest.mark.slow
 def test_tasks_of_crashed_robot_are_reallocated() -> None:
     for seed in range(15):
         net, tasks, workers, random = swarm(seed, robots=6)

@@ -13,6 +13,7 @@ from collections import Counter
 from random import Random
 
 from paper_table import Action, Belief, action, row_of
+import pytest
 
 from swarm_consensus.features.tasks.protocol.allocation.board import Board
 from swarm_consensus.features.tasks.protocol.allocation.field import OpenTasks
@@ -81,6 +82,7 @@ def know(random: Random, robot: str, histories: dict) -> dict[str, BidStatement]
     return known
 
 
+@pytest.mark.slow
 def test_board_matches_every_row_of_cbba_decision_table() -> None:
     seen: Counter = Counter()
     exact: Counter = Counter()

@@ -106,6 +106,7 @@ def best_by_brute_force(field, workers, bundle_max: int) -> float:
     return max(best.values())
 
 
+@pytest.mark.slow
 def test_cbba_scores_at_least_half_of_brute_force_optimum() -> None:
     shares = []
     for seed in range(40):
@@ -144,6 +145,7 @@ def best_by_milp(scores: np.ndarray) -> float:
     return float(-solved.fun)
 
 
+@pytest.mark.slow
 def test_cbba_scores_at_least_half_of_integer_programming_optimum() -> None:
     shares = []
     for seed in range(150):

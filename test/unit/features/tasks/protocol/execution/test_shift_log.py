@@ -147,6 +147,7 @@ def test_wrong_clock_without_a_majority_is_named(error_s):
     assert hall.summary().notes[0].startswith('b has figures until')
 
 
+@pytest.mark.slow
 def test_a_day_is_kept_and_the_period_can_be_chosen():
     hall = Hall('a')
     hall.run(30 * HOUR + 600)
