@@ -4,6 +4,7 @@ from pathlib import Path
 import subprocess
 import sys
 
+import pytest
 from swarm_testing.scheduling import LANES, TOGETHER
 
 ROOT = Path(__file__).resolve().parents[3]
