@@ -126,9 +126,9 @@ test-downloads:  ## the tests that download models, and PyTorch to export them
 	@$(SET_UP) demo sim view test
 	@$(call run_tests,'-m download test/package')
 
-test-costs:  ## where the time of the last test runs went (ONLY=test/node/views)
+test-costs:  ## where the time of the last test runs went (TESTS=path)
 	@$(SET_UP)
-	@$(BIN)/python build_support/show_costs.py --only='$(ONLY)'
+	@$(BIN)/python build_support/show_costs.py --only='$(TESTS)'
 
 FEATURE_TESTS = $(wildcard test/*/features/$(FEATURE) test/unit/core/$(FEATURE))
 
