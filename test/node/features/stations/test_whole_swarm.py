@@ -298,6 +298,7 @@ def on_a_shared_graph(
     return _SHARED
 
 
+@pytest.mark.alone
 @pytest.mark.parametrize('link', ['private', 'zenoh'])
 def test_five_robots_work_through_a_station_as_on_a_shared_graph(
     on_a_shared_graph: dict[str, object],
