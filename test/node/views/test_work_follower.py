@@ -82,8 +82,8 @@ def test_follower_reads_all_pages_follows_events_and_survives_a_reboot(
         robots.kill(['robot_1'])
         assert until(listener, lambda w: w.problem == work_follower.NOT_HEARD).tasks
         robots.start('robot_1')
-        until(listener, lambda w: not w.problem and len(w.tasks) == 1201)
-        assert reads
+        # The robot is heard again a moment before the follower starts to read.
+        until(listener, lambda w: reads and not w.problem and len(w.tasks) == 1201)
 
 
 def test_missions_of_the_first_release_are_followed_without_events(processes, repository, tmp_path):
