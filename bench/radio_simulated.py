@@ -6,8 +6,8 @@ from random import Random
 from typing import NamedTuple
 
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.types import ANY_REVISION
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.subjects.messages import DecisionMade, ProposeRequest

@@ -16,10 +16,10 @@ import sys
 import threading
 
 from bench.load import KEYS, VALUE, Load, serve
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.node.consensus_node import ConsensusNode
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.ros.executor import run
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Output, RobotStatus, StatusReport
 from swarm_consensus.core.storage.memory import MemoryDisk
 from swarm_consensus.core.storage.recovery import StorageLocation

@@ -13,7 +13,7 @@ from typing import Any
 from bench.evaluation.simulated import REQUEST_NS, SimulatedSwarm
 from bench.rows import percentile, point
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 
 SIZES = (3, 5, 10, 20, 50, 100)
 PUT_HZ = 10

@@ -14,7 +14,7 @@ from typing import Any
 from bench.evaluation.simulated import SimulatedSwarm
 from bench.rows import sampled
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 
 ROBOTS = 5
 SEEDS = 5

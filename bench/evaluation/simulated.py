@@ -7,9 +7,9 @@ import json
 from typing import Any
 
 from bench.load import VALUE
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Output, StatusReport
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.subjects.messages import DecisionMade

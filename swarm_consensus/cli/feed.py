@@ -12,8 +12,9 @@ import sys
 from typing import TYPE_CHECKING
 
 from swarm_consensus.cli._feed.formats import open_source, require
-from swarm_consensus.cli._feed.source import SECOND, FeedError, FeedSource, SourceMessage
+from swarm_consensus.cli._feed.source import FeedError, FeedSource, SourceMessage
 from swarm_consensus.cli._support.live_console import live_console
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.cli.arguments import quantity
 from swarm_consensus.core.cli.printing import escaped
 

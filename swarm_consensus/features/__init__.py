@@ -21,6 +21,7 @@ FEATURES = (
     'routes',
     'schedules',
     'search',
+    'driving',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

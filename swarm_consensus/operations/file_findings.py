@@ -9,11 +9,12 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 import os
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.machine import KernelLimits, kernel_limits
 from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.middleware import LOCALHOST_PARTICIPANTS_MAX, SEND_BUFFER_BYTES
-from swarm_consensus.core.runtime_types.config import SECOND, heartbeat_rate
+from swarm_consensus.core.runtime_types.config import heartbeat_rate
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_consensus.core.settings.swarm import Swarm

@@ -11,9 +11,9 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from random import Random
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.client.attempts import Attempts, Resend, UnknownIds
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.core.subjects.messages import ProposeRequest, ProposeResponse
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, KeyValueResponse
 from swarm_consensus.simulation.world import World

@@ -14,9 +14,9 @@ from itertools import count
 from random import Random
 
 from swarm_consensus.core.base.reasons import EXPIRED, OTHER_REVISION
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level, Status, no_answer
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.subjects.messages import (
     DecisionReadRequest,

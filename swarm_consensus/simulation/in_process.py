@@ -14,8 +14,9 @@ from functools import lru_cache
 from random import Random
 from typing import Any, Protocol
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.runtime.wire import MESSAGE_KINDS
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Input, Output, StatusReport
 from swarm_consensus.core.state.commands import COMMAND_TABLE, AnyCommand
 from swarm_consensus.core.subjects.messages import DecisionMade

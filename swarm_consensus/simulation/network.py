@@ -11,8 +11,8 @@ from collections import Counter, defaultdict, deque
 from collections.abc import Collection, Iterable
 from random import Random
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.simulation.wifi import WifiChannel
 
 # The MTU of Ethernet and Wi-Fi; `transport.budget.wire_bytes` assumes it too.

@@ -5,10 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from random import Random
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Level
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.features.agreed.settings import AgreedSettings

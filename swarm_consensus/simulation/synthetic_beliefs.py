@@ -12,9 +12,9 @@ import math
 from random import Random
 import time
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.subjects.messages import BeliefSeen
 from swarm_consensus.simulation.in_process import Decisions, InProcessSwarm
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 from math import exp, log, sqrt
 from random import Random
 
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 
 # Mean length of a burst, chosen from "tens of milliseconds" (Miu et al., Divert, MobiSys 2004).
 BURST_NS = 20 * MILLISECOND

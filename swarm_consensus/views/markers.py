@@ -15,7 +15,8 @@ from types import MappingProxyType
 import zlib
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.views.places import Place, places
+from swarm_consensus.core.geometry.types import Point3
+from swarm_consensus.views.places import places
 from swarm_consensus.views.right_of_way import RightOfWayView, route_words
 from swarm_consensus.views.text import headline, plain
 from swarm_consensus.views.values import LinkDirection, RobotRow, SubjectView, SwarmView, TaskLine
@@ -101,18 +102,18 @@ class Marker:
     layer: str
     key: tuple[str, ...]
     shape: Shape
-    at: Place
-    size_m: Place
+    at: Point3
+    size_m: Point3
     color: MarkerColor
-    points: tuple[Place, ...] = ()
+    points: tuple[Point3, ...] = ()
     text: str = ''
 
 
 def markers(
     snapshot: SwarmView,
-    known: Mapping[str, Place],
+    known: Mapping[str, Point3],
     size_m: float,
-    moved: Mapping[str, Place] = MappingProxyType({}),
+    moved: Mapping[str, Point3] = MappingProxyType({}),
 ) -> tuple[Marker, ...]:
     """
     Return all markers of a snapshot, in the order of `LAYERS`.
@@ -141,7 +142,7 @@ def label_color(subject: SubjectView, choice: str) -> MarkerColor:
 
 
 class _Drawing:
-    def __init__(self, snapshot: SwarmView, at: Mapping[str, Place], size_m: float) -> None:
+    def __init__(self, snapshot: SwarmView, at: Mapping[str, Point3], size_m: float) -> None:
         self._snapshot = snapshot
         self._at = at
         self._size = size_m
@@ -167,7 +168,7 @@ class _Drawing:
         self,
         layer: str,
         key: tuple[str, ...],
-        at: Place,
+        at: Point3,
         text: str,
         color: MarkerColor,
         scale: float = 1.0,
@@ -179,7 +180,7 @@ class _Drawing:
         self,
         layer: str,
         key: tuple[str, ...],
-        points: Sequence[Place],
+        points: Sequence[Point3],
         color: MarkerColor,
         shape: Shape,
     ) -> Marker:
@@ -208,7 +209,7 @@ class _Drawing:
             at = (x, y + self._size * (number + 1.5), 0.0)
             yield self._text('headline', ('alarm', str(number)), at, _words(alarm), RED)
 
-    def _rows(self) -> Iterator[tuple[RobotRow, Place]]:
+    def _rows(self) -> Iterator[tuple[RobotRow, Point3]]:
         for row in self._snapshot.robots:
             if row.robot in self._at:
                 yield row, self._at[row.robot]
@@ -249,8 +250,8 @@ class _Drawing:
 
     def _links(self) -> Iterator[Marker]:
         few = len(self._at) <= LINKS_DRAWN_ROBOTS_MAX
-        both: list[Place] = []
-        one_way: list[Place] = []
+        both: list[Point3] = []
+        one_way: list[Point3] = []
         for link in self._snapshot.links:
             ends = self._at.get(link.first), self._at.get(link.second)
             if ends[0] is None or ends[1] is None:
@@ -355,7 +356,7 @@ class _Drawing:
     def _tasks(self) -> Iterator[Marker]:
         going = [task for task in self._snapshot.work.tasks if task.status not in ENDED]
         side = 0.6 * self._size
-        held: list[Place] = []
+        held: list[Point3] = []
         for task in going[:TASKS_SHOWN]:
             if not all(math.isfinite(each) for each in task.goal_m):
                 continue
@@ -379,7 +380,7 @@ class _Drawing:
 
     def _objects(self) -> Iterator[Marker]:
         """Yield the known objects at their true size, with their velocities."""
-        ways: list[Place] = []
+        ways: list[Point3] = []
         for each in self._snapshot.objects[:OBJECTS_SHOWN]:
             if not all(map(math.isfinite, (*each.place_m, *each.size_m, *each.velocity_mps))):
                 continue
@@ -448,10 +449,10 @@ def _task_words(task: TaskLine) -> str:
     return _words(f'{task.task}: {task.status}{who}')
 
 
-def _dashed(begin: Place, end: Place) -> list[Place]:
+def _dashed(begin: Point3, end: Point3) -> list[Point3]:
     """Return the endpoints of the dashes of a line."""
 
-    def along(share: float) -> Place:
+    def along(share: float) -> Point3:
         return (
             begin[0] + share * (end[0] - begin[0]),
             begin[1] + share * (end[1] - begin[1]),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Decision
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime_types.events import Peer, RadioStatus, RobotStatus
@@ -22,8 +23,6 @@ from swarm_consensus.views.links import (
 from swarm_consensus.views.subjects import SubjectViews
 from swarm_consensus.views.traffic import Rates
 from swarm_consensus.views.values import DetectorRow, ObjectLine, RobotRow, SwarmView, WorkView
-
-SECOND = 1_000_000_000
 
 
 @dataclass(slots=True)

@@ -6,19 +6,17 @@ from collections.abc import Collection, Mapping, Sequence
 import math
 from types import MappingProxyType
 
+from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.views.values import SwarmView
 
-# x, y, z in metres.
-Place = tuple[float, float, float]
 
-
-def circles(groups: Sequence[Collection[str]], spacing_m: float) -> dict[str, Place]:
+def circles(groups: Sequence[Collection[str]], spacing_m: float) -> dict[str, Point3]:
     """
     Return positions on one circle per group, side by side along x and centred at y = 0.
 
     :param spacing_m: distance between neighbours on a circle, and between circles.
     """
-    found: dict[str, Place] = {}
+    found: dict[str, Point3] = {}
     x = 0.0
     for group in groups:
         radius = 0.0
@@ -36,10 +34,10 @@ def circles(groups: Sequence[Collection[str]], spacing_m: float) -> dict[str, Pl
 
 def places(
     snapshot: SwarmView,
-    known: Mapping[str, Place],
+    known: Mapping[str, Point3],
     spacing_m: float,
-    moved: Mapping[str, Place] = MappingProxyType({}),
-) -> dict[str, Place]:
+    moved: Mapping[str, Point3] = MappingProxyType({}),
+) -> dict[str, Point3]:
     """
     Return the drawing position of each robot in a snapshot.
 

@@ -9,12 +9,12 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.fusion import LOG_RATIO_MIN, fuse, normalise
 from swarm_consensus.core.decisions.types import Decision
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.views.values import BeliefRow, RobotDecision, SubjectView
 
-SECOND = 1_000_000_000
 # Display limits; the most recently reported subjects are kept.
 SUBJECTS_MAX = 200
 LABELS_MAX = 1_000

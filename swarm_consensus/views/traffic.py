@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime_types.events import RadioStatus, RobotStatus
 from swarm_consensus.core.transport.budget import wire_bytes
 from swarm_consensus.core.transport.frame import ClassTraffic
 from swarm_consensus.views.values import ClassUse, SendRate
 
-SECOND = 1_000_000_000
 # Minimum interval for a rate; statuses triggered by a change can arrive too close together.
 SPAN_MIN_NS = SECOND
 

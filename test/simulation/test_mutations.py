@@ -22,7 +22,7 @@ from typing import NamedTuple
 import pytest
 
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.simulation.nemesis import SOURCES, Nemesis
 from swarm_consensus.simulation.plan import Plan, draw
 from swarm_consensus.simulation.storm import Storm

@@ -12,7 +12,7 @@ from itertools import count
 import pytest
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.simulation.plan import Plan, draw
 from swarm_consensus.simulation.storm import Storm
 from swarm_consensus.simulation.trace import Trace

@@ -12,7 +12,7 @@ from swarm_testing.mission_driver import MissionDriver
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.examples import warehouse
 from swarm_consensus.examples.warehouse import SHELVES, deliver
 from swarm_consensus.features.missions.protocol.events import MissionStatus

@@ -16,15 +16,8 @@ from numpy.typing import NDArray
 
 from detector_training.scenes import random_image, random_scene
 from swarm_consensus.core.base.values import value
-from swarm_consensus.simulation.embedded.arena import (
-    HEIGHT_M,
-    LABELS,
-    WIDTH_M,
-    Arena,
-    Place,
-    Thing,
-    draw,
-)
+from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.simulation.embedded.arena import HEIGHT_M, LABELS, WIDTH_M, Arena, Thing, draw
 from swarm_consensus.simulation.embedded.physics import Physics
 
 WIDTH, HEIGHT = 320, 240
@@ -69,7 +62,7 @@ class Views:
         )
 
     def annotate(
-        self, number: int, shown: NDArray[np.int64], things: Sequence[Thing], camera: Place
+        self, number: int, shown: NDArray[np.int64], things: Sequence[Thing], camera: Point
     ) -> None:
         """
         Set the boxes of one image from its segmentation, largest object first.

@@ -16,6 +16,7 @@ from typing import Any
 
 from fuzz.examples import examples
 from fuzz.outputs import consume
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import ANY_REVISION
 from swarm_consensus.core.loop.driver import Steppable
@@ -23,7 +24,7 @@ from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.node.consensus_settings import robot_from
 from swarm_consensus.core.raft import messages as raft
 from swarm_consensus.core.runtime.wire import KINDS, MESSAGES
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import FrameArrived, Input, Output
 from swarm_consensus.core.settings.consensus_parameters import with_defaults
 from swarm_consensus.core.storage.memory import DiskCopy, MemoryDisk

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.recall.messages import RecallRequest, RecallResponse, SketchUpdate

@@ -22,7 +22,7 @@ from bench.features.recall.recall import MODEL
 from bench.features.recall.recall_questions import KINDS, Ask, TrueThing, questions
 from bench.features.recall.recall_robots import RememberingRobots
 from bench.rows import row
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.examples.demo.search.eyes import RANGE_M
 from swarm_consensus.examples.demo.search.mission import STEP_S, Search, SearchOptions
 from swarm_consensus.examples.demo.search.robot import LOOK_S

@@ -16,7 +16,7 @@ from typing import Any
 from bench.rows import row
 from swarm_consensus.composition.swarm_file import parse_swarm
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.protocol.agent_tracker import nearest
 from swarm_consensus.features.site.checks import site_settings

@@ -24,7 +24,7 @@ from swarm_testing.simulations.search import Pillar, Searchers, four_rooms, insi
 from bench.features.objects import calibration_world as detectors
 from bench.features.objects.calibration import SURE, Sample
 from bench.rows import row
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.search.protocol.rows import QuestionPhase
 from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse
 from swarm_consensus.features.tasks.protocol.allocation.values import Task

@@ -12,12 +12,12 @@ from numpy.typing import NDArray
 from swarm_consensus.cli._feed.messages import image_message
 from swarm_consensus.cli._feed.source import (
     IMAGE,
-    SECOND,
     FeedError,
     SensorRole,
     SourceMessage,
     SourceTopic,
 )
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.inference.compressed import decode_file
 from swarm_consensus.inference.errors import FrameError
 

@@ -19,13 +19,8 @@ from swarm_consensus.cli._feed.messages import converted, headers, message_class
 from swarm_consensus.cli._feed.results import Results
 from swarm_consensus.cli._feed.routes import FeedPlan, FeedTarget, Input, Route
 from swarm_consensus.cli._feed.session import Session
-from swarm_consensus.cli._feed.source import (
-    SECOND,
-    FeedError,
-    FeedSource,
-    SensorRole,
-    SourceMessage,
-)
+from swarm_consensus.cli._feed.source import FeedError, FeedSource, SensorRole, SourceMessage
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.inference.errors import FrameError
 from swarm_consensus.views.detectors import DETECTION, OK

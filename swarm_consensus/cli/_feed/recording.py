@@ -14,12 +14,12 @@ from swarm_consensus.cli._feed.messages import headers, message_class
 from swarm_consensus.cli._feed.source import (
     COMPRESSED_IMAGE,
     IMAGE,
-    SECOND,
     FeedError,
     SensorRole,
     SourceMessage,
     SourceTopic,
 )
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.ros.convert import stamp_to_ns
 
 ROLES = {

@@ -8,7 +8,6 @@ from typing import Any, Protocol
 
 from swarm_consensus.core.base.values import value
 
-SECOND = 1_000_000_000
 IMAGE, COMPRESSED_IMAGE = 'sensor_msgs/msg/Image', 'sensor_msgs/msg/CompressedImage'
 
 

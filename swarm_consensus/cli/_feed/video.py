@@ -21,12 +21,12 @@ from PIL import Image, ImageOps
 from swarm_consensus.cli._feed.messages import image_message
 from swarm_consensus.cli._feed.source import (
     IMAGE,
-    SECOND,
     FeedError,
     SensorRole,
     SourceMessage,
     SourceTopic,
 )
+from swarm_consensus.core.base.units import SECOND
 
 # Assumed for a stream that has neither timestamps nor a frame rate.
 DEFAULT_FPS = 25

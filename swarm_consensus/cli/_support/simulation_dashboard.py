@@ -15,8 +15,8 @@ from aiohttp import web
 
 from swarm_consensus.cli._support.dashboard_flag import HOST
 from swarm_consensus.cli._support.simulation_source import SimulationSource, object_lines
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.geometry.occupancy import OCCUPIED
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.simulation.in_process import SLOT_NS, InProcessSwarm
 from swarm_consensus.simulation.nav2.course import Polyline
 from swarm_consensus.views.console.panel import Panel

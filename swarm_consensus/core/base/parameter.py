@@ -38,10 +38,8 @@ from typing import (
 
 import msgspec
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-
-MILLISECOND = 1_000_000
-SECOND = 1_000_000_000
 
 # The supported ROS parameter types. A list parameter holds strings or floats.
 Value = Union[bool, int, float, str, 'list[str]', 'list[float]']

@@ -13,6 +13,7 @@ from collections.abc import Collection
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.electorate import Electorate
 from swarm_consensus.core.decisions.policy import Policies
 from swarm_consensus.core.decisions.types import Level
@@ -22,7 +23,6 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.runtime.formats import Formats
 from swarm_consensus.core.runtime.membership_service import MembershipService
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.runtime_types.profile import (
     PART_BYTES,

@@ -5,13 +5,8 @@ from __future__ import annotations
 from collections.abc import Container
 from typing import Annotated, Literal
 
-from swarm_consensus.core.base.parameter import (
-    MILLISECOND,
-    SECOND,
-    Option,
-    Parameter,
-    SettingsGroup,
-)
+from swarm_consensus.core.base.parameter import Option, Parameter, SettingsGroup
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 
 
 class SubjectSettings(SettingsGroup):

@@ -14,10 +14,10 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.rigid import Quaternion, Transform, matrix, slerp
 
-SECOND = 1_000_000_000
 # This many consecutive outdated stamps mean that a simulation or recording has restarted.
 BEHIND_MAX = 10
 # Smaller differences between two poses count as localization noise.

@@ -22,8 +22,7 @@ from swarm_consensus.core.geometry.frame_history import (
     Sample,
 )
 from swarm_consensus.core.geometry.rigid import IDENTITY, Quaternion, Transform
-
-Vector = tuple[float, float, float]
+from swarm_consensus.core.geometry.types import Vector
 
 # Detections may be 30 s old, and localizers future-date their transforms.
 WINDOW_S = 35.0

@@ -8,12 +8,12 @@ sends its recent evidence again and asks its peers for what it missed.
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
 from swarm_consensus.core.membership.messages import RESYNC_FORMAT, Resync
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
-from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.frame import FrameHeader, TrafficClass
 from swarm_consensus.core.transport.guard import Receipt

@@ -12,6 +12,7 @@ from random import Random
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record, has_generation
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.comparison.exchange import ProfileExchange
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
@@ -49,7 +50,7 @@ from swarm_consensus.core.runtime.raft_settings import raft_config
 from swarm_consensus.core.runtime.requests import Requests
 from swarm_consensus.core.runtime.sender import Sender, open_outbox
 from swarm_consensus.core.runtime.wire import KINDS, MESSAGES
-from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import (
     FrameArrived,
     FramesOutOfReach,

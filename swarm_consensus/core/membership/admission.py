@@ -13,13 +13,14 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.membership.log_members import LogMembers, members_command
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.raft.raft import Raft
 from swarm_consensus.core.raft.status import RaftStatus, Role
-from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Notice, Output
 
 # Maximum number of unknown robots to track, since a sender can claim any name.

@@ -17,10 +17,11 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.membership.ring import SIDE, ring_neighbours
-from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 
 SMALL_SWARM = 2 * SIDE + 1
 # With more robots in range, a searching robot picks a subset instead of broadcasting. Otherwise

@@ -21,6 +21,7 @@ from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPo
 from rclpy.subscription import Subscription
 
 from swarm_consensus.core.base.garbage import unmap_large_buffers
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.comparison.installed import INSTALLED, installed
 from swarm_consensus.core.health.disk_writes import DiskWrites
 from swarm_consensus.core.link.inbox_topics import expected_receivers
@@ -47,7 +48,7 @@ from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import SUCCESS, ManagedNode, Polled, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.runtime.ports import Clock, Transport
-from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import (
     BeginAgain,
     NameTaken,

@@ -15,6 +15,7 @@ from typing import Any
 import msgspec
 
 from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.raft.effects import Persist
@@ -53,8 +54,6 @@ def decision_in(output: str) -> Decision | None:
     except (SyntaxError, TypeError, KeyError) as error:
         raise ValueError(f'a decision cannot be read: {error}') from None
 
-
-SECOND = 1_000_000_000
 
 # A quoted string, which is kept, or the class name of a nested value or enum member.
 _NESTED_NAME = re.compile(r"""('(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")|\w+(?=\()|(?<=<)\w+""")

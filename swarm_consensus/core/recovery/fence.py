@@ -12,6 +12,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.recovery.generation import (
     Generation,
@@ -24,7 +25,6 @@ from swarm_consensus.core.recovery.messages import GenerationNews
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime.wire import GENERATION_NEWS
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import BeginAgain, FrameArrived, Notice, Output
 from swarm_consensus.core.storage.folder import is_valid_name
 from swarm_consensus.core.transport.codec import Codec

@@ -19,6 +19,8 @@ from rclpy.qos import (
     ReliabilityPolicy,
 )
 
+from swarm_consensus.core.base.units import SECOND
+
 
 def matching_qos(offered: Sequence[QoSProfile], depth: int) -> QoSProfile:
     """Return the strongest QoS that all publishers offer."""
@@ -36,7 +38,6 @@ def matching_qos(offered: Sequence[QoSProfile], depth: int) -> QoSProfile:
 PLAYBACK_DEPTH = 1_000
 _POLICIES = ('history', 'reliability', 'durability', 'liveliness')
 _DURATIONS = ('deadline', 'lifespan', 'liveliness_lease_duration')
-_SECOND_NS = 10**9
 
 
 def qos_text(offered: Iterable[QoSProfile]) -> str:
@@ -49,7 +50,7 @@ def _profile_text(profile: QoSProfile) -> str:
     fields: dict[str, object] = {name: getattr(profile, name).name.lower() for name in _POLICIES}
     fields['depth'] = profile.depth
     for name in _DURATIONS:
-        sec, nsec = divmod(getattr(profile, name).nanoseconds, _SECOND_NS)
+        sec, nsec = divmod(getattr(profile, name).nanoseconds, SECOND)
         fields[name] = {'sec': sec, 'nsec': nsec}
     fields['avoid_ros_namespace_conventions'] = profile.avoid_ros_namespace_conventions
     return json.dumps(fields)
@@ -75,7 +76,7 @@ def playback_qos(text: str) -> QoSProfile:
         if fields['liveliness'] == 'manual_by_topic':
             qos.liveliness = LivelinessPolicy.MANUAL_BY_TOPIC
         for name in _DURATIONS:
-            nanoseconds = fields[name]['sec'] * _SECOND_NS + fields[name]['nsec']
+            nanoseconds = fields[name]['sec'] * SECOND + fields[name]['nsec']
             setattr(qos, name, Duration(nanoseconds=nanoseconds))
     except (ValueError, LookupError, TypeError, OverflowError) as error:
         raise ValueError(f'the recorded QoS is invalid: {error!r}') from None

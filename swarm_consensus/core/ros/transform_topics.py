@@ -18,7 +18,8 @@ from rclpy.qos import DurabilityPolicy, HistoryPolicy, QoSProfile, ReliabilityPo
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.rigid import Quaternion
-from swarm_consensus.core.geometry.transforms import TransformBuffer, Vector
+from swarm_consensus.core.geometry.transforms import TransformBuffer
+from swarm_consensus.core.geometry.types import Vector
 from swarm_consensus.core.ros.cdr import open_reader
 
 TF, TF_STATIC = '/tf', '/tf_static'

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Hashable, Iterable, Sequence
 from typing import TypeVar
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.state.replicated import ReplicatedState
 
 KeyT = TypeVar('KeyT', bound=Hashable)

@@ -16,12 +16,13 @@ from collections.abc import Iterable
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.manifest import Manifest, manifests
 from swarm_consensus.core.membership.messages import RESYNC_FORMAT
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.raft.entry import Membership
-from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.transport.frame import MAC_FORMAT
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.runtime_types.config import MILLISECOND
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.state.commands import ELAPSED_MS_MAX
 
 

@@ -11,6 +11,7 @@ from collections.abc import Callable, Container
 from random import Random
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.membership.messages import MemberChanged
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.membership.protocol.config import SwimConfig
@@ -23,7 +24,7 @@ from swarm_consensus.core.membership.protocol.messages import (
 )
 from swarm_consensus.core.membership.protocol.swim import MemberView, Swim
 from swarm_consensus.core.runtime.sender import Sender
-from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Notice, Output
 
 if TYPE_CHECKING:

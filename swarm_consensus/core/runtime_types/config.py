@@ -9,8 +9,7 @@ from typing import Annotated, TypeVar
 import msgspec
 
 from swarm_consensus.core.base.parameter import DERIVED
-from swarm_consensus.core.base.parameter import MILLISECOND as MILLISECOND
-from swarm_consensus.core.base.parameter import SECOND as SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import labels_max
 from swarm_consensus.core.decisions.subjects import WEIGHT_MAX
 from swarm_consensus.core.runtime_types.profile import Profile

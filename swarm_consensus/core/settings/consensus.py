@@ -6,7 +6,8 @@ from collections.abc import Mapping
 from functools import cache
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, Self
 
-from swarm_consensus.core.base.parameter import DERIVED, MILLISECOND, SECOND, Option, SettingsGroup
+from swarm_consensus.core.base.parameter import DERIVED, Option, SettingsGroup
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.settings import SubjectSettings
 from swarm_consensus.core.manifest import manifests

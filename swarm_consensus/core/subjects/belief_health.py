@@ -16,11 +16,12 @@ import re
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.subjects import EvidenceResult
 from swarm_consensus.core.decisions.types import Gossip, Level
-from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.subjects.messages import BeliefSeen, InferenceUpdate
 

@@ -21,6 +21,7 @@ from dataclasses import dataclass
 from msgspec import Struct
 from msgspec.structs import astuple
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.transport.frame import FrameHeader, LimitedSender, TrafficClass
 
 FRAME_WORK = 20
@@ -41,7 +42,6 @@ UNPROVEN_WORK_PER_SECOND, UNPROVEN_BURST = 300_000, 100_000
 SUSPECT_NS = 1_000_000_000
 # How long a dropped frame is reported as a current problem.
 REPORT_NS = 10_000_000_000
-_SECOND = 1_000_000_000
 _LOG = TrafficClass.LOG
 
 
@@ -164,11 +164,11 @@ class Allowances:
         if not station:
             return self._robots, self._steps * ROBOT_WORK_PER_STEP, ROBOT_BURST
         urgent = header.traffic_class == TrafficClass.ELECTION
-        refilled = self._now_ns * STATION_WORK_PER_SECOND // _SECOND
+        refilled = self._now_ns * STATION_WORK_PER_SECOND // SECOND
         return self._urgent if urgent else self._ordinary, refilled, STATION_BURST
 
     def _unproven_left(self) -> int:
-        refilled = self._now_ns * UNPROVEN_WORK_PER_SECOND // _SECOND
+        refilled = self._now_ns * UNPROVEN_WORK_PER_SECOND // SECOND
         return self._unproven.refill(refilled, UNPROVEN_BURST)
 
     def _drop(self, name: str, text: str) -> _Dropped:

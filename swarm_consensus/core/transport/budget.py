@@ -17,9 +17,9 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.transport.frame import TrafficClass
 
-_SECOND = 1_000_000_000
 _EVER = 2**62
 
 # Header sizes: IPv4, UDP, and RTPS 2.x (header, INFO_TS, DATA without inline QoS).
@@ -54,7 +54,7 @@ FRAME_BYTES_MIN = 900
 # Below this rate, a swarm's heartbeats alone would exceed the budget.
 RATE_MIN = 1_000
 # Queueing time at which the pressure reaches its maximum.
-PRESSURE_FULL_NS = _SECOND
+PRESSURE_FULL_NS = SECOND
 
 
 def wire_bytes(sender_bytes: int, to_bytes: int, batch_bytes: int, signature_bytes: int) -> int:
@@ -90,16 +90,16 @@ class TokenBucket:
         self.rate = rate
         self.burst = burst
         # Scaled by nanoseconds per second, so that refills are integers.
-        self._level = burst * _SECOND
+        self._level = burst * SECOND
         self._at_ns = now_ns
 
     def level(self, now_ns: int) -> int:
         """Return the number of whole bytes available."""
         passed_ns = now_ns - self._at_ns
         if passed_ns > 0:
-            self._level = min(self._level + passed_ns * self.rate, self.burst * _SECOND)
+            self._level = min(self._level + passed_ns * self.rate, self.burst * SECOND)
             self._at_ns = now_ns
-        return self._level // _SECOND
+        return self._level // SECOND
 
     def take(self, amount: int, now_ns: int) -> None:
         """
@@ -109,11 +109,11 @@ class TokenBucket:
         """
         if amount > self.level(now_ns):
             raise ValueError(f'{amount} bytes of {self.level(now_ns)}')
-        self._level -= amount * _SECOND
+        self._level -= amount * SECOND
 
     def owe(self, amount: int) -> None:
         """Remove bytes on credit; the level may become negative."""
-        self._level -= amount * _SECOND
+        self._level -= amount * SECOND
 
     def wait_ns(self, amount: int, now_ns: int, growing: int = 0) -> int:
         """
@@ -122,7 +122,7 @@ class TokenBucket:
         :param growing: growth of `amount` in bytes per second; must be less than `rate`.
         """
         self.level(now_ns)
-        missing = amount * _SECOND - self._level
+        missing = amount * SECOND - self._level
         return max(0, -(-missing // (self.rate - growing)))
 
 
@@ -215,7 +215,7 @@ class Budget:
         wait_ns = min(bucket.wait_ns(bucket.burst, now_ns), bucket.wait_ns(needed, now_ns, growing))
         for saver in saved:
             cost = costs[saver]
-            turn_ns = self._served_ns[saver] - (-cost * _SECOND // self._shares[saver])
+            turn_ns = self._served_ns[saver] - (-cost * SECOND // self._shares[saver])
             wait_ns = min(wait_ns, max(turn_ns - now_ns, bucket.wait_ns(cost, now_ns)))
         return now_ns + wait_ns
 
@@ -251,7 +251,7 @@ class Budget:
     def _saved(self, costs: Mapping[TrafficClass, int], now_ns: int) -> dict[TrafficClass, int]:
         """Return each waiting class's savings for its next frame, most urgent first."""
         return {
-            each: min(costs[each], (now_ns - self._served_ns[each]) * share // _SECOND)
+            each: min(costs[each], (now_ns - self._served_ns[each]) * share // SECOND)
             for each, share in self._shares.items()
             if each in costs and self._waits_since_ns[each] >= 0
         }

@@ -21,10 +21,10 @@ from typing import Any
 from swarm_consensus.examples.patterns.driving import STEP, drive
 from swarm_consensus.missions import Mission, RobotLostError
 
-Place = tuple[float, float]
+Point = tuple[float, float]
 
 
-def lanes(area: dict[str, Any]) -> list[list[Place]]:
+def lanes(area: dict[str, Any]) -> list[list[Point]]:
     """Return the viewpoints of each lane, spaced at most `width` apart."""
     (west, east), (south, north), width = area['x'], area['y'], area['width']
     if not (width > 0 and west < east and south < north):
@@ -40,7 +40,7 @@ async def search(mission: Mission, area: dict[str, Any]) -> list[Any]:
     found: list[Any] = []
     mission.on_query('found', lambda _: found)
 
-    async def go_along(lane: list[Place]) -> None:
+    async def go_along(lane: list[Point]) -> None:
         while lane:
             try:
                 async with mission.robot(at=lane[0]) as robot:

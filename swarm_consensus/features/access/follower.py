@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
-from swarm_consensus.core.base.parameter import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime_types.events import FrameArrived, Notice, Output
 from swarm_consensus.core.transport.keyring import Keyring
 from swarm_consensus.features.access.history.gossip import KeyGossip

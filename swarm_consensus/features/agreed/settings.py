@@ -6,7 +6,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, Self
 
-from swarm_consensus.core.base.parameter import DERIVED, MILLISECOND, Option
+from swarm_consensus.core.base.parameter import DERIVED, Option
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.tolerance import tolerance, tolerance_problem, too_many
 from swarm_consensus.core.decisions.types import Level

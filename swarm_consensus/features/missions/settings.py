@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated
 
-from swarm_consensus.core.base.parameter import SECOND, Option
+from swarm_consensus.core.base.parameter import Option
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.settings.consensus import FeatureSettings
 
 

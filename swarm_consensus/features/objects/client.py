@@ -15,11 +15,11 @@ from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited, iterated
 from swarm_consensus.core.client.watches import Watch, WatchIterator, as_subscription
 from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.geometry.types import Vector
 from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.msg import MapObject as MapObjectMessage
 from swarm_consensus.msg import ObjectMap
 
-Vector = tuple[float, float, float]
 NOT_ALIGNED = (
     'not aligned yet: it is not known where the frame of the map is; the status `tracks` on '
     '/diagnostics says what is missing'

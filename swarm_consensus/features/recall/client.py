@@ -18,6 +18,7 @@ from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.core.ros.convert import seconds_to_ns, stamp_from_ns, stamp_to_ns
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.settings.size_limits import SizeLimit
@@ -31,7 +32,8 @@ from swarm_consensus.srv import Recall, Remember
 if TYPE_CHECKING:
     from swarm_consensus.features.recall.messages import RecallResponse
 
-Place = tuple[float, float]
+# The released signatures use this name.
+Place = Point
 
 
 @value

@@ -7,11 +7,11 @@ may.
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature
 from swarm_consensus.core.runtime.wire import KINDS
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.recall.messages import (

@@ -44,7 +44,7 @@ def _needed(core: Any) -> bool:
 
 MANIFEST = Manifest(
     name='routes',
-    requires=('keyvalue', 'site', 'tasks'),
+    requires=('driving', 'keyvalue', 'site', 'tasks'),
     messages=(
         MessageKind(128, 'protocol.operations:RouteProgress', format=FORMAT, coalescing=('robot',)),
     ),

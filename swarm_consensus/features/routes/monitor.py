@@ -6,11 +6,11 @@ from collections import Counter
 from collections.abc import Iterator
 import math
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import and_more, first_seen
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.routes.fitness import pose_findings
 from swarm_consensus.features.routes.listing import ClosedArea, RouteListResponse, RouteState
 from swarm_consensus.features.routes.messages import RoutePose

@@ -6,12 +6,12 @@ from collections.abc import Iterator
 from functools import partial
 
 from swarm_consensus.core.base.reasons import EXPIRED
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
 from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.core.transport.guard import Receipt

@@ -6,13 +6,13 @@ from collections.abc import Iterator
 from functools import partial
 
 from swarm_consensus.core.base.reasons import EXPIRED
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.runtime.findings import first_seen
 from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.schedules import messages

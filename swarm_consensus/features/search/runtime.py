@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.reasons import EXPIRED
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.health.finding import Finding
@@ -14,7 +15,7 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.runtime.findings import and_more
 from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.features.objects.settings import ObjectSettings

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Annotated, ClassVar
 
-from swarm_consensus.core.base.parameter import MILLISECOND, SECOND, Option
+from swarm_consensus.core.base.parameter import Option
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.settings.consensus import FeatureSettings
 
 

@@ -55,7 +55,7 @@ _RESOLVE = Right(
 
 MANIFEST = Manifest(
     name='tasks',
-    requires=('keyvalue', 'site'),
+    requires=('driving', 'keyvalue', 'site'),
     consensus_settings=NodeSettings('settings:TaskSettings', rank=9),
     runtime=(
         RuntimePart(

@@ -10,7 +10,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self
 
-from swarm_consensus.core.base.parameter import MILLISECOND, SECOND, Option
+from swarm_consensus.core.base.parameter import Option
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.rule_names import is_entry_point
 from swarm_consensus.core.settings.consensus import FeatureSettings

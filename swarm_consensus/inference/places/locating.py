@@ -17,6 +17,7 @@ import math
 import numpy as np
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.rigid import Floats, Transform
 from swarm_consensus.core.geometry.transforms import (
@@ -39,7 +40,6 @@ from swarm_consensus.inference.places.places import (
 from swarm_consensus.inference.places.sighting import CameraView
 from swarm_consensus.inference.places.surfaces import DepthPicture
 
-SECOND = 1_000_000_000
 WAITING_MAX = 50
 # Maximum stamp difference between an image and its depth image or scan.
 APART_MAX_NS = SECOND // 10

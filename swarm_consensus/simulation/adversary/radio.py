@@ -10,7 +10,7 @@ from __future__ import annotations
 from bisect import insort
 from dataclasses import replace
 
-from swarm_consensus.core.runtime_types.config import MILLISECOND
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.transport.budget import wire_bytes
 from swarm_consensus.simulation.adversary.styles import Flight, Style
 from swarm_consensus.simulation.adversary.words import CODEC

@@ -17,6 +17,7 @@ from numpy.typing import NDArray
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.occupancy import grid_of_walls
+from swarm_consensus.core.geometry.types import Point, Pose
 
 LABELS = ('crate', 'barrel', 'ball', 'cone')
 WIDTH_M, HEIGHT_M = 10.0, 8.0
@@ -30,8 +31,6 @@ ROBOT_M = 0.2
 SCREEN_M, SCREEN_AWAY_M = 0.7, 0.4
 TRIES_MAX = 10_000
 
-Place = tuple[float, float]
-Pose = tuple[float, float, float]
 OBJECTS_MAX, ROBOTS_MAX = 12, 20
 
 
@@ -49,7 +48,7 @@ class Wall:
         return self.left_m < x_m < self.right_m and self.bottom_m < y_m < self.top_m
 
     @property
-    def centre(self) -> Place:
+    def centre(self) -> Point:
         """Return the centre of the rectangle."""
         return (self.left_m + self.right_m) / 2, (self.bottom_m + self.top_m) / 2
 
@@ -113,7 +112,7 @@ class Arena:
             nearest = np.minimum(nearest, outside)
         return nearest
 
-    def walls_between(self, a: Place, b: Place) -> int:
+    def walls_between(self, a: Point, b: Point) -> int:
         """Return how many walls the line between two positions crosses."""
         return sum(_crosses(a, b, wall) for wall in self.walls)
 
@@ -138,7 +137,7 @@ def draw(
     objects: int,
     starts: Sequence[tuple[float, float, float]] = (),
     *,
-    in_reach: Callable[[Place, Place], bool] | None = None,
+    in_reach: Callable[[Point, Point], bool] | None = None,
     moving: int = 0,
     hidden: int = 0,
 ) -> Arena:
@@ -170,7 +169,7 @@ def draw(
         return Arena(empty.walls, tuple(things), dict(zip(robots, starts, strict=True)))
     drawn: dict[str, tuple[float, float, float]] = {}
 
-    def with_the_others(place: Place) -> bool:
+    def with_the_others(place: Point) -> bool:
         if in_reach is None or not drawn:
             return True
         return any(in_reach((x_m, y_m), place) for x_m, y_m, _ in drawn.values())
@@ -193,20 +192,20 @@ def _screen(thing: Thing) -> Wall:
     return Wall(x_m - along, y_m - across, x_m + along, y_m + across)
 
 
-def random_thing(random: Random, number: int, place: Place, moves: bool = False) -> Thing:
+def random_thing(random: Random, number: int, place: Point, moves: bool = False) -> Thing:
     """Return an object of random colour and orientation; the labels take turns."""
     color = (random.random(), random.random(), random.random())
     yaw = random.uniform(-math.pi, math.pi)
     return Thing(LABELS[number % len(LABELS)], *place, yaw, color, moves)
 
 
-def checked_starts(arena: Arena, robots: tuple[str, ...], starts: Sequence[Pose]) -> list[Place]:
+def checked_starts(arena: Arena, robots: tuple[str, ...], starts: Sequence[Pose]) -> list[Point]:
     """Validate the start poses and return their positions."""
     if not starts:
         return []
     if len(starts) != len(robots):
         raise ValueError(f'there are {len(robots)} robots, and {len(starts)} starts')
-    places: list[Place] = []
+    places: list[Point] = []
     for robot, (x_m, y_m, _) in zip(robots, starts, strict=True):
         if not arena.area.contains(x_m, y_m):
             left, bottom, right, top = astuple(arena.area)
@@ -226,11 +225,11 @@ def checked_starts(arena: Arena, robots: tuple[str, ...], starts: Sequence[Pose]
 def _place(
     random: Random,
     arena: Arena,
-    taken: list[Place],
+    taken: list[Point],
     apart_m: float,
     from_wall_m: float,
-    suits: Callable[[Place], bool] = lambda place: True,
-) -> Place:
+    suits: Callable[[Point], bool] = lambda place: True,
+) -> Point:
     for _ in range(TRIES_MAX):
         place = random.uniform(0.0, WIDTH_M), random.uniform(0.0, HEIGHT_M)
         if arena.wall_distance(np.asarray([place]))[0] < from_wall_m:
@@ -240,7 +239,7 @@ def _place(
     raise ValueError(f'there is no room for {len(taken) + 1} robots and objects')
 
 
-def _crosses(a: Place, b: Place, wall: Wall) -> bool:
+def _crosses(a: Point, b: Point, wall: Wall) -> bool:
     """Return whether a line segment intersects a rectangle (Liang and Barsky, 1984)."""
     first, last = 0.0, 1.0
     for start, way, low, high in (

@@ -16,9 +16,10 @@ from scipy.ndimage import distance_transform_edt
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.occupancy import FREE, grid_of_walls
+from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.features.site.graph.survey import unreachable_floor
 from swarm_consensus.simulation.embedded import arena as plain
-from swarm_consensus.simulation.embedded.arena import Arena, Place, Pose, Thing, Wall
+from swarm_consensus.simulation.embedded.arena import Arena, Thing, Wall
 
 if TYPE_CHECKING:
     from swarm_consensus.features.site.graph.grid import FloorGrid
@@ -41,7 +42,7 @@ class SiteArena(Arena, dict=True):  # type: ignore[call-arg]  # msgspec: for cac
 
     cell_m: float = CELL_MAX_M
     keepout: tuple[Wall, ...] = ()
-    chargers: tuple[Place, ...] = ()
+    chargers: tuple[Point, ...] = ()
 
     def grid(self) -> tuple[NDArray[np.int8], float]:
         """Return the walls at the resolution of the map, or finer."""
@@ -58,7 +59,7 @@ class SiteArena(Arena, dict=True):  # type: ignore[call-arg]  # msgspec: for cac
         rows, columns = np.clip(cells, 0, np.subtract(self._clearance.shape, 1)).astype(int).T
         return np.asarray(self._clearance[rows, columns], np.float64)
 
-    def walls_between(self, a: Place, b: Place) -> int:
+    def walls_between(self, a: Point, b: Point) -> int:
         """Return how many walls a line crosses; boxes that touch are one wall."""
         count = math.ceil(2 * math.dist(a, b) / self.cell_m) + 1
         inside = self.wall_distance(np.linspace(a, b, count)) == 0.0
@@ -71,7 +72,7 @@ def arena_of_site(
     robots: tuple[str, ...],
     objects: int,
     starts: Sequence[Pose],
-    in_reach: Callable[[Arena, Place, Place], bool],
+    in_reach: Callable[[Arena, Point, Point], bool],
 ) -> SiteArena:
     """
     Return the world of a site.
@@ -111,10 +112,10 @@ def arena_of_site(
 
 
 def _start_places(
-    arena: Arena, spots: list[Place], count: int, in_reach: Callable[[Arena, Place, Place], bool]
-) -> list[Place]:
+    arena: Arena, spots: list[Point], count: int, in_reach: Callable[[Arena, Point, Point], bool]
+) -> list[Point]:
     spots = [at for at in spots if arena.wall_distance(np.asarray([at]))[0] >= plain.ROBOT_M]
-    found: list[Place] = []
+    found: list[Point] = []
     while len(found) < count:
         if not spots:
             raise ValueError(
@@ -146,7 +147,7 @@ def _empty_arena(site: Site) -> SiteArena:
 
 def _aligned(
     floor: FloorGrid, mask: NDArray[np.bool_], outside: bool = False
-) -> tuple[NDArray[np.bool_], Place]:
+) -> tuple[NDArray[np.bool_], Point]:
     """Return a mask along the axes of the map frame, with a border, and its lower left corner."""
     x_m, y_m, yaw = floor.origin
     cos, sin = math.cos(yaw), math.sin(yaw)
@@ -164,7 +165,7 @@ def _aligned(
     return found, (x_m + float(low[0]) * floor.resolution, y_m + float(low[1]) * floor.resolution)
 
 
-def _boxes(mask: NDArray[np.bool_], corner: Place, cell_m: float) -> tuple[Wall, ...]:
+def _boxes(mask: NDArray[np.bool_], corner: Point, cell_m: float) -> tuple[Wall, ...]:
     x_m, y_m = corner
     return tuple(
         Wall(x_m + left * cell_m, y_m + bottom * cell_m, x_m + right * cell_m, y_m + top * cell_m)

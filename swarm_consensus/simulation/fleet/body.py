@@ -5,9 +5,10 @@ from __future__ import annotations
 import math
 from random import Random
 
+from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.simulation.embedded.battery import Battery
 from swarm_consensus.simulation.fleet.floor import SharedFloor
-from swarm_consensus.simulation.nav2.course import Place, Pose, Velocity, advance
+from swarm_consensus.simulation.nav2.course import Velocity, advance
 
 # Limits of acceleration and braking, in m/s² and rad/s².
 ACCELERATION = 1.0, 3.2
@@ -65,7 +66,7 @@ class KinematicBody:
                 self._drift(abs(linear) * duration_s)
         self.at, self.velocity = (x_m, y_m, yaw), (linear, angular)
 
-    def sees(self) -> list[Place]:
+    def sees(self) -> list[Point]:
         """Return the positions of the robots in range and in sight of the lidar."""
         here = self.at[:2]
         near = self.floor.near(self, SIGHT_M) if self.lidar_works else ()
@@ -86,7 +87,7 @@ class KinematicBody:
             for ahead_m in (way_m / 5, way_m * 3 / 5)
         )
 
-    def _hits(self, place: Place, wall_m: float) -> bool:
+    def _hits(self, place: Point, wall_m: float) -> bool:
         floor, radius_m = self.floor, self.floor.radius_m
         hit = floor.touch(self, None, wall_m - radius_m) and wall_m < self._wall_m
         for other in floor.near(self, 2 * radius_m + 1.0):

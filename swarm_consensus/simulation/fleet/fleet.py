@@ -7,8 +7,9 @@ from dataclasses import replace
 from functools import partial
 from random import Random
 
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.core.health.finding import Finding, merged
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.keyvalue.messages import RangeResponse
 from swarm_consensus.features.routes.messages import HeldPath, RouteSearch
@@ -22,7 +23,6 @@ from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.floor import SharedFloor
 from swarm_consensus.simulation.fleet.robot import STEP_NS, FleetRobot
 from swarm_consensus.simulation.in_process import InProcessSwarm
-from swarm_consensus.simulation.nav2.course import Place, Pose
 from swarm_consensus.simulation.node.parameters import SimulationSettings
 
 # The virtual duration of a search for a route.
@@ -54,7 +54,7 @@ class KinematicFleet:
         settings: SimulationSettings = SimulationSettings(),  # noqa: B008
         *,
         workers: Mapping[str, NavWorkerSettings] | None = None,
-        chargers: Sequence[Place] = (),
+        chargers: Sequence[Point] = (),
         noise_m: float = NOISE_M,
         solid: bool = True,
         body_class: type[KinematicBody] = KinematicBody,

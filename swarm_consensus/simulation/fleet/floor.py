@@ -8,9 +8,9 @@ from typing import Protocol
 import numpy as np
 from scipy.ndimage import distance_transform_edt
 
+from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.features.site.graph.grid import FloorGrid
 from swarm_consensus.features.site.graph.roadmap import Roadmap
-from swarm_consensus.simulation.nav2.course import Place, Pose
 
 # A contact has ended once the gap is this wide.
 PARTED_M = 0.1
@@ -39,7 +39,7 @@ class SharedFloor:
         self.wall_contacts = self.robot_contacts = 0
         self._touching: set[frozenset[FloorBody | None]] = set()
 
-    def wall_m(self, place: Place) -> float:
+    def wall_m(self, place: Point) -> float:
         """Return the distance to the nearest wall; near a corner it is exact to 0.2 cells."""
         if not self.walls.contains(place):
             return 0.0

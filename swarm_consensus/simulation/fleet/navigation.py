@@ -10,8 +10,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 import math
 
+from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.simulation.fleet.body import ROBOT_GAP_M, KinematicBody
-from swarm_consensus.simulation.nav2.course import Place, Polyline, Pose, Velocity, turn_rate
+from swarm_consensus.simulation.nav2.course import Polyline, Velocity, turn_rate
 
 # A path may end this far from an occupied goal, as with Nav2's default planner.
 TOLERANCE_M = 0.5
@@ -23,7 +24,7 @@ SWERVES = [0.0] + [side * 0.3 * step for step in range(1, 6) for side in (-1, 1)
 class LidarPath(Polyline):
     """A path whose controller avoids what the lidar sees."""
 
-    def __init__(self, points: Sequence[Place], speed_mps: float, body: KinematicBody) -> None:
+    def __init__(self, points: Sequence[Point], speed_mps: float, body: KinematicBody) -> None:
         super().__init__(points, speed_mps)
         self._body = body
 
@@ -52,10 +53,10 @@ class RoadmapChassis:
     def has_scan(self, now_s: float) -> bool:
         return self._body.lidar_works
 
-    def on_map(self, place: Place) -> bool:
+    def on_map(self, place: Point) -> bool:
         return self._body.floor.walls.contains(place)
 
-    def is_free(self, place: Place, now_s: float) -> bool:
+    def is_free(self, place: Point, now_s: float) -> bool:
         # The lidar measures from the true pose.
         body, (x_m, y_m, _) = self._body, self._body.estimate
         true, radius_m = (
@@ -73,7 +74,7 @@ class RoadmapChassis:
             return None
         seen, apart_m = self._body.sees(), 2 * floor.radius_m + ROBOT_GAP_M
 
-        def vacant(place: Place, gap_m: float = 0.0) -> bool:
+        def vacant(place: Point, gap_m: float = 0.0) -> bool:
             return all(math.dist(place, each) >= apart_m + gap_m for each in seen)
 
         if not vacant(end):

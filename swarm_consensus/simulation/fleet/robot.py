@@ -11,8 +11,12 @@ from dataclasses import replace
 import math
 from typing import NoReturn
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.geometry.types import Point3, Pose
 from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.features.driving.protocol.calls import CallEnd
+from swarm_consensus.features.driving.protocol.motion import RobotLocation
+from swarm_consensus.features.driving.protocol.nav2_driver import Nav2Driver
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.messages import (
@@ -28,13 +32,10 @@ from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
 from swarm_consensus.features.tasks.protocol.execution.charging import Charging
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
 from swarm_consensus.features.tasks.protocol.execution.execution import (
-    CallEnd,
     ExecutionOutcome,
     ExecutionPlan,
     ExecutionResult,
 )
-from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
-from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Nav2Driver, Place
 from swarm_consensus.features.tasks.protocol.execution.shift_log import ShiftLog
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 from swarm_consensus.features.tasks.protocol.itinerary import (
@@ -49,7 +50,6 @@ from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.navigation import RoadmapChassis
 from swarm_consensus.simulation.fleet.store import RuntimeStore
 from swarm_consensus.simulation.in_process import START_S
-from swarm_consensus.simulation.nav2.course import Pose
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model, Nav2State
 
 # As in nav_worker, a robot with nothing to do steps less often.
@@ -71,7 +71,7 @@ class _ActionClient:
         self._nav2 = nav2
         self._now_ns = 0
 
-    def send(self, goal: int, place: Place, yaw: float) -> None:
+    def send(self, goal: int, place: Point3, yaw: float) -> None:
         if not self._nav2.send(goal, (*place[:2], yaw), self._now_ns / SECOND):
             self.driver.ended(self._now_ns, goal, CallEnd.REJECTED)
 

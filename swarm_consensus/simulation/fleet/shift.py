@@ -5,7 +5,8 @@ from __future__ import annotations
 from random import Random
 import statistics
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.site.graph.survey import unreachable_floor
@@ -24,7 +25,6 @@ from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
 from swarm_consensus.simulation.in_process import InProcessSwarm
-from swarm_consensus.simulation.nav2.course import Place
 from swarm_consensus.simulation.node.parameters import SimulationSettings
 from swarm_consensus.simulation.robot_settings import settings_of
 
@@ -32,7 +32,7 @@ from swarm_consensus.simulation.robot_settings import settings_of
 WORK_S, ADD_NS = 2.0, 3 * SECOND
 
 
-def parking_places(site: Site) -> list[Place]:
+def parking_places(site: Site) -> list[Point]:
     """Return the parking spots from which the site's locations can be reached."""
     named = [each.point for each in site.locations]
     # Closed rooms have parking spots too.

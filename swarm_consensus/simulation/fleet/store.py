@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, RangeRequest, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Delete, Item, Put, prefix_end

@@ -14,7 +14,8 @@ from xml.etree.ElementTree import Element
 import numpy as np
 
 from swarm_consensus.core.geometry.rigid import Transform
-from swarm_consensus.simulation.embedded.arena import Arena, Pose, Wall, checked_starts
+from swarm_consensus.core.geometry.types import Pose
+from swarm_consensus.simulation.embedded.arena import Arena, Wall, checked_starts
 from swarm_consensus.simulation.gazebo import sdf
 
 SPACING_M, CLEARANCE_M = 0.8, 0.3

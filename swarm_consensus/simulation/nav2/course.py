@@ -7,8 +7,8 @@ from itertools import pairwise
 import math
 from typing import Protocol
 
-Place = tuple[float, float]
-Pose = tuple[float, float, float]
+from swarm_consensus.core.geometry.types import Point, Pose
+
 # In m/s and rad/s.
 Velocity = tuple[float, float]
 # A waypoint counts as passed within this distance.
@@ -18,7 +18,7 @@ PASSED_M = 0.2
 class PlannedPath(Protocol):
     """A planned path and its controller. `end` is the goal, or the nearest reachable position."""
 
-    end: Place
+    end: Point
     left_m: float
 
     def steer(self, pose: Pose, now_s: float) -> Velocity | None:
@@ -34,10 +34,10 @@ class Chassis(Protocol):
     def has_scan(self, now_s: float) -> bool:
         """Return whether the lidar works."""
 
-    def on_map(self, place: Place) -> bool:
+    def on_map(self, place: Point) -> bool:
         """Return whether a position is within the bounds of the map."""
 
-    def is_free(self, place: Place, now_s: float) -> bool:
+    def is_free(self, place: Point, now_s: float) -> bool:
         """Return whether the robot would touch nothing that its lidar sees at a nearby position."""
 
     def plan(self, start: Pose, goal: Pose, now_s: float) -> PlannedPath | None:
@@ -47,7 +47,7 @@ class Chassis(Protocol):
 class Polyline:
     """A `PlannedPath` through waypoints, of which the first is the start."""
 
-    def __init__(self, points: Sequence[Place], speed_mps: float = 0.5) -> None:
+    def __init__(self, points: Sequence[Point], speed_mps: float = 0.5) -> None:
         self.end = points[-1]
         self._speed_mps = speed_mps
         # The waypoints in reverse order, each with its distance from the end.
@@ -65,7 +65,7 @@ class Polyline:
         return self.toward(math.atan2(y_m - pose[1], x_m - pose[0]), pose)
 
     @property
-    def waypoints(self) -> tuple[Place, ...]:
+    def waypoints(self) -> tuple[Point, ...]:
         """The waypoints that are not passed yet."""
         return tuple(point for point, _ in reversed(self._ahead))
 

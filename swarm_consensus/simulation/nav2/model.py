@@ -13,7 +13,8 @@ import math
 from typing import Literal
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.simulation.nav2.course import Chassis, PlannedPath, Pose, Velocity, turn_rate
+from swarm_consensus.core.geometry.types import Pose
+from swarm_consensus.simulation.nav2.course import Chassis, PlannedPath, Velocity, turn_rate
 from swarm_consensus.simulation.nav2.pursuit import PurePursuit
 
 UNKNOWN_CHECKER, UNKNOWN_CONTROLLER, INVALID_PATH = 100, 101, 103

@@ -6,7 +6,8 @@ from collections.abc import Callable, Sequence
 from itertools import accumulate, pairwise
 import math
 
-from swarm_consensus.simulation.nav2.course import Place, Pose, Velocity, advance, turn_rate
+from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.simulation.nav2.course import Velocity, advance, turn_rate
 
 LOOKAHEAD_M = 0.6
 # Half the local costmap. The controller looks for the robot only on this much of the path.
@@ -25,7 +26,7 @@ class PurePursuit:
     """
 
     def __init__(
-        self, poses: Sequence[Pose], is_free: Callable[[Place, float], bool], speed_mps: float = 0.5
+        self, poses: Sequence[Pose], is_free: Callable[[Point, float], bool], speed_mps: float = 0.5
     ) -> None:
         self._points = [(x_m, y_m) for x_m, y_m, _ in poses]
         self._along = [0.0, *accumulate(math.dist(a, b) for a, b in pairwise(self._points))]
@@ -34,11 +35,11 @@ class PurePursuit:
         self.end, self.yaw, self.left_m = self._points[-1], poses[-1][2], self._along[-1]
 
     @property
-    def waypoints(self) -> tuple[Place, ...]:
+    def waypoints(self) -> tuple[Point, ...]:
         """The poses that are not passed yet."""
         return tuple(self._points[self._at :])
 
-    def locate(self, place: Place) -> bool:
+    def locate(self, place: Point) -> bool:
         """Drop the poses that the robot has passed, and return whether it is near the path."""
         along, last = self._along, self._at
         # Like the real controller, it does not get past a gap that exceeds the lookahead.
@@ -69,7 +70,7 @@ class PurePursuit:
                 return None
         return linear, linear * curvature
 
-    def _aim(self, here: Place) -> Place:
+    def _aim(self, here: Point) -> Point:
         """Return where the path leaves the lookahead circle, or its end."""
         inside, inside_m = self._points[self._at], 0.0
         for point in self._points[self._at :]:

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from random import Random
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.simulation.nemesis.clocks import Drifts, Stalls
 from swarm_consensus.simulation.nemesis.disks import FullDisks, Rots, SlowDisks
 from swarm_consensus.simulation.nemesis.people import Changes, Transfers

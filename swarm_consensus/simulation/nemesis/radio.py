@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
-from swarm_consensus.core.runtime_types.config import MILLISECOND
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.simulation.nemesis.trouble import Trouble
 from swarm_consensus.simulation.network import MTU, Faults
 from swarm_consensus.simulation.wifi import GAP_NS

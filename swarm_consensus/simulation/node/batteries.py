@@ -8,7 +8,7 @@ from typing import Any
 
 from sensor_msgs.msg import BatteryState
 
-from swarm_consensus.simulation.embedded.arena import Place
+from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.simulation.node import messages
 from swarm_consensus.simulation.node.parameters import SimulationSettings
 from swarm_consensus.simulation.node.trip import Bodies
@@ -29,7 +29,7 @@ class SimulatedBatteries:
     def __init__(
         self,
         given: SimulationSettings,
-        chargers: tuple[Place, ...],
+        chargers: tuple[Point, ...],
         namespaces: Mapping[str, str],
         publisher: Callable[[type, str, int], Any],
         power: Callable[[str, bool], None],

@@ -10,8 +10,9 @@ from geometry_msgs.msg import PoseWithCovarianceStamped
 from nav_msgs.msg import OccupancyGrid
 from rclpy.qos import QoSProfile
 
+from swarm_consensus.core.geometry.types import Pose
 from swarm_consensus.core.ros.qos import latched_qos
-from swarm_consensus.simulation.embedded.arena import Arena, Pose
+from swarm_consensus.simulation.embedded.arena import Arena
 from swarm_consensus.simulation.node import messages
 from swarm_consensus.simulation.node.trip import Bodies
 from swarm_consensus.simulation.node.world import Timer

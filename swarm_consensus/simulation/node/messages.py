@@ -19,9 +19,10 @@ import numpy as np
 from numpy.typing import NDArray
 from sensor_msgs.msg import CameraInfo, Image, LaserScan
 
+from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.core.ros.convert import stamp_from_ns
 from swarm_consensus.msg import RadioLinks, RadioReach
-from swarm_consensus.simulation.embedded.arena import Arena, Place, Pose
+from swarm_consensus.simulation.embedded.arena import Arena
 from swarm_consensus.simulation.embedded.model import (
     CAMERA_AHEAD_M,
     CAMERA_DOWN,
@@ -111,7 +112,7 @@ def floor_plan(at: Time, map_frame: str, arena: Arena) -> OccupancyGrid:
     return message
 
 
-def plan(at: Time, map_frame: str, places: Sequence[Place]) -> Path:
+def plan(at: Time, map_frame: str, places: Sequence[Point]) -> Path:
     """Return a route as Nav2 publishes it, but without orientations."""
     message = Path()
     message.header.stamp, message.header.frame_id = at, map_frame

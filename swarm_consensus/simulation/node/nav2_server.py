@@ -14,7 +14,8 @@ from nav2_msgs.action import FollowPath, NavigateToPose
 from rclpy.action import ActionServer, CancelResponse, GoalResponse
 from rclpy.node import Node
 
-from swarm_consensus.simulation.nav2.course import Pose, Velocity
+from swarm_consensus.core.geometry.types import Pose
+from swarm_consensus.simulation.nav2.course import Velocity
 from swarm_consensus.simulation.nav2.model import (
     TF_ERROR,
     GoalEnd,

@@ -18,7 +18,8 @@ from scipy.ndimage import distance_transform_edt
 from scipy.sparse import coo_matrix, csr_matrix
 from scipy.sparse.csgraph import dijkstra
 
-from swarm_consensus.simulation.embedded.arena import Arena, Place, Pose
+from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.simulation.embedded.arena import Arena
 from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M, RAYS
 from swarm_consensus.simulation.embedded.site_arena import SiteArena
 
@@ -120,7 +121,7 @@ class Map:
         x_m, y_m = self._centres[here]
         return float(x_m), float(y_m)
 
-    def route(self, start: Place, goal: Place, plan: Plan) -> list[Place]:
+    def route(self, start: Point, goal: Point, plan: Plan) -> list[Point]:
         """Return the waypoints of a plan from `around`, or [] if the goal is unreachable."""
         distances, previous = plan
         cells = [self.cell(*start)]
@@ -231,7 +232,7 @@ class Pilot:
             self._plan = self._map.around(*place, now_s - self._seen_s < REMEMBERED_S)
         return steer(pose, self._map.aim(*pose[:2], *place, self._plan), scan)
 
-    def route(self, start: Place) -> list[Place]:
+    def route(self, start: Point) -> list[Point]:
         """Return the waypoints from a position to the newest goal; [] if there are none."""
         return [] if self._plan is None else self._map.route(start, self._place, self._plan)
 

@@ -9,9 +9,10 @@ from pathlib import Path
 import msgspec
 
 from swarm_consensus.core.base.parameter import Value
+from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
 from swarm_consensus.features.site.settings import SiteSettings
-from swarm_consensus.simulation.embedded.arena import START_APART_M, Arena, Place, Pose, draw, rooms
+from swarm_consensus.simulation.embedded.arena import START_APART_M, Arena, draw, rooms
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 from swarm_consensus.simulation.node.parameters import SimulationSettings
 
@@ -70,7 +71,7 @@ def arena_from(values: Mapping[str, Value]) -> Arena:
     starts = starts_from(values)
     range_m, wall_m = given.radio_range, given.radio_wall
 
-    def close_by(arena: Arena, here: Place, there: Place) -> bool:
+    def close_by(arena: Arena, here: Point, there: Point) -> bool:
         return ShadowedRadio(arena, range_m, wall_m).path_m(here, there) <= CLOSE_BY * range_m
 
     if (site := SiteSettings.from_values(values).load()) is not None:

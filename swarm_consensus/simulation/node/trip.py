@@ -9,7 +9,7 @@ from typing import Protocol
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.simulation.embedded.arena import Place, Pose
+from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M
 from swarm_consensus.simulation.nav2.course import Velocity
 from swarm_consensus.simulation.node.pilot import Map, Pilot
@@ -51,7 +51,7 @@ class Trip:
     :param scan: returns the robot's lidar ranges.
     """
 
-    def __init__(self, ways: Map, goal: Place, scan: Callable[[], NDArray[np.float64]]) -> None:
+    def __init__(self, ways: Map, goal: Point, scan: Callable[[], NDArray[np.float64]]) -> None:
         self.end = goal
         self.left_m = 0.0
         self._ways, self._scan = ways, scan
@@ -60,7 +60,7 @@ class Trip:
         self._tried_s = 0.0
         self._last: tuple[Pose, float] | None = None
 
-    def route(self, start: Place) -> list[Place]:
+    def route(self, start: Point) -> list[Point]:
         """Return the remaining waypoints."""
         return self._pilot.route(start)
 
@@ -102,11 +102,11 @@ class ArenaChassis:
         """Return whether the scan is up to date."""
         return self.bodies.is_current(self._robot, now_s)
 
-    def on_map(self, place: Place) -> bool:
+    def on_map(self, place: Point) -> bool:
         """Return whether a position is in the arena."""
         return self._ways.area.contains(*place)
 
-    def is_free(self, place: Place, now_s: float) -> bool:
+    def is_free(self, place: Point, now_s: float) -> bool:
         """Return whether no lidar point is within the robot's radius of a position."""
         x_m, y_m, yaw = self.bodies.pose(self._robot)
         scan = self.bodies.scan(self._robot)

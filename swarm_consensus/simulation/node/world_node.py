@@ -11,10 +11,11 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from rosgraph_msgs.msg import Clock
 from tf2_msgs.msg import TFMessage
 
+from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.core.node.simulated_radio import LINKS_QOS
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.msg import RadioLinks
-from swarm_consensus.simulation.embedded.arena import Arena, Place
+from swarm_consensus.simulation.embedded.arena import Arena
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 from swarm_consensus.simulation.embedded.site_arena import SiteArena
 from swarm_consensus.simulation.node import messages
@@ -104,7 +105,7 @@ class WorldNode(ManagedNode):
         subscription = self.create_subscription(kind, topic, callback, qos, raw=raw)
         self._entities.callback(self.destroy_subscription, subscription)
 
-    def _advance(self, bodies: Bodies, place_of: Callable[[str], Place], now_s: float) -> None:
+    def _advance(self, bodies: Bodies, place_of: Callable[[str], Point], now_s: float) -> None:
         """Publish the time and any change of radio links and poses, and drive the robots."""
         at = messages.stamp(now_s)
         self._clock_publisher.publish(Clock(clock=at))

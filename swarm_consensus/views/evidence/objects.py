@@ -10,6 +10,7 @@ import msgspec
 
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.features.event_log.protocol.evidence import PROBABILITY_STEP
 from swarm_consensus.views.evidence.explanation import (
     EvidenceQuality,
@@ -28,8 +29,6 @@ from swarm_consensus.views.history.reader import EventLogError, EventLogReader, 
 from swarm_consensus.views.text import NO_ROBOT
 from swarm_consensus.views.values import ObjectLine, SubjectView, SwarmView
 
-Position = tuple[float, float, float]
-
 RULE = (
     'A robot reports an object from a probability of 50 %. Reports whose places and labels fit are '
     'one object, which stays on the map until robots look at its place and do not find it.'
@@ -46,7 +45,7 @@ class _Report:
     robot: str
     label: str
     probability: float
-    position: Position
+    position: Point3
 
 
 @value
@@ -58,7 +57,7 @@ class _Record:
     level: Level
     status: Status
     voters: tuple[str, ...]
-    position: Position
+    position: Point3
     reports: tuple[_Report, ...] = ()
     denied_by: tuple[str, ...] = ()
     distrusted: dict[str, str] = field(default_factory=dict)
@@ -93,7 +92,7 @@ def _without_reports(name: str, now: ObjectLine | None, note: str) -> Explanatio
         f'{name} is on the map as {quoted(now.label)}, {percent(now.probability)} sure, '
         f'from the reports of {names_text(now.voters)}.'
     )
-    facts = (('Position', _place(now.place_m)), ('Rule', RULE))
+    facts = (('Point3', _place(now.place_m)), ('Rule', RULE))
     return Explanation(
         _title(name, now.label), sentence, EvidenceQuality.UNAVAILABLE, note, facts=facts
     )
@@ -108,7 +107,7 @@ def _with_reports(
     quality = EvidenceQuality.EXACT
     note = f'These are the reports that {robot} fused when the object '
     note += f'{EVENTS.get(record.event, EVENTS["changed"])}.'
-    facts = [('Position', _place(record.position)), ('Rule', RULE)]
+    facts = [('Point3', _place(record.position)), ('Rule', RULE)]
     if now is None:
         note += ' It has left the map, or got another id.'
     elif not present or _has_changed(now, record, label, probability):
@@ -147,7 +146,7 @@ def _subject(view: SwarmView, name: str) -> SubjectView | None:
     return next((x for x in view.subjects if x.answer and x.subject.endswith(f'/{name}')), None)
 
 
-def _testimony(report: _Report, label: str, fused: Position) -> Testimony:
+def _testimony(report: _Report, label: str, fused: Point3) -> Testimony:
     stance = Stance.AGREES if report.label == label else Stance.DISSENTS
     where = (
         f'at {_place(report.position)}, {math.dist(report.position, fused):.2f} m from the result'
@@ -167,5 +166,5 @@ def _title(name: str, label: str) -> str:
     return f'{name}: {label}' if label else name
 
 
-def _place(position: Position) -> str:
+def _place(position: Point3) -> str:
     return f'({", ".join([f"{each:z.2f}" for each in position])}) m'

@@ -12,6 +12,7 @@ import math
 import threading
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.views.fleet_map.floor import FloorPlan
 from swarm_consensus.views.fleet_map.items import link_qualities, object_item
 from swarm_consensus.views.values import SwarmView
@@ -26,8 +27,6 @@ SAME_GOAL_M = 1.0
 ROUTE_STEP_M, ROUTE_POINTS_MAX = 0.25, 100
 LINKS_MAX = 300
 NOTES_MAX = 3
-
-Point = tuple[float, float]
 
 
 @value

@@ -23,6 +23,7 @@ from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.client import ObjectList, Status, SwarmClient
+from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.core.node.consensus_diagnostics import Sighted, sighted
 from swarm_consensus.core.ros.convert import (
     decision_from_message,
@@ -46,7 +47,6 @@ from swarm_consensus.views.live.stage_statuses import stage_status
 from swarm_consensus.views.live.work_follower import WorkFollower
 from swarm_consensus.views.paced_clock import PacedClock
 from swarm_consensus.views.picture import Picture
-from swarm_consensus.views.places import Place
 from swarm_consensus.views.robot_reports import RobotDetails, RobotReports
 from swarm_consensus.views.values import ObjectLine, SwarmView, WorkView
 
@@ -121,9 +121,9 @@ class _Station:
     heard_s: float = -math.inf
     early: list[Decision] = field(default_factory=list)
     early_radio: RadioStatus | None = None
-    odom_m: Place | None = None
+    odom_m: Point3 | None = None
     odom_frame: str = ''
-    worker_m: Place | None = None
+    worker_m: Point3 | None = None
     worker_s: float = -math.inf
 
 
@@ -227,7 +227,7 @@ class SwarmObserver:
         with self._lock:
             return next((each.namespace for each in self._ours() if each.robot == robot), '')
 
-    def places(self) -> dict[str, Place]:
+    def places(self) -> dict[str, Point3]:
         """
         Return the positions that the robots report, in metres.
 
@@ -245,7 +245,7 @@ class SwarmObserver:
                     found[each.robot] = place
         return found
 
-    def moved(self) -> dict[str, Place]:
+    def moved(self) -> dict[str, Point3]:
         """Return the displacement in m of robots whose odometry has its own frame (REP 105)."""
         with self._lock:
             return {
@@ -477,7 +477,7 @@ class SwarmObserver:
             self._picture.tell_work(work)
 
 
-def _place(message: Point | WorkerState) -> Place | None:
+def _place(message: Point | WorkerState) -> Point3 | None:
     """Return the position in a message, or None if it is not finite."""
     place = (message.x, message.y, message.z)
     return place if all(math.isfinite(each) for each in place) else None

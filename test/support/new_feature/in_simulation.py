@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.proposals import NOT_ALL_KNOW
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.tally.messages import TallyRequest, TallyResponse
 from swarm_consensus.features.tally.protocol import TallyState
 

@@ -10,9 +10,9 @@ from typing import IO, Any
 
 import msgspec
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.storage.sqlite import SqliteStorage
 from swarm_consensus.features.backup.capture import PartCapture
 from swarm_consensus.features.backup.messages import BackupRequest, BackupResponse

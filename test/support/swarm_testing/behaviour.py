@@ -17,7 +17,7 @@ from pathlib import Path
 import re
 import sys
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.simulation import storm
 from swarm_consensus.simulation.trace import Trace

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from random import Random
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.tasks.messages import (
     TaskEnded,
     TaskRequest,

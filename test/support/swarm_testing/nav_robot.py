@@ -18,8 +18,9 @@ from rclpy.node import Node
 from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.geometry.types import Pose
 from swarm_consensus.msg import KeyValueItem, Task, TaskOrder, WorkerState
-from swarm_consensus.simulation.nav2.course import Polyline, Pose, advance
+from swarm_consensus.simulation.nav2.course import Polyline, advance
 from swarm_consensus.simulation.nav2.model import REST, GoalEnd, Nav2Model, Nav2State
 from swarm_consensus.simulation.node.nav2_server import FEEDBACK_HZ, UNKNOWN, Nav2Server
 from swarm_consensus.srv import Range, ReportTask

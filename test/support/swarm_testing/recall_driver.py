@@ -6,8 +6,8 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.recall.messages import RecallRequest, RecallResponse, SketchUpdate
 from swarm_consensus.features.recall.node.services import MemoryJob, carry_out
 from swarm_consensus.features.recall.protocol.messages import Memory, Query, Relation

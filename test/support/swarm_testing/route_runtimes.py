@@ -5,7 +5,7 @@ from __future__ import annotations
 from itertools import count
 import math
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime_types.events import StatusReport
 from swarm_consensus.features.routes import messages
 from swarm_consensus.features.routes.protocol.agent import RoutePhase

@@ -1,6 +1,6 @@
 """Three robots with schedules, in virtual time."""
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.schedules import messages
 from swarm_consensus.features.schedules.protocol import table

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.tasks.messages import (
     ExplainRequest,
     ExplainResponse,

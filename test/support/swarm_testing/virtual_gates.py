@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.stop.messages import GateUpdate, StopNotification
 from swarm_consensus.features.stop.protocol.messages import Motion
 from swarm_testing.virtual_swarm import VirtualSwarm

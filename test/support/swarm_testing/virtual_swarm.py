@@ -15,12 +15,13 @@ import math
 from types import MappingProxyType
 from typing import Any, NamedTuple, TypeVar
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.policy import Policy, quorum_of
 from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.membership.messages import TransferRequest, VoterChangeRequest
 from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Input, Output, StatusReport
 from swarm_consensus.core.subjects.messages import (
     BeliefSeen,

@@ -18,7 +18,7 @@ from swarm_consensus.cli._support.simulation_dashboard import watched_simulation
 from swarm_consensus.cli._support.simulation_source import SimulationSource
 from swarm_consensus.cli.dashboard import TOKEN_VARIABLE
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.missions.messages import MissionRequest
 from swarm_consensus.features.missions.protocol.operations import BeginMission

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 from swarm_testing.sim_geometry import AROUND_A_WALL, BEHIND_M, RANGE_M, WALL_M
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime_types.events import Output, RobotStatus
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.subjects.messages import ProposeRequest, ProposeResponse

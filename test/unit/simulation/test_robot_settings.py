@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from swarm_consensus.core.runtime_types.config import MILLISECOND
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.transport.dealing import deal

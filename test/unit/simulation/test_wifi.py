@@ -8,7 +8,7 @@ from statistics import mean
 
 import pytest
 
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.simulation.network import Faults, Network
 
 

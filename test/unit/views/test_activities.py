@@ -7,8 +7,9 @@ import math
 
 import pytest
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.features.tasks.protocol.execution.duty import SECOND, Duty, DutySettings
+from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
 from swarm_consensus.views.activities import ActivityKind, RobotActivity, activities
 from swarm_consensus.views.detectors import ERROR, OK, SILENT_S, WARN
 from swarm_consensus.views.picture import Picture

@@ -9,6 +9,7 @@ import pytest
 from swarm_testing.pictured import look
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm
 
+from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.views.markers import (
     AMBER,
     BELIEFS_SHOWN,
@@ -25,7 +26,6 @@ from swarm_consensus.views.markers import (
     markers,
 )
 from swarm_consensus.views.picture import Picture
-from swarm_consensus.views.places import Place
 from swarm_consensus.views.values import (
     BeliefRow,
     LinkDirection,
@@ -100,7 +100,7 @@ def test_healthy_swarm_shows_robots_links_and_leader(swarm: VirtualSwarm) -> Non
 
 
 def test_robots_are_drawn_at_their_positions(swarm: VirtualSwarm) -> None:
-    known: dict[str, Place] = {
+    known: dict[str, Point3] = {
         robot: (10.0 * number, 1.0, 2.0) for number, robot in enumerate(swarm.robots)
     }
     found = markers(look(swarm), known, SIZE)

@@ -8,8 +8,8 @@ import math
 import pytest
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Decision, Level, Status
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import RobotStatus, StatusReport
 from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.core.transport.frame import TrafficClass

@@ -11,9 +11,10 @@ from swarm_testing.pictured import look
 from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.cli.members import describe
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime_types.events import Peer, PeerLink, RadioStatus
 from swarm_consensus.core.transport.budget import wire_bytes
-from swarm_consensus.views.picture import SECOND, Picture
+from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.text import budget, network
 from swarm_consensus.views.top.report import LINKS_SHOWN, render
 

@@ -19,12 +19,12 @@ from fuzz import robot
 from fuzz.sandbox import FOLDER
 from fuzz.trees import mutate as mutate
 from swarm_consensus.cli.replay import describe
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.node.recording import runtime_maker, settings_of
 from swarm_consensus.core.recording.journal import JournalWriter, read_journal
 from swarm_consensus.core.recording.mending import mend
 from swarm_consensus.core.recording.recorder import RecordedRuntime
 from swarm_consensus.core.recording.replay import Begun, replay
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.storage.memory import MemoryDisk
 from swarm_consensus.core.storage.recovery import open_recovering

@@ -24,7 +24,7 @@ _VALUE = Bounds(minimum=-80, maximum=0)
 
 # Same range as the incarnation in a frame header.
 Incarnation = Annotated[int, UNSIGNED_64]
-Place = Annotated[int, Bounds(maximum=ROBOTS_MAX - 1)]
+RobotIndex = Annotated[int, Bounds(maximum=ROBOTS_MAX - 1)]
 
 
 @value
@@ -65,7 +65,7 @@ Version = tuple[int, int]
 # (topic, digest of the items held for it)
 TopicDigest = tuple[str, int]
 # (robot index, boot, heartbeat counter)
-Sign = tuple[Place, Incarnation, int]
+Sign = tuple[RobotIndex, Incarnation, int]
 
 
 @value
@@ -117,7 +117,7 @@ class Vector:
 # (partner index, sender's session on this link, partner's boot and session as known to the sender,
 # cumulative flow to the partner in this session mod 2^64)
 Share = tuple[
-    Place,
+    RobotIndex,
     int,
     Incarnation,
     int,

@@ -17,9 +17,9 @@ import time
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policies
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.subjects.messages import DecisionMade

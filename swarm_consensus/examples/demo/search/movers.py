@@ -13,6 +13,7 @@ from random import Random
 
 import numpy as np
 
+from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.simulation.embedded.arena import APART_M, FROM_WALL_M, HEIGHT_M, WIDTH_M
 from swarm_consensus.simulation.embedded.physics import Physics
 from swarm_consensus.simulation.node.pilot import Map
@@ -23,8 +24,6 @@ RESTS_S = (20.0, 60.0)
 WAY_M, ROOM_M = 4.0, 0.7
 PATIENCE_S = 5.0
 TRIES_MAX = 100
-
-Place = tuple[float, float]
 
 
 @dataclass(slots=True)
@@ -40,7 +39,7 @@ class _Mover:
     number: int
     since_s: float
     rests_s: float
-    goal: Place | None = None
+    goal: Point | None = None
 
 
 class Movers:
@@ -80,12 +79,12 @@ class Movers:
             if math.dist(there, mover.goal) < 0.01:
                 mover.goal, mover.rests_s = None, self._random.uniform(*RESTS_S)
 
-    def _others(self, number: int) -> list[Place]:
+    def _others(self, number: int) -> list[Point]:
         """Return the positions of all other objects."""
         count = len(self._physics.arena.things)
         return [self._physics.thing(other) for other in range(count) if other != number]
 
-    def _goal(self, number: int) -> Place | None:
+    def _goal(self, number: int) -> Point | None:
         """Return a free position near an object, or None if none was found."""
         here = self._physics.thing(number)
         taken = self._others(number)

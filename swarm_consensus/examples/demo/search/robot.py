@@ -12,8 +12,9 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Input, Output
 from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.examples.demo.search.eyes import Eyes

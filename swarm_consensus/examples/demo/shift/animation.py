@@ -7,10 +7,10 @@ from pathlib import Path
 import numpy as np
 from PIL import Image, ImageDraw, ImageFont
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.examples.demo.gif import save_gif
 from swarm_consensus.examples.demo.shift.run import FAULT_S, UnattendedShift
-from swarm_consensus.simulation.nav2.course import Place
 
 WIDTH, TOP, BOTTOM, FRAMES_MAX = 720, 30, 28, 300
 COLORS = {
@@ -54,7 +54,7 @@ class ShiftAnimation:
             self._frames.append(self._frame(events[-1][1].partition(':')[0]))
         swarm.world.at(swarm.world.now_ns + SECOND, self._record)
 
-    def _pixel(self, place: Place) -> Place:
+    def _pixel(self, place: Point) -> Point:
         column, row = self._shift.site.floor.local(place)
         return column * self._zoom, TOP + self._height - row * self._zoom
 

@@ -9,8 +9,8 @@ import math
 from random import Random
 import re
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.schedules.definition import next_after

@@ -20,11 +20,12 @@ from collections.abc import Collection
 from dataclasses import replace
 from functools import partial
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.rule_names import MIDDLES, is_entry_point
 from swarm_consensus.core.decisions.subjects import EvidenceResult
 from swarm_consensus.core.decisions.types import Decision, Level, RoundView, Status, no_answer
-from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
 from swarm_consensus.core.subjects.messages import (

@@ -8,6 +8,7 @@ from typing import Any
 
 import msgspec
 
+from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.features.event_log.protocol.records import Channel, NewRecord, RecordAppend
 
 POSITIONS = Channel('/positions', 'json')
@@ -16,8 +17,6 @@ STOPS = Channel('/stops', 'json')
 MOVED_M, PERIOD_NS = 0.25, 2_000_000_000
 # A worker reports once a second; after this long without a report, the position is unknown.
 SILENCE_NS = 5_000_000_000
-
-Position = tuple[float, float, float]
 
 
 class PositionRecords:
@@ -31,12 +30,12 @@ class PositionRecords:
 
     def __init__(self, incarnation: int) -> None:
         self._incarnation = incarnation
-        self._written: Position | None = None
+        self._written: Point3 | None = None
         self._written_ns = -PERIOD_NS
-        self._reported: Position = (0.0, 0.0, 0.0)
+        self._reported: Point3 = (0.0, 0.0, 0.0)
         self._reported_ns = 0
 
-    def report(self, position: Position | None, time_ns: int) -> RecordAppend:
+    def report(self, position: Point3 | None, time_ns: int) -> RecordAppend:
         """Return the records for a report; None means that the worker reports no position."""
         records = tuple(self.check(time_ns).records)
         if position is None:

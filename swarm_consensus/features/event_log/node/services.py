@@ -55,7 +55,7 @@ from swarm_consensus.msg import StopState
 from swarm_consensus.srv import AppendRecords, ReadRecords
 
 if TYPE_CHECKING:
-    from swarm_consensus.features.event_log.node.robot_records import Position
+    from swarm_consensus.core.geometry.types import Point3
     from swarm_consensus.features.event_log.node.streams import Sources, StreamStore
 
 FOLDER = 'streams'
@@ -194,7 +194,7 @@ class StreamServices(NodePart):
         time_ns = time.time_ns()
         self._hand_over(lambda store: store.keep_audit(record, time_ns, done))
 
-    def _keep_position(self, position: Position | None) -> None:
+    def _keep_position(self, position: Point3 | None) -> None:
         if position is not None or self._is_located:
             self._is_located, time_ns = position is not None, time.time_ns()
             self._hand_over(lambda store: store.keep_position(position, time_ns))

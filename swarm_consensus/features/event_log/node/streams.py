@@ -16,6 +16,7 @@ from rclpy.node import Node
 from rclpy.serialization import deserialize_message, serialize_message
 
 from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.core.ros.definitions import type_name
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.storage.journal import JOURNAL_FORMAT
@@ -40,11 +41,7 @@ from swarm_consensus.features.event_log.node.convert import (
     response_from_page,
 )
 from swarm_consensus.features.event_log.node.player import Player
-from swarm_consensus.features.event_log.node.robot_records import (
-    Position,
-    PositionRecords,
-    stops_append,
-)
+from swarm_consensus.features.event_log.node.robot_records import PositionRecords, stops_append
 from swarm_consensus.features.event_log.node.trail import evidence_append, steps_append
 from swarm_consensus.features.event_log.protocol.evidence import PROBABILITY_STEP
 from swarm_consensus.features.event_log.protocol.messages import Letter, StreamHoldings
@@ -285,7 +282,7 @@ class StreamStore:
         """Queue the changes in an object map for writing."""
         self._worker.keep('objects', partial(self._objects.append, serialized, sources, time_ns))
 
-    def keep_position(self, position: Position | None, time_ns: int) -> None:
+    def keep_position(self, position: Point3 | None, time_ns: int) -> None:
         """Queue a reported position for writing, if the robot has moved."""
         self._keep_any('positions', self._positions.report(position, time_ns))
 

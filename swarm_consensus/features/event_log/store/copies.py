@@ -15,6 +15,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import contextmanager
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.event_log.protocol import batches
 from swarm_consensus.features.event_log.protocol.holders import ReplicationView, holders
 from swarm_consensus.features.event_log.protocol.messages import (
@@ -33,7 +34,6 @@ from swarm_consensus.features.event_log.store.question import ASK_NS, CopyQuery
 from swarm_consensus.features.event_log.store.stream import Stream
 from swarm_consensus.features.event_log.store.transfers import IncomingBatch, OutgoingBatch
 
-SECOND = 1_000_000_000
 # Total timeout for restoring lost records, and timeout without any progress.
 RESTORE_NS = 60 * SECOND
 PATIENCE_NS = 10 * SECOND

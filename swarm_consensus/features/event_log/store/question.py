@@ -6,10 +6,10 @@ The disk may be new or restored from an older image, and offsets must never be r
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.event_log.protocol.holders import ReplicationView
 from swarm_consensus.features.event_log.store.partition import NEVER
 
-SECOND = 1_000_000_000
 # Timeout for the peers' responses, and for finding a leader.
 ANSWER_NS = 5 * SECOND
 ASK_NS = SECOND // 4

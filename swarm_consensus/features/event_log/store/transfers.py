@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import OrderedDict
 
 from swarm_consensus.core.base.garbage import release_free_memory
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.event_log.protocol import batches
 from swarm_consensus.features.event_log.protocol.batches import checksum_of
@@ -12,7 +13,6 @@ from swarm_consensus.features.event_log.protocol.messages import MISSING_MAX, St
 from swarm_consensus.features.event_log.store.book import Key
 from swarm_consensus.features.event_log.store.stream import Stream
 
-SECOND = 1_000_000_000
 # Timeout for the next piece. It grows when pieces are late, as the sender may be throttled.
 PIECE_NS, PIECE_NS_MAX = SECOND, 16 * SECOND
 # Number of batches cached for retransmission.

@@ -14,7 +14,7 @@ from typing import Any
 from swarm_consensus.features.missions.engine.errors import Cancelled, Halted, NonDeterminismError
 from swarm_consensus.features.missions.engine.loop import Future, MissionLoop
 from swarm_consensus.features.missions.engine.payload import pack
-from swarm_consensus.features.missions.engine.places import Place, caller, place_text
+from swarm_consensus.features.missions.engine.places import SourceLine, caller, place_text
 from swarm_consensus.features.missions.engine.texts import short
 from swarm_consensus.features.missions.protocol.bounds import MESSAGE_CHARACTERS_MAX
 from swarm_consensus.features.missions.protocol.events import (
@@ -57,8 +57,8 @@ class Engine:
         self.cancel_requested = False
         self.waiting: dict[int, Future[Any]] = {}
         self.unread: list[SignalReceived] = []
-        self.place: Place | None = None
-        self._pending: deque[tuple[MissionCommandEvent, Place]] = deque()
+        self.place: SourceLine | None = None
+        self._pending: deque[tuple[MissionCommandEvent, SourceLine]] = deque()
         self._emitted = 0
         self._commands_known = 0
         self._markers: dict[str, int] = {}

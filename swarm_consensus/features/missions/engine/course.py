@@ -20,7 +20,12 @@ from swarm_consensus.features.missions.engine.errors import (
 from swarm_consensus.features.missions.engine.handles import ActivityHandle, ChildHandle
 from swarm_consensus.features.missions.engine.loop import Future, MissionTask
 from swarm_consensus.features.missions.engine.payload import pack, unpack
-from swarm_consensus.features.missions.engine.places import Place, begin_of, place_text, raised_at
+from swarm_consensus.features.missions.engine.places import (
+    SourceLine,
+    begin_of,
+    place_text,
+    raised_at,
+)
 from swarm_consensus.features.missions.engine.texts import short
 from swarm_consensus.features.missions.protocol.bounds import (
     MESSAGE_CHARACTERS_MAX,
@@ -51,7 +56,7 @@ class Course:
         self.closed = False
         self.root: MissionTask[None] | None = None
         self._engine = engine
-        self._compensations: list[tuple[Callable[[], object], Place]] = []
+        self._compensations: list[tuple[Callable[[], object], SourceLine]] = []
         self._unseen: list[MissionTask[Any]] = []
         self._failure: BaseException | None = None
 
@@ -70,7 +75,7 @@ class Course:
         task.when_done(done)
         return task
 
-    def compensate(self, action: Callable[[], object], place: Place) -> None:
+    def compensate(self, action: Callable[[], object], place: SourceLine) -> None:
         """Register an action to run if the mission does not complete."""
         self._compensations.append((action, place))
 
@@ -172,7 +177,7 @@ class Course:
         return failed
 
     def _end_of(
-        self, error: BaseException, place: Place | None, failed: list[str]
+        self, error: BaseException, place: SourceLine | None, failed: list[str]
     ) -> MissionCommandEvent:
         engine = self._engine
         undone = f'; not compensated: {"; ".join(failed)}' if failed else ''
@@ -184,7 +189,7 @@ class Course:
         message = short(f'{error}{where}{undone}', MESSAGE_CHARACTERS_MAX)
         return MissionFailed(engine.number(), short(kind, NAME_CHARACTERS_MAX), message)
 
-    def _close(self, command: MissionCommandEvent, place: Place | None) -> None:
+    def _close(self, command: MissionCommandEvent, place: SourceLine | None) -> None:
         self._engine.place = place or begin_of(self._engine.function)
         self._engine.emit(command)
         self._engine.place = None

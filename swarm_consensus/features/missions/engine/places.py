@@ -9,10 +9,10 @@ from typing import Any
 _OWN_FOLDER = __file__.rpartition('/')[0]
 
 # file and line
-Place = tuple[str, int]
+SourceLine = tuple[str, int]
 
 
-def caller() -> Place:
+def caller() -> SourceLine:
     """Return the location of the calling user code."""
     frame = sys._getframe(1)
     while frame.f_code.co_filename.startswith(_OWN_FOLDER):
@@ -22,13 +22,13 @@ def caller() -> Place:
     return (frame.f_code.co_filename, frame.f_lineno)
 
 
-def begin_of(function: Any) -> Place:
+def begin_of(function: Any) -> SourceLine:
     """Return the location of a function's definition."""
     code = function.__code__
     return (code.co_filename, code.co_firstlineno)
 
 
-def waits_at(coroutine: Any) -> Place | None:
+def waits_at(coroutine: Any) -> SourceLine | None:
     """Return the location in user code where a coroutine waits, or None."""
     found = None
     while coroutine is not None:
@@ -39,7 +39,7 @@ def waits_at(coroutine: Any) -> Place | None:
     return found
 
 
-def raised_at(error: BaseException, function: Any) -> Place | None:
+def raised_at(error: BaseException, function: Any) -> SourceLine | None:
     """Return where an exception was raised, preferably in the function's own file."""
     mine = begin_of(function)[0]
     found = None
@@ -52,6 +52,6 @@ def raised_at(error: BaseException, function: Any) -> Place | None:
     return found
 
 
-def place_text(place: Place) -> str:
+def place_text(place: SourceLine) -> str:
     """Format a location as `file:line`."""
     return f'{place[0].rpartition("/")[2]}:{place[1]}'

@@ -10,8 +10,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.state.commands import PAUSE_FORMAT
 from swarm_consensus.core.state.replicated import Outcome

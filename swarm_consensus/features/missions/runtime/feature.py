@@ -12,10 +12,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 import hashlib
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.state.commands import PAUSE_FORMAT
 from swarm_consensus.core.state.replicated import Applied, Outcome

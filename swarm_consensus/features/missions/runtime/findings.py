@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterator
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import acknowledged, and_more, first_seen
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.missions.protocol.activity_policy import (
     ANY_ROBOT,
     ROBOT_ACTIVITY,

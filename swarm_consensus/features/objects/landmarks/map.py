@@ -19,6 +19,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.landmarks.filter import (
     LandmarkFilter,
@@ -40,7 +41,6 @@ from swarm_consensus.features.objects.perception import evidence
 from swarm_consensus.features.objects.perception.assignment import assign
 from swarm_consensus.features.objects.perception.tracker import Tracks
 
-SECOND = 1_000_000_000
 # Persistence log-odds: initial value, increment per glimpse, and maximum.
 ODDS_FIRST, ODDS_SEEN, ODDS_MAX = 2.0, 0.7, 6.0
 # Time, distance and rotation after which a new glimpse is independent of the previous one.

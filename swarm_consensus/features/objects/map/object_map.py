@@ -14,6 +14,7 @@ import math
 import numpy as np
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.map.absences import Absences, Visibility
 from swarm_consensus.features.objects.map.alignment import Alignment
@@ -74,7 +75,6 @@ def reidentified(
     return int(ids[lost[worth.argmax()]]) if worth.max() > 0.0 else 0
 
 
-SECOND = 1_000_000_000
 LATELY_NS = SECOND // 5
 # An association is reused for this long, unless a track appears or disappears.
 TOGETHER_NS = SECOND

@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace
 import math
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.objects.map.estimates import LOST_MS, STEADY_S
 from swarm_consensus.features.objects.map.pages import (
     LENGTH_M,
@@ -25,7 +26,6 @@ from swarm_consensus.features.objects.map.pages import (
     page,
 )
 
-SECOND = 1_000_000_000
 TRACKS_MAX = (PAGES_MAX - 1) * TRACKS_PER_PAGE
 # Approximate wire sizes of a page (including signature and frame), a track and a denial.
 PAGE_BYTES, TRACK_BYTES, DENIAL_BYTES = 180, 32, 6

@@ -23,6 +23,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.perception import evidence
 from swarm_consensus.features.objects.perception.assignment import assign
@@ -45,7 +46,6 @@ from swarm_consensus.features.objects.perception.motion import (
     predicted,
 )
 
-SECOND = 1_000_000_000
 # Clamp the log-odds, so that a near-certain track can still vanish and a nearly dropped one can
 # recover.
 LOG_ODDS_MAX = 7.0

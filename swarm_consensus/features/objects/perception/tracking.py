@@ -14,6 +14,7 @@ import math
 import numpy as np
 
 from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.rigid import Floats, Transform
 from swarm_consensus.core.geometry.transforms import (
@@ -29,12 +30,7 @@ from swarm_consensus.features.objects.perception.detections import (
     usable,
 )
 from swarm_consensus.features.objects.perception.own_pose import OwnPose, spread
-from swarm_consensus.features.objects.perception.tracker import (
-    SECOND,
-    Tracker,
-    TrackerSettings,
-    Tracks,
-)
+from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings, Tracks
 
 # Minimum intersection over union of the two volumes.
 OVERLAP_MIN = 0.5

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping
 
 import numpy as np
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.subjects.belief_health import age_limit
@@ -18,7 +19,7 @@ from swarm_consensus.core.subjects.messages import BeliefSeen
 from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.perception.labels import SCORE_MAX
-from swarm_consensus.features.objects.perception.tracker import SECOND, Tracks
+from swarm_consensus.features.objects.perception.tracker import Tracks
 
 # Interval at which a robot publishes its belief about a visible object.
 PERIOD_NS = 500_000_000

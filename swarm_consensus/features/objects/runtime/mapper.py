@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 import math
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.geometry.transforms import BASE_FRAMES, is_named
 from swarm_consensus.core.runtime_types.events import Input
@@ -24,7 +25,7 @@ from swarm_consensus.features.objects.map.alignment import Alignment
 from swarm_consensus.features.objects.map.frames import MAP_FRAME, FrameName
 from swarm_consensus.features.objects.map.identities import Remembered
 from swarm_consensus.features.objects.map.matching import LikelyObjects, Matched
-from swarm_consensus.features.objects.map.object_map import SECOND, MapSettings
+from swarm_consensus.features.objects.map.object_map import MapSettings
 from swarm_consensus.features.objects.messages import ObjectPageNotification, WidePagesNotification
 from swarm_consensus.features.objects.perception.detections import Detections
 from swarm_consensus.features.objects.perception.tracking import FrameTracks, Tracking

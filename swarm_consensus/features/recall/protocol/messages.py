@@ -27,7 +27,7 @@ RELATIONS = ('on', 'in', 'near', 'carried_by', 'part_of', 'seen_by', 'same_as')
 
 Text = Annotated[str, Bounds(length_max=TEXT_MAX)]
 Name = Annotated[str, Bounds(length_max=NAME_MAX)]
-Place = Annotated[tuple[float, ...], Bounds(length_max=2)]
+Coordinates = Annotated[tuple[float, ...], Bounds(length_max=2)]
 Names = Annotated[tuple[Name, ...], Bounds(length_max=COUNT_MAX)]
 Circle = Annotated[tuple[float, ...], Bounds(length_max=3)]
 Probability = Annotated[float, Bounds(minimum=0, maximum=1)]
@@ -65,7 +65,7 @@ class Memory:
     kind: Name
     text: Text
     time_ns: Annotated[int, Bounds(maximum=TIME_NS_MAX)]
-    place: Place = ()
+    place: Coordinates = ()
     about: Name = ''
     event: Name = ''
     confidence: Probability = 1.0

@@ -11,7 +11,9 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 import math
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.types import Vector
 from swarm_consensus.features.recall.protocol.messages import (
     NAME_MAX,
     OBJECT_KIND,
@@ -20,7 +22,6 @@ from swarm_consensus.features.recall.protocol.messages import (
     Relation,
 )
 
-SECOND = 1_000_000_000
 # Smaller displacements do not count as movement.
 MOVED_M = 0.5
 CONFIDENCE_STEP = 0.2
@@ -32,8 +33,6 @@ REFRESH_NS = 300 * SECOND
 GONE_NS = 3_600 * SECOND
 # Tolerance of the objects' bounding boxes.
 TOUCH_M = 0.1
-
-Vector = tuple[float, float, float]
 
 
 @value

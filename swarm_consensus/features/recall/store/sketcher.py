@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.recall.protocol.messages import SKETCH_BYTES_MAX, TIME_NS_MAX, Sketch
 from swarm_consensus.features.recall.protocol.sketch import (
     add_keys,
@@ -22,7 +23,6 @@ from swarm_consensus.features.recall.protocol.words import LEGACY, UNICODE
 from swarm_consensus.features.recall.store.database import MemoryStore
 from swarm_consensus.features.recall.store.stems import stems_of
 
-SECOND = 1_000_000_000
 PAUSE_NS = 10 * SECOND
 # While memories keep arriving, a sketch has no end time; otherwise each one would invalidate it.
 QUIET_NS = 60 * SECOND

@@ -10,7 +10,7 @@ from nav_msgs.msg import Path
 from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
 
-from swarm_consensus.features.tasks.worker.navigator import Navigator, stamped_pose
+from swarm_consensus.features.driving.node.navigator import Navigator, stamped_pose
 
 _PLUGINS = ('controller_id', 'goal_checker_id', 'progress_checker_id')
 

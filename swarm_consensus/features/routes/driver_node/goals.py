@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable
 import math
 
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.geometry.types import Point3
+from swarm_consensus.features.driving.protocol.calls import CallEnd
+from swarm_consensus.features.driving.protocol.motion import RobotLocation
+from swarm_consensus.features.driving.protocol.nav2_driver import WAITING
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.messages import PATH_TIMEOUT_NS, HeldPath
 from swarm_consensus.features.routes.protocol.agent import RoutePhase
-from swarm_consensus.features.tasks.protocol.execution.execution import SECOND, CallEnd
-from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
-from swarm_consensus.features.tasks.protocol.execution.nav2_driver import WAITING, Place
 
 _SILENT = HeldPath(reason='its consensus_node is silent')
 
@@ -43,7 +45,7 @@ class ClientGoals:
         """Record the held path."""
         self._driver.held, self._heard_ns = held, now_ns
 
-    def begin(self, now_ns: int, place: Place, yaw: float, stays: bool, ended: GoalEnded) -> None:
+    def begin(self, now_ns: int, place: Point3, yaw: float, stays: bool, ended: GoalEnded) -> None:
         """Start a goal; `stays` keeps the robot from parking afterwards."""
         self.abort()
         self._ended, self._stays, self._goal = ended, stays, place[:2]

@@ -26,11 +26,18 @@ from std_srvs.srv import Trigger
 
 from swarm_consensus import msg
 from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.simulated_time import SimulatedClock
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
+from swarm_consensus.features.driving.node.goal_client import NEWEST
+from swarm_consensus.features.driving.node.localization import RobotLocator
+from swarm_consensus.features.driving.node.navigator import LATCHED, stamped_pose
+from swarm_consensus.features.driving.protocol.calls import CallEnd
+from swarm_consensus.features.driving.protocol.motion import RobotLocation
+from swarm_consensus.features.driving.protocol.nav2_driver import WORKER_GOAL
 from swarm_consensus.features.routes import wire
 from swarm_consensus.features.routes.driver_node.follower import PathFollower
 from swarm_consensus.features.routes.driver_node.goals import ClientGoals, GoalEnded
@@ -41,12 +48,6 @@ from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
 from swarm_consensus.features.routes.messages import RouteGoal, RoutePose
 from swarm_consensus.features.site.settings import SiteSettings
-from swarm_consensus.features.tasks.protocol.execution.execution import SECOND, CallEnd
-from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
-from swarm_consensus.features.tasks.protocol.execution.nav2_driver import WORKER_GOAL
-from swarm_consensus.features.tasks.worker.goal_client import NEWEST
-from swarm_consensus.features.tasks.worker.localization import RobotLocator
-from swarm_consensus.features.tasks.worker.navigator import LATCHED, stamped_pose
 
 STEP_S, LOOK_S = 0.1, 0.5
 # Maximum wait at shutdown for the controller to end its goal.

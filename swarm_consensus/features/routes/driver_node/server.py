@@ -14,10 +14,10 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
 
 from swarm_consensus.core.ros.parking import YieldingFuture
+from swarm_consensus.features.driving.node.goal_client import GoalClient
+from swarm_consensus.features.driving.protocol.calls import CallEnd, error_text
+from swarm_consensus.features.driving.protocol.nav2_driver import ROUTE_ACTION
 from swarm_consensus.features.routes.driver_node.goals import GoalEnded
-from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
-from swarm_consensus.features.tasks.protocol.execution.nav2_driver import ROUTE_ACTION, error_text
-from swarm_consensus.features.tasks.worker.goal_client import GoalClient
 
 
 class RouteActionServer:

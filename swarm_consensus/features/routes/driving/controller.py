@@ -6,9 +6,11 @@ from collections.abc import Sequence
 import math
 from typing import Protocol
 
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.routes.driving import legs
-from swarm_consensus.features.routes.driving.legs import Point, Pose, angle, bearing
-from swarm_consensus.features.tasks.protocol.execution.execution import SECOND, CallEnd
+from swarm_consensus.features.routes.driving.legs import angle, bearing
 
 # A robot has reached a point within NEAR_M. After TRIES approaches to the last one, CLOSE_M does.
 NEAR_M, CLOSE_M, TRIES = 0.045, 0.3, 3

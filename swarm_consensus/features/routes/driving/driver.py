@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable
 import math
 
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.geometry.types import Point, Point3
+from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback
+from swarm_consensus.features.driving.protocol.motion import RobotLocation
+from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
 from swarm_consensus.features.routes.driving.controller import ControllerPort, PathController
-from swarm_consensus.features.routes.driving.legs import Point
 from swarm_consensus.features.routes.messages import HeldPath, RouteGoal, RoutePose
 from swarm_consensus.features.routes.protocol.agent import RoutePhase
-from swarm_consensus.features.tasks.protocol.execution.duty import TaskRefusal
-from swarm_consensus.features.tasks.protocol.execution.execution import SECOND, CallEnd
-from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
-from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Place, Told
 
 # The robot stands this long after a drive or a task, since the next step of a transport follows.
 LINGER_NS = 2 * SECOND
@@ -55,7 +55,7 @@ class RouteDriver:
         self.available = True
         self._put, self._pose_ns = put, pose_ns
         self._goal = RouteGoal(number, None, 0.0, speed)
-        self._told: Told | None = None
+        self._told: EndCallback | None = None
         self._yaw = self._work_s = 0.0
         self._busy = self._cancelled = False
         self._busy_ns = -LINGER_NS
@@ -83,7 +83,7 @@ class RouteDriver:
     def occupy(self, busy: bool, work_s: float) -> None:
         self._busy, self._work_s = busy, work_s
 
-    def drive(self, now_ns: int, place: Place, yaw: float, told: Told) -> None:
+    def drive(self, now_ns: int, place: Point3, yaw: float, told: EndCallback) -> None:
         self._told, self._yaw, self._cancelled = told, yaw, False
         self.error_code = self.recoveries = self._stalls = 0
         self._send(place[:2])

@@ -6,8 +6,7 @@ from collections.abc import Sequence
 from itertools import pairwise
 import math
 
-Point = tuple[float, float]
-Pose = tuple[float, float, float]
+from swarm_consensus.core.geometry.types import Point, Pose
 
 # Pure pursuit cuts a right angle by 0.14 m and a U by 0.27 m. So a leg ends where the path has
 # turned by more than SHARP_RAD within BEND_M, or by more than LOOP_RAD in all.

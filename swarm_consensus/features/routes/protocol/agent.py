@@ -12,6 +12,7 @@ import math
 from random import Random
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker, nearest
 from swarm_consensus.features.routes.protocol.parking import can_claim, in_the_way
@@ -27,7 +28,6 @@ if TYPE_CHECKING:
     from swarm_consensus.features.routes.protocol.planner import RoutePlanner
     from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 
-Point = tuple[float, float]
 _Replacement = ops.ClaimFloor | ops.ProposeRoute | ops.YieldFloor
 
 HEARTBEAT_S = 1.0

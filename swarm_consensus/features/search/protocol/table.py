@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, Self
 
 from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.units import HOUR_MS
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.state.replicated_type import ReplicatedType
 from swarm_consensus.features.search.protocol import operations as op
@@ -32,7 +33,6 @@ from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTa
 # At most this many are unfinished, and as many ended ones are kept.
 SEARCHES_MAX, QUESTIONS_MAX = 8, 200
 VIEWS_MAX, IMAGES_MAX = 4_000, 256
-HOUR_MS = 3_600_000
 # Robots keep this distance from the viewpoints of others.
 APART_M = 1.0
 # The floor within this many cells of a lost object is searched again.

@@ -8,9 +8,10 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.perception.labels import SCORE_MAX
-from swarm_consensus.features.objects.perception.tracker import SECOND, Tracks
+from swarm_consensus.features.objects.perception.tracker import Tracks
 from swarm_consensus.features.objects.runtime.labels import label_scores, object_name
 from swarm_consensus.features.objects.runtime.sharing import MapSharing
 from swarm_consensus.features.recall.store.sightings import ObjectSighting

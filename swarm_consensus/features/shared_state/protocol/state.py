@@ -43,7 +43,7 @@ from swarm_consensus.features.shared_state.protocol.operations import SharedItem
 WRITE_OVERHEAD_BYTES = 400
 
 # Key, type and element: the slot in which a write replaces others.
-Place = tuple[str, int, bytes]
+SlotKey = tuple[str, int, bytes]
 _Slot = tuple[int, bytes]
 _HEAD = struct.Struct('>HBHQQI')
 _SUMS = struct.Struct(f'>{BUCKETS}Q')
@@ -69,9 +69,9 @@ class ReplicaState:
         # Cache of the sorted keys; None after keys are added or removed.
         self._sorted: list[str] | None = None
         # Slots with stale hashes, write hashes by slot, and each bucket's slots and hash sum.
-        self._stale: set[Place] = set()
-        self._hashes: dict[Place, tuple[int, ...]] = {}
-        self._buckets: list[set[Place]] = [set() for _ in range(BUCKETS)]
+        self._stale: set[SlotKey] = set()
+        self._hashes: dict[SlotKey, tuple[int, ...]] = {}
+        self._buckets: list[set[SlotKey]] = [set() for _ in range(BUCKETS)]
         self._sums = [0] * BUCKETS
         self._content = int.from_bytes(_hash(bytes(BUCKETS * HASH_BYTES)), 'big')
         for write in writes:
@@ -394,7 +394,7 @@ def size_of(writes: Iterable[Write]) -> int:
     return sum(len(w[0]) + len(w[2]) + len(w[6]) + WRITE_OVERHEAD_BYTES for w in writes)
 
 
-def bucket_of(place: Place) -> int:
+def bucket_of(place: SlotKey) -> int:
     """Return the comparison bucket of a register, counter or set element."""
     key, kind, item = place
     return (zlib.crc32(item, zlib.crc32(key.encode())) + kind) % BUCKETS

@@ -17,11 +17,11 @@ from collections import deque
 from collections.abc import Callable, Iterable
 
 from swarm_consensus.core.base.reasons import EXPIRED
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.transport.errors import EncodeError, MalformedError

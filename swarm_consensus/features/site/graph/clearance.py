@@ -9,7 +9,8 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.features.site.graph.grid import FloorGrid, Point
+from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.features.site.graph.grid import FloorGrid
 
 Ints = NDArray[np.int64]
 # Clearances count in this fraction of the distance between two nodes.

@@ -12,9 +12,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.geometry.occupancy import FREE, OCCUPIED
+from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.site.graph.map_file import read_map_cells
 
-Point = tuple[float, float]
 Mask = NDArray[np.bool_]
 
 

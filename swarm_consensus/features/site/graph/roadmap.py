@@ -12,7 +12,8 @@ from scipy.sparse import csr_matrix
 from scipy.sparse.csgraph import connected_components, dijkstra
 from scipy.spatial import KDTree
 
-from swarm_consensus.features.site.graph.grid import FloorGrid, Point, digest_of
+from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.features.site.graph.grid import FloorGrid, digest_of
 from swarm_consensus.features.site.graph.parking import find_parking_spots
 from swarm_consensus.features.site.graph.waypoints import WaypointGraph
 

@@ -9,9 +9,10 @@ from typing import Any
 import msgspec
 import numpy as np
 
+from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.site.graph.build import classify
 from swarm_consensus.features.site.graph.clearance import ClearanceField
-from swarm_consensus.features.site.graph.grid import FloorGrid, Point
+from swarm_consensus.features.site.graph.grid import FloorGrid
 from swarm_consensus.features.site.graph.placement import CentreLines
 from swarm_consensus.features.site.graph.waypoints import MICROMETRES, WaypointGraph
 

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field
 from itertools import count
 
 from swarm_consensus.core.base.calls import CallStatus
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.transport.budget import TokenBucket
 from swarm_consensus.core.transport.chunks import OPENING, UnitFragment, UnitKind, end_unit
 from swarm_consensus.core.transport.errors import MalformedError
@@ -25,13 +26,7 @@ from swarm_consensus.features.stations.protocol.messages import (
     SessionOffer,
     SessionRequest,
 )
-from swarm_consensus.features.stations.protocol.session import (
-    NEVER_NS,
-    SECOND,
-    STALLED,
-    CallSession,
-    pace,
-)
+from swarm_consensus.features.stations.protocol.session import NEVER_NS, STALLED, CallSession, pace
 
 STATIONS_MAX = 16
 # Processes with the same station name.

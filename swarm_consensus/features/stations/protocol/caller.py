@@ -13,6 +13,7 @@ from itertools import count
 from random import Random
 
 from swarm_consensus.core.base.calls import CallStatus
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.transport.chunks import (
     OPENING,
     UnitFragment,
@@ -35,13 +36,7 @@ from swarm_consensus.features.stations.protocol.messages import (
     SessionOffer,
     SessionRequest,
 )
-from swarm_consensus.features.stations.protocol.session import (
-    NEVER_NS,
-    SECOND,
-    STALLED,
-    CallSession,
-    pace,
-)
+from swarm_consensus.features.stations.protocol.session import NEVER_NS, STALLED, CallSession, pace
 
 # The receiver of a request to all robots, which finds the guests.
 ALL_ROBOTS = ''

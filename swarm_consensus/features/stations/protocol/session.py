@@ -17,7 +17,6 @@ from swarm_consensus.core.transport.pieces import BatchPiece, IncomingLane, Outg
 from swarm_consensus.features.stations.protocol.calls import CALL_BOUNDS
 from swarm_consensus.features.stations.protocol.messages import SessionData
 
-SECOND = 1_000_000_000
 NEVER_NS = 1 << 62
 # With all headers, one piece fits a packet of `links.PACKET_BYTES`.
 PIECE_BYTES = 832

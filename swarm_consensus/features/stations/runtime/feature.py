@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.runtime_types.events import Notice, Output
@@ -14,7 +15,7 @@ from swarm_consensus.features.access.history.messages import KeyNews
 from swarm_consensus.features.stations.messages import CallItem, EndCall
 from swarm_consensus.features.stations.protocol.callee import Callee, spend
 from swarm_consensus.features.stations.protocol.messages import KeyRejected
-from swarm_consensus.features.stations.protocol.session import SECOND, class_of, traffic_class
+from swarm_consensus.features.stations.protocol.session import class_of, traffic_class
 
 # Anybody can cause a rejection, so these limits hold for all names together.
 REJECTIONS_PER_SECOND = 2

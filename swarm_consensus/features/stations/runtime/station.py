@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from random import Random
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.runtime.ports import Clock, Transport
 from swarm_consensus.core.runtime.wire import MESSAGES
@@ -24,7 +25,7 @@ from swarm_consensus.features.access.follower import KeyFollower
 from swarm_consensus.features.stations.messages import AbandonCall, OpenCall
 from swarm_consensus.features.stations.protocol.caller import ALL_ROBOTS, Caller, Request
 from swarm_consensus.features.stations.protocol.messages import KeyRejected
-from swarm_consensus.features.stations.protocol.session import SECOND, class_of
+from swarm_consensus.features.stations.protocol.session import class_of
 
 OTHER_KEYS = (
     'its frames fail the signature check: the robot and this station have different keys in '

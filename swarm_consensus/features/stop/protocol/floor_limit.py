@@ -12,7 +12,8 @@ from collections.abc import Sequence
 from itertools import pairwise
 import math
 
-Point = tuple[float, float]
+from swarm_consensus.core.geometry.types import Point
+
 # Forwards and to the left in m/s, and the turn rate in rad/s.
 BodyVelocity = tuple[float, float, float]
 STILL: BodyVelocity = (0.0, 0.0, 0.0)

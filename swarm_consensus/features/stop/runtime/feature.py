@@ -11,6 +11,7 @@ from collections.abc import Collection, Iterable
 from dataclasses import replace
 
 from swarm_consensus.core.base.reasons import EXPIRED
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.protocol.messages import Ping
 from swarm_consensus.core.membership.reach import NUMBER_BASE
@@ -19,7 +20,6 @@ from swarm_consensus.core.runtime.features import NEVER, Feature
 from swarm_consensus.core.runtime.formats import known_format
 from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime.wire import KINDS
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.state.commands import PAUSE_FORMAT
 from swarm_consensus.core.storage.errors import StorageFull

@@ -11,12 +11,12 @@ import numpy as np
 from scipy.sparse import csr_matrix
 from scipy.sparse.csgraph import connected_components, dijkstra
 
+from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.features.tasks.protocol.allocation.distances import (
     NO_PATH_M,
     DistanceRow,
     DistancesPending,
-    Position,
     TaskDistances,
     end_position,
     position,
@@ -65,11 +65,11 @@ class SiteDistances(TaskDistances):
             if cache.cache_info().currsize > TRIM_ABOVE + TRIM_PER_TASK * tasks:
                 cache.cache_clear()
 
-    def between(self, start: Position, goal: Position) -> float:
+    def between(self, start: Point3, goal: Point3) -> float:
         """See `TaskDistances`."""
         return self._distances(start, goal)
 
-    def connected(self, start: Position, goal: Position) -> bool:
+    def connected(self, start: Point3, goal: Point3) -> bool:
         """See `TaskDistances`; only one-way edges may need a search."""
         (here, to_here), (there, to_there) = self._links(start), self._links(goal)
         if max(to_here[0], to_there[0]) >= NO_PATH_M:
@@ -83,7 +83,7 @@ class SiteDistances(TaskDistances):
         waypoints = np.array([each[0] for each in links], np.intp).reshape(-1, LINKS)
         lengths = np.array([each[1] for each in links]).reshape(-1, LINKS)
 
-        def row(point: Position) -> Floats:
+        def row(point: Point3) -> Floats:
             found = (self._searches(point, inbound)[waypoints] + lengths).min(axis=1)
             # Positions with the same nearest waypoint need no detour over it.
             near = (waypoints[:, 0] == self._links(point)[0][0]) & (found < NO_PATH_M)
@@ -108,10 +108,10 @@ class SiteDistances(TaskDistances):
             raise DistancesPending
         self._work_left -= work
 
-    def _distance(self, start: Position, goal: Position) -> float:
+    def _distance(self, start: Point3, goal: Point3) -> float:
         return float(self.rows(np.array([goal]), False)(start)[0])
 
-    def _link(self, point: Position) -> tuple[Indexes, Floats]:
+    def _link(self, point: Point3) -> tuple[Indexes, Floats]:
         """Return the nearest waypoints of a position, and its distances from them."""
         self._spend(LINK_WORK)
         place = standing_place(self._roadmap, point[:2])
@@ -120,7 +120,7 @@ class SiteDistances(TaskDistances):
         waypoints = np.resize(entries, LINKS)
         return waypoints, np.hypot(*(self._roadmap.graph.points[waypoints] - place).T)
 
-    def _search(self, point: Position, inbound: bool) -> Floats:
+    def _search(self, point: Point3, inbound: bool) -> Floats:
         """Return the distances from a position to all waypoints, or from them if `inbound`."""
         (waypoints, lengths), edges = self._links(point), self._edges[inbound]
         self._spend(self._size)

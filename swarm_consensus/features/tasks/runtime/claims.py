@@ -9,8 +9,8 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime.proposals import Proposals
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.state.replicated import Outcome, ReplicatedState
 from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
 from swarm_consensus.features.tasks.protocol.allocation.messages import Bids

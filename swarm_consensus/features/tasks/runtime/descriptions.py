@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import math
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.features.tasks.messages import WorkerConditionUpdate
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker

@@ -14,8 +14,8 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.runtime.proposals import Proposals
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.features.tasks.protocol.operations import Renew, TaskResult, TaskResultStatus
 from swarm_consensus.features.tasks.runtime.commands import TASKS

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.proposals import OperationKind
-from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.tasks.protocol.explainer import WorkExplainer
 from swarm_consensus.features.tasks.protocol.explanations import TaskCause

@@ -20,10 +20,10 @@ from dataclasses import asdict, replace
 import math
 from typing import Any
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.state.replicated import Applied
 from swarm_consensus.core.transport.guard import Receipt

@@ -6,10 +6,10 @@ from collections import deque
 from collections.abc import Iterator
 from itertools import islice, takewhile
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import acknowledged, and_more, first_seen
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.tasks.protocol.explainer import WorkExplainer
 from swarm_consensus.features.tasks.protocol.explanations import (
     TaskCause,

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 import math
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.tasks.protocol.allocation.distances import TaskDistances, end_position
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX, Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import ReportKind

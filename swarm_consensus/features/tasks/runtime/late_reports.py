@@ -8,8 +8,8 @@ reports the result.
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime.proposals import Proposals
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.state.replicated import Outcome, ReplicatedState
 from swarm_consensus.features.tasks.messages import TaskEnded
 from swarm_consensus.features.tasks.protocol.itinerary import PICKUP, Itinerary

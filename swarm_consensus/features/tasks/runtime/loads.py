@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.tasks.messages import TaskStop
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker

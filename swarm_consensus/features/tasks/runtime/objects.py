@@ -10,10 +10,10 @@ from __future__ import annotations
 from dataclasses import replace
 import math
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.features.tasks.messages import (

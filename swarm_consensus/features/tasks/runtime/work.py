@@ -7,8 +7,8 @@ committed.
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.features.tasks.messages import (

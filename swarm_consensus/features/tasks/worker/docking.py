@@ -9,12 +9,11 @@ from typing import Any
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.features.driving.node.calls import WorkCall
+from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback
+from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.site.settings import MARGIN_MIN_M
-from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
-from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
-from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Told
-from swarm_consensus.features.tasks.worker.calls import WorkCall
 from swarm_consensus.features.tasks.worker.validation import DOCK, NO_TASK, UNDOCK, dock_works
 from swarm_consensus.features.tasks.worker.work_clients import WorkClients
 
@@ -35,10 +34,10 @@ class WorkDock:
         self._here: tuple[float, float] | None = None
         self._line, self._limit_m, self._fault = [(0.0, 0.0)], math.inf, ''
 
-    def dock(self, charger: Location, told: Told) -> Callable[[], object]:
+    def dock(self, charger: Location, told: EndCallback) -> Callable[[], object]:
         return self._begin(DOCK, charger, told)
 
-    def undock(self, charger: Location, told: Told) -> Callable[[], object]:
+    def undock(self, charger: Location, told: EndCallback) -> Callable[[], object]:
         return self._begin(UNDOCK, charger, told)
 
     def step(self, at: RobotLocation | str) -> None:
@@ -61,7 +60,7 @@ class WorkDock:
     def _distance_m(self) -> float:
         return math.inf if self._here is None else min(math.dist(self._here, x) for x in self._line)
 
-    def _begin(self, name: str, charger: Location, told: Told) -> Callable[[], object]:
+    def _begin(self, name: str, charger: Location, told: EndCallback) -> Callable[[], object]:
         work, call = self._works.get(name), None
         if work is None:
             told(CallEnd.SUCCEEDED, '')

@@ -24,6 +24,7 @@ from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from sensor_msgs.msg import BatteryState
 from std_msgs.msg import String
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.client.attributes import methods_of
 from swarm_consensus.core.client.base_client import BaseClient
 from swarm_consensus.core.client.polling_future import PollingFuture
@@ -33,6 +34,11 @@ from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.silent_topics import findings_value, missing_transform
 from swarm_consensus.core.ros.simulated_time import SimulatedClock
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
+from swarm_consensus.features.driving.node.calls import WorkCall
+from swarm_consensus.features.driving.node.localization import RobotLocator
+from swarm_consensus.features.driving.node.navigator import Navigator, RouteNavigator
+from swarm_consensus.features.driving.protocol.calls import EndCallback
+from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.site.site import Site
 from swarm_consensus.features.tasks.client.duty import DutyReason
@@ -41,27 +47,22 @@ from swarm_consensus.features.tasks.client.worker import AssignedTask, TaskEnd
 from swarm_consensus.features.tasks.node.departure import DepartureDeadline
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
 from swarm_consensus.features.tasks.protocol.execution.charging import Charging
-from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings, TaskRefusal
+from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     ExecutionPlan,
     ExecutionResult,
 )
-from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Told
 from swarm_consensus.features.tasks.protocol.execution.shift_log import ShiftLog
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
-from swarm_consensus.features.tasks.worker.calls import WorkCall
 from swarm_consensus.features.tasks.worker.charger_keys import ChargerKeys
 from swarm_consensus.features.tasks.worker.docking import WorkDock
 from swarm_consensus.features.tasks.worker.findings import worker_findings
-from swarm_consensus.features.tasks.worker.localization import RobotLocator
-from swarm_consensus.features.tasks.worker.navigator import Navigator, RouteNavigator
 from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS
 from swarm_consensus.features.tasks.worker.validation import validate_worker
 from swarm_consensus.features.tasks.worker.work_clients import WorkClients
 from swarm_consensus.features.tasks.worker.works import ARGUMENTS, CallKind, Work
 from swarm_consensus.msg import StopState
 
-SECOND = 1_000_000_000
 # Timer periods for task execution and for background checks.
 STEP_S, LOOK_S = 0.1, 0.5
 # Time to discover a navigator before the robot is assumed to be stationary.
@@ -420,7 +421,7 @@ class NavWorker(ManagedNode):
         self._gate.publish(String(data=self._core.gate_hold))
 
     def _start_work(
-        self, run: ActiveTask, works: Sequence[Work], index: int, told: Told
+        self, run: ActiveTask, works: Sequence[Work], index: int, told: EndCallback
     ) -> Callable[[], object]:
         arguments = {name: getattr(run.task, name) for name in ARGUMENTS}
         arguments['heading'] = run.task.heading or 0.0

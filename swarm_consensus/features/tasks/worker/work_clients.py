@@ -8,15 +8,14 @@ from typing import Any
 from rclpy.callback_groups import CallbackGroup
 
 from swarm_consensus.core.ros.managed import ManagedNode
-from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
-from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Told
-from swarm_consensus.features.tasks.worker.calls import (
+from swarm_consensus.features.driving.node.calls import (
     ActionCall,
     ServerPresence,
     WorkCall,
     WorkServiceCall,
 )
-from swarm_consensus.features.tasks.worker.goal_client import GoalClient
+from swarm_consensus.features.driving.node.goal_client import GoalClient
+from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback
 from swarm_consensus.features.tasks.worker.validation import message_of, type_of
 from swarm_consensus.features.tasks.worker.works import CallKind, Work
 
@@ -29,12 +28,14 @@ class WorkClients:
     def __init__(self, node: ManagedNode, works: Iterable[Work], group: CallbackGroup) -> None:
         self._node = node
         self._group = group
-        self._calls: dict[str, Callable[[Mapping[str, Any], Told], WorkCall | None]] = {}
+        self._calls: dict[str, Callable[[Mapping[str, Any], EndCallback], WorkCall | None]] = {}
         self._destroy: list[Callable[[], object]] = []
         for work in works:
             self._calls[work.capability] = self._caller(work)
 
-    def begin(self, capability: str, arguments: Mapping[str, Any], told: Told) -> WorkCall | None:
+    def begin(
+        self, capability: str, arguments: Mapping[str, Any], told: EndCallback
+    ) -> WorkCall | None:
         """
         Start the action, service call or publication.
 
@@ -53,13 +54,13 @@ class WorkClients:
         while self._destroy:
             self._destroy.pop()()
 
-    def _caller(self, work: Work) -> Callable[[Mapping[str, Any], Told], WorkCall | None]:
+    def _caller(self, work: Work) -> Callable[[Mapping[str, Any], EndCallback], WorkCall | None]:
         node, kind = self._node, type_of(work)
         if work.way is CallKind.TOPIC:
             publisher = node.create_lifecycle_publisher(kind, work.name, DEPTH)
             self._destroy.append(lambda: node.destroy_lifecycle_publisher(publisher))
 
-            def publish(arguments: Mapping[str, Any], told: Told) -> None:
+            def publish(arguments: Mapping[str, Any], told: EndCallback) -> None:
                 publisher.publish(message_of(work, arguments))
                 told(CallEnd.SUCCEEDED, '')
 
@@ -75,7 +76,7 @@ class WorkClients:
             self._destroy.append(lambda: node.destroy_client(client))
             call, presence = WorkServiceCall, ServerPresence(client.service_is_ready)
 
-        def begin(arguments: Mapping[str, Any], told: Told) -> WorkCall | None:
+        def begin(arguments: Mapping[str, Any], told: EndCallback) -> WorkCall | None:
             if not presence.there:
                 told(CallEnd.ROBOT_FAULT, 'no server is available')
                 return None

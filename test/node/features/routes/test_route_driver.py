@@ -24,10 +24,10 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.processes.node_commands import node_commands
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.features.driving.node.navigator import LATCHED, stamped_pose
 from swarm_consensus.features.routes.driver_node.node import RouteDriverNode
 from swarm_consensus.features.tasks.worker import findings
 from swarm_consensus.features.tasks.worker.nav_worker import NavWorker
-from swarm_consensus.features.tasks.worker.navigator import LATCHED, stamped_pose
 from swarm_consensus.msg import HeldPath, RouteGoal, RoutePose, Task, TaskState
 from swarm_consensus.simulation.nav2.course import advance
 from swarm_consensus.simulation.nav2.model import REST, Nav2Model

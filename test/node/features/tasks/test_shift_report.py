@@ -16,7 +16,7 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.cli._support.simulation_dashboard import fleet_survey, watched_simulation
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Put

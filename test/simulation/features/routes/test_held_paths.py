@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.examples.path_follower import step
 from swarm_consensus.features.routes import messages
 from swarm_consensus.features.routes.cli import route_row

@@ -14,13 +14,14 @@ import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.recovery.founding import found_generation
 from swarm_consensus.core.recovery.generation import restored_generation
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.routes import messages, searches
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent import RoutePhase
@@ -29,7 +30,6 @@ from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.messages import TaskRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
-from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces, TaskPlace
 from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.features.tasks.protocol.record import TaskStatus

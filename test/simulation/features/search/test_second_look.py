@@ -8,8 +8,8 @@ import pytest
 from swarm_testing.seeds import half_in_soak
 from swarm_testing.simulations.search import Searchers, scripted
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.search.protocol.operations import GiveAnswer
 from swarm_consensus.features.search.protocol.rows import QuestionPhase
 from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse

@@ -16,7 +16,8 @@ from swarm_testing.simulations.allocation.crew import Crew
 from swarm_testing.simulations.allocation.storm import Storm
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.features.tasks.messages import TaskRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.book import TaskBook

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Delete

@@ -5,7 +5,7 @@ from random import Random
 import pytest
 from swarm_testing.carriers import PICKUP, Carriers
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.core.transport.codec import Codec

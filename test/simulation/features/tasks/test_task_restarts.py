@@ -13,7 +13,8 @@ import pytest
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.tasks.messages import (
     TaskChanged,

@@ -11,8 +11,8 @@ from random import Random
 import numpy as np
 from PIL import Image
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policies
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.features.objects.map.absences import Visibility

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from random import Random
 from typing import Any
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.features.missions.engine.context import Mission
 from swarm_consensus.features.missions.engine.payload import pack, unpack

@@ -13,11 +13,12 @@ from collections.abc import Callable, Sequence
 from functools import partial
 from random import Random
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.raft.entry import Restored
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import NameTaken, Output
 from swarm_consensus.features.missions.messages import (
     ActivityJob,

@@ -10,10 +10,10 @@ import pytest
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.electorate import STRICTER
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Level, Status
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.features.agreed.runtime.judge import SPLIT
 from swarm_consensus.simulation.network import Faults

@@ -8,9 +8,9 @@ from functools import partial
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 
 SETTLE_S = 0.3
 SEEDS = range(3)

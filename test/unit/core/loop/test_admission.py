@@ -8,9 +8,9 @@ import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.cli.members import describe
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.messages import VoterChangeResponse
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Notice
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put

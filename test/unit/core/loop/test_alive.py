@@ -6,8 +6,9 @@ from random import Random
 
 from swarm_testing.seeds import seeds
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 
 NAMES = tuple(f'r{number}' for number in range(8))
 CONFIG = RuntimeConfig('zoo', 'r0', NAMES, (), name_probe_ns=0)

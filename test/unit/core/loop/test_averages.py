@@ -9,11 +9,11 @@ import pytest
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.averages import components, pooled, width
 from swarm_consensus.core.decisions.fusion import fuse, spread
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Gossip, Level, Status
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.simulation.network import Faults
 
 ROWS = [(0.7, 0.2, 0.1), (0.5, 0.3, 0.2), (0.2, 0.5, 0.3), (0.6, 0.1, 0.3), (0.4, 0.4, 0.2)]

@@ -8,8 +8,8 @@ import pytest
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.core.runtime_types.events import Notice
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put

@@ -16,12 +16,13 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop.disk_wait import AttendedStorage
 from swarm_consensus.core.loop.driver import Driver, MonotonicClock
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.raft.effects import Persist
-from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Arrival, FrameArrived, Output, StatusReport
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.storage.recovery import SqlitePlace, open_recovering

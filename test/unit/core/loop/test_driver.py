@@ -7,9 +7,9 @@ from unittest.mock import Mock
 import pytest
 from swarm_testing.patience import WAIT_S
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.loop.disk_wait import AttendedStorage
 from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.runtime_types.config import SECOND
 
 
 @pytest.mark.parametrize(

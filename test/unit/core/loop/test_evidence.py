@@ -10,13 +10,13 @@ import numpy as np
 import pytest
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, names, policy
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.fusion import fuse, spread
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Level, RobotEvidence, Status
 from swarm_consensus.core.fusion.evidence_exchange import BODIES, Evidence
 from swarm_consensus.core.fusion.protocol.messages import Items, RelayItem
 from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.frame import VERSION, FrameHeader, TrafficClass

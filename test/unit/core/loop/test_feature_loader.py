@@ -11,12 +11,12 @@ from typing import Any
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop.feature_loader import request_types
 from swarm_consensus.core.loop.robot import RobotRuntime, input_types
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import RobotStatus
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput
 from swarm_consensus.core.storage.memory import MemoryDisk

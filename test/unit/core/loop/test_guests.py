@@ -10,8 +10,8 @@ import pytest
 from swarm_testing.mission_driver import MissionDriver
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Notice
 from swarm_consensus.features.keyvalue.messages import (
     KeyValueRequest,

@@ -6,7 +6,7 @@ import pytest
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime_types.events import Notice, StatusReport
 from swarm_consensus.core.runtime_types.robot_findings import quorum_finding
 

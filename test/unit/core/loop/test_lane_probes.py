@@ -8,9 +8,9 @@ from random import Random
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop import robot
-from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 

@@ -8,9 +8,9 @@ from random import Random
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.loop.roaming import Roaming
-from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.core.runtime_types.events import StatusReport
 from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.core.transport.links import Links

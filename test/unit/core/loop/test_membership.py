@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.messages import VoterChangeResponse
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Notice
 
 

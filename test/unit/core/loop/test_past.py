@@ -7,10 +7,10 @@ from dataclasses import replace
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.entry import Entry, EntryKind, HardState, Restored
 from swarm_consensus.core.raft.promises import Promise, is_kept
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Notice
 
 

@@ -8,8 +8,9 @@ import pytest
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import NameTaken, Notice
 from swarm_consensus.core.subjects.messages import BeliefSeen, DecideProgress, DecisionReadResponse
 from swarm_consensus.simulation.network import Faults

@@ -8,9 +8,9 @@ import numpy as np
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Gossip, Level, Status
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.keys import Keys
 from swarm_consensus.simulation.network import Faults

@@ -7,9 +7,9 @@ from collections.abc import Sequence
 import pytest
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Level, Status
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Notice
 from swarm_consensus.core.subjects.messages import BeliefSeen, BeliefUnreadable, InferenceUpdate
 from swarm_consensus.core.transport.hashes import labels_hash

@@ -8,12 +8,13 @@ import pytest
 from swarm_testing.virtual_swarm import changed
 
 from swarm_consensus.core.base.parameter import Value
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decisions.entry_point import load_rule
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.settings import SubjectSettings
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.node.consensus_settings import config_from, keys_from, policy_from
-from swarm_consensus.core.runtime_types.config import MILLISECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.errors import KeysError

@@ -25,6 +25,7 @@ from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.node.recording import KNOWN_FORMAT, runtime_maker
@@ -47,7 +48,7 @@ from swarm_consensus.core.recording.recorder import (
 from swarm_consensus.core.recording.replay import Begun, Replayed, _compare_outputs, replay
 from swarm_consensus.core.recording.values import ValueFormError, Values
 from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.config import SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import (
     FrameArrived,
     Input,

@@ -12,6 +12,7 @@ from swarm_testing.seeds import seeds
 from swarm_testing.virtual_stations import StationDriver
 from swarm_testing.virtual_swarm import VirtualSwarm, names
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.messages import VoterChangeResponse
 from swarm_consensus.core.raft.entry import Membership
@@ -23,7 +24,6 @@ from swarm_consensus.core.recovery.generation import (
 )
 from swarm_consensus.core.recovery.messages import GenerationNews
 from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime_types.events import FrameArrived, Notice
 from swarm_consensus.core.runtime_types.robot_findings import robot_findings
 from swarm_consensus.core.state.replicated import ReplicatedState

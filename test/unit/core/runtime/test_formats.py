@@ -8,6 +8,7 @@ from typing import ClassVar
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.manifest import Manifest, MessageKind
 from swarm_consensus.core.membership.peer_tracker import Presence
@@ -18,7 +19,6 @@ from swarm_consensus.core.runtime.formats import (
     newest_format,
 )
 from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Outdated
 from swarm_consensus.core.state.replicated import FORMAT_KEY
 from swarm_consensus.core.transport.codec import Codec, Unknown

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from random import Random
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.runtime.lease_clock import LeaseClock
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.features.keyvalue.protocol.operations import ELAPSED_MS_MAX
 
 PERIOD = 100 * MILLISECOND

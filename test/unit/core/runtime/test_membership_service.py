@@ -9,6 +9,7 @@ from dataclasses import replace
 import pytest
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.types import Gossip, Level, Status
 from swarm_consensus.core.membership.messages import MemberChanged
 from swarm_consensus.core.membership.peer_tracker import Presence
@@ -21,7 +22,7 @@ from swarm_consensus.core.membership.protocol.messages import (
 )
 from swarm_consensus.core.runtime.membership_service import swim_config
 from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Notice, StatusReport
 from swarm_consensus.core.subjects.messages import DecisionReadResponse
 from swarm_consensus.core.transport.frame import Frame

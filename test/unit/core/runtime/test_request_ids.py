@@ -7,8 +7,8 @@ from random import Random
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.core.runtime_types.request_ids import RequestIds
 from swarm_consensus.core.state.sessions import parse_request_id
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse, RangeResponse

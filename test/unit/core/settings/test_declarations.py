@@ -7,13 +7,8 @@ from typing import Annotated, ClassVar, Literal
 
 import pytest
 
-from swarm_consensus.core.base.parameter import (
-    DERIVED,
-    MILLISECOND,
-    Option,
-    Parameter,
-    SettingsGroup,
-)
+from swarm_consensus.core.base.parameter import DERIVED, Option, Parameter, SettingsGroup
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.node.consensus_settings import config_from
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS, with_defaults

@@ -10,11 +10,11 @@ import pytest
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, stranger_keys, swarm_keys
 import zstandard
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.membership.peer_tracker import Presence
 from swarm_consensus.core.raft.entry import Entry, EntryKind
 from swarm_consensus.core.raft.messages import AppendEntries
 from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.core.transport import allowances as limits
 from swarm_consensus.core.transport.allowances import Allowances
 from swarm_consensus.core.transport.frame import (

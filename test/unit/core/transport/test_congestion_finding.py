@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.runtime_types.events import StatusReport
 from swarm_consensus.simulation.network import Faults
 

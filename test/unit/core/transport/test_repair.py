@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.runtime_types.config import MILLISECOND as MS
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import MILLISECOND as MS
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.pieces import IncomingLane, OutgoingLane
 from swarm_consensus.core.transport.repair import RepairGate

@@ -12,7 +12,7 @@ from swarm_testing.keyed_swarm import holder, stranger_keys, swarm_keys
 from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.core.runtime_types.config import MILLISECOND
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm_checks import doubtful_settings
 from swarm_consensus.core.settings.swarm_file import load_swarm, parse_swarm

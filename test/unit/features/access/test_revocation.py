@@ -21,9 +21,9 @@ from swarm_testing.key_changes import (
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, holder, stranger_keys
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.membership.messages import VoterChangeResponse
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.core.runtime_types.events import Notice
 from swarm_consensus.features.access.history.changes import CHANGES
 from swarm_consensus.features.access.history.key_history import OVERTAKEN

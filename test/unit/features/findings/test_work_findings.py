@@ -4,10 +4,10 @@ import pytest
 from swarm_testing.mission_driver import MissionDriver
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.health.finding import Finding, findings_from_text, findings_to_text
 from swarm_consensus.core.health.symptoms import without_symptoms
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.findings.messages import AcknowledgeRequest
 from swarm_consensus.features.keyvalue.messages import KeyValueResponse
 from swarm_consensus.features.stop.messages import StopRequest

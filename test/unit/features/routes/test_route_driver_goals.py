@@ -6,8 +6,12 @@ from unittest.mock import Mock
 
 import pytest
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.features.driving.protocol.calls import CallEnd
+from swarm_consensus.features.driving.protocol.motion import RobotLocation
+from swarm_consensus.features.driving.protocol.nav2_driver import RouteActionDriver
 from swarm_consensus.features.routes.checks import SCHEMA
 from swarm_consensus.features.routes.driver_node.goals import ClientGoals
 from swarm_consensus.features.routes.driving.driver import RouteDriver
@@ -15,13 +19,9 @@ from swarm_consensus.features.routes.messages import HeldPath, RouteGoal
 from swarm_consensus.features.routes.protocol.agent import RoutePhase
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
 from swarm_consensus.features.tasks.protocol.execution.execution import (
-    SECOND,
-    CallEnd,
     ExecutionOutcome,
     ExecutionPlan,
 )
-from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
-from swarm_consensus.features.tasks.protocol.execution.nav2_driver import RouteActionDriver
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 
 HERE, THERE = (1.0, 1.0), (3.0, 1.0)

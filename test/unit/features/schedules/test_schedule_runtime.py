@@ -6,11 +6,11 @@ import sys
 import pytest
 from swarm_testing.schedule_driver import ROBOTS, ROUND, ScheduleDriver, ids, robots_with
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.recovery.founding import found_generation
 from swarm_consensus.core.recovery.generation import restored_generation
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.schedules import definition

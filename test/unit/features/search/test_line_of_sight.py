@@ -7,8 +7,9 @@ import numpy as np
 import pytest
 from swarm_testing.simulations.search import scripted
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.objects.perception.detections import FieldOfView
-from swarm_consensus.features.objects.perception.tracker import SECOND, Tracker, TrackerSettings
+from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings
 from swarm_consensus.features.search.scouting import sight
 from swarm_consensus.features.site.graph.grid import FloorGrid
 

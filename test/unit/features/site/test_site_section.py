@@ -16,8 +16,8 @@ import pytest
 
 from swarm_consensus.cli.dashboard import _map_options
 from swarm_consensus.cli.main import main
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import merged
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.features.site.checks import site_settings

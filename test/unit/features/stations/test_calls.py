@@ -14,7 +14,7 @@ from swarm_testing.virtual_stations import ECHO, STREAM, StationDriver
 from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.base.calls import ITEM_BYTES_MAX
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.subjects.messages import ProposeResponse
 from swarm_consensus.core.transport.budget import wire_bytes
 from swarm_consensus.features.stations.messages import (

@@ -11,10 +11,10 @@ from swarm_testing.seeds import seeds
 from swarm_testing.virtual_stations import StationDriver
 from swarm_testing.virtual_swarm import VirtualSwarm, names
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.membership.peer_tracker import NameInUse, Presence
 from swarm_consensus.core.raft.messages import Heartbeat
 from swarm_consensus.core.runtime.wire import MESSAGES
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.runtime_types.events import Notice
 from swarm_consensus.core.transport.frame import STATION_INCARNATION, FrameCounters, TrafficClass
 from swarm_consensus.core.transport.framer import Framer

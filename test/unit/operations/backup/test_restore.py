@@ -23,10 +23,10 @@ from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.recovery.generation import stored_generation
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.storage.sqlite import SqliteStorage
 from swarm_consensus.core.subjects.messages import DecisionReadResponse
 from swarm_consensus.features.access.history.changes import signed

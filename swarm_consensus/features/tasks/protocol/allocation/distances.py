@@ -9,6 +9,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     NUMBER_MAX,
     Task,
@@ -16,9 +17,8 @@ from swarm_consensus.features.tasks.protocol.allocation.values import (
     destination_of,
 )
 
-Position = tuple[float, float, float]
 # Returns the distances in m between one position and many.
-DistanceRow = Callable[[Position], NDArray[np.float64]]
+DistanceRow = Callable[[Point3], NDArray[np.float64]]
 # The distance where there is no path. It exceeds every range, and unlike inf it causes no NaN.
 NO_PATH_M = 1e12
 
@@ -40,11 +40,11 @@ class TaskDistances:
         """Return a context in which methods raise `DistancesPending` after too much work."""
         return nullcontext()
 
-    def between(self, start: Position, goal: Position) -> float:
+    def between(self, start: Point3, goal: Point3) -> float:
         """Return the distance in m, or NO_PATH_M."""
         return math.dist(start, goal)
 
-    def connected(self, start: Position, goal: Position) -> bool:
+    def connected(self, start: Point3, goal: Point3) -> bool:
         """Return whether there is a path."""
         return True
 
@@ -93,16 +93,16 @@ class TaskDistances:
 STRAIGHT = TaskDistances()
 
 
-def position(of: Task | Worker) -> Position:
+def position(of: Task | Worker) -> Point3:
     """Return where a robot is, or where a task starts."""
     return of.x_m, of.y_m, of.z_m
 
 
-def end_position(task: Task) -> Position:
+def end_position(task: Task) -> Point3:
     """Return where a task leaves its robot."""
     return destination_of(task) or position(task)
 
 
-def shown(point: Position) -> str:
+def shown(point: Point3) -> str:
     """Return a position as text."""
     return f'({point[0]:.2f}, {point[1]:.2f})'

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-SECOND = 1_000_000_000
+from swarm_consensus.core.base.units import SECOND
+
 # A full battery may read slightly too high in either unit.
 FULL_MAX = 1.1
 # This many consecutive readings above PERCENT_MIN establish percent.

@@ -13,8 +13,8 @@ from functools import partial
 import json
 from typing import Protocol
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.keyvalue.protocol.operations import Delete, Expected, Item, Put
-from swarm_consensus.features.tasks.protocol.execution.execution import SECOND
 
 PREFIX = 'charging/'
 HOLDERS, FAULTS, ROBOTS = (f'{PREFIX}{each}/' for each in ('chargers', 'faults', 'robots'))

@@ -8,6 +8,10 @@ from functools import cached_property
 import math
 from typing import TYPE_CHECKING, Protocol
 
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.features.driving.protocol.calls import EndCallback
+from swarm_consensus.features.driving.protocol.motion import RobotLocation
+from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
 from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.tasks.protocol.execution.charger_board import (
     FAULTS,
@@ -19,10 +23,8 @@ from swarm_consensus.features.tasks.protocol.execution.charger_board import (
     ChargerStore,
 )
 from swarm_consensus.features.tasks.protocol.execution.consumption import Consumption
-from swarm_consensus.features.tasks.protocol.execution.duty import Duty, TaskRefusal
-from swarm_consensus.features.tasks.protocol.execution.execution import SECOND, ExecutionPlan
-from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
-from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Told
+from swarm_consensus.features.tasks.protocol.execution.duty import Duty
+from swarm_consensus.features.tasks.protocol.execution.execution import ExecutionPlan
 from swarm_consensus.features.tasks.protocol.itinerary import PICKUP
 
 if TYPE_CHECKING:
@@ -47,10 +49,10 @@ DOCKED_M, ARRIVED_M = 1.5, 0.45
 class ChargerDock(Protocol):
     """Docks a robot that stands at a charger's location. Methods return a cancel function."""
 
-    def dock(self, charger: Location, told: Told) -> Callable[[], object]:
+    def dock(self, charger: Location, told: EndCallback) -> Callable[[], object]:
         """Start docking."""
 
-    def undock(self, charger: Location, told: Told) -> Callable[[], object]:
+    def undock(self, charger: Location, told: EndCallback) -> Callable[[], object]:
         """Start undocking; the robot may not be docked."""
 
 
@@ -231,7 +233,7 @@ class Charging:
         ready = able and board.read_ns is not None and now_ns >= self._retry_ns
         self.errand = self._next(task) if ready else None
 
-    def start_work(self, errand: Errand, index: int, told: Told) -> Callable[[], object]:
+    def start_work(self, errand: Errand, index: int, told: EndCallback) -> Callable[[], object]:
         """Start the call of an errand."""
         assert self._dock is not None
         if errand.kind == 'undock':

@@ -4,22 +4,15 @@ from __future__ import annotations
 
 import math
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
+from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
 from swarm_consensus.features.tasks.protocol.execution.battery import FULL_MAX, BatteryUnit
 
-SECOND = 1_000_000_000
 # The battery level becomes unknown after this long without a message.
 BATTERY_SILENCE_NS = 60 * SECOND
 # The backoff after failures doubles up to this limit.
 PAUSE_NS_MAX = 60 * SECOND
-
-
-@value
-class TaskRefusal:
-    """Why a robot takes no tasks: a short code for programs, and a sentence."""
-
-    code: str
-    text: str
 
 
 @value

@@ -11,11 +11,12 @@ from __future__ import annotations
 
 from enum import Enum
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import replace, value
+from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.tasks.protocol.itinerary import APPROACH, PICKUP
 from swarm_consensus.features.tasks.protocol.operations import ReportKind
 
-SECOND = 1_000_000_000
 # Index of the navigation call; the work steps follow it.
 DRIVE = 0
 _NONE = -1
@@ -31,17 +32,6 @@ ROLL_OUT_NS = 2 * SECOND
 RECOVERY_FACTOR = 10
 # Nav2 may report success at its previous goal, so a goal is resent up to this many times.
 RESENDS_MAX = 2
-
-
-class CallEnd(Enum):
-    """Result of a call; the value completes a sentence that starts with the call's name."""
-
-    SUCCEEDED = 'has succeeded'
-    REJECTED = 'has rejected the goal'
-    ABORTED = 'has given up'
-    ROBOT_FAULT = 'cannot run on this robot'
-    CANCELLED = 'was cancelled by another client'
-    LOST = 'is gone, or does not know the goal any more'
 
 
 class ExecutionOutcome(Enum):

@@ -6,9 +6,9 @@ from collections.abc import Callable, Sequence
 import math
 from statistics import median_low
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.keyvalue.protocol.operations import Delete, Expected, Item, Put
 from swarm_consensus.features.tasks.protocol.execution.charger_board import ChargerStore
-from swarm_consensus.features.tasks.protocol.execution.execution import SECOND
 from swarm_consensus.features.tasks.protocol.execution.shift_figures import (
     CLOCKS,
     HOUR_S,

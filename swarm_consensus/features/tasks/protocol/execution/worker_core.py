@@ -9,14 +9,18 @@ import functools
 import math
 from typing import TYPE_CHECKING, Protocol
 
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.geometry.types import Point3
+from swarm_consensus.features.driving.protocol.calls import EndCallback
+from swarm_consensus.features.driving.protocol.motion import MotionHistory, RobotLocation
+from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
 from swarm_consensus.features.tasks.protocol.execution import shift_figures as shift
 from swarm_consensus.features.tasks.protocol.execution.arrival import standing_place
 from swarm_consensus.features.tasks.protocol.execution.charging import Charging, Errand
-from swarm_consensus.features.tasks.protocol.execution.duty import Duty, TaskRefusal
+from swarm_consensus.features.tasks.protocol.execution.duty import Duty
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     DRIVE,
     ROLL_OUT_NS,
-    SECOND,
     ExecutionInput,
     ExecutionOutcome,
     ExecutionPlan,
@@ -24,8 +28,6 @@ from swarm_consensus.features.tasks.protocol.execution.execution import (
     StartCall,
     TaskExecution,
 )
-from swarm_consensus.features.tasks.protocol.execution.motion import MotionHistory, RobotLocation
-from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Place, Told
 from swarm_consensus.features.tasks.protocol.itinerary import APPROACH, PICKUP
 
 if TYPE_CHECKING:
@@ -57,7 +59,7 @@ class RobotDriver(Protocol):
     def occupy(self, busy: bool, work_s: float) -> None:
         """Say whether a task or a stop keeps the robot from parking, and how long the work is."""
 
-    def drive(self, now_ns: int, place: Place, yaw: float, told: Told) -> None:
+    def drive(self, now_ns: int, place: Point3, yaw: float, told: EndCallback) -> None:
         """Drive to a place. This replaces the previous drive, whose `told` is not called."""
 
     def cancel(self) -> None:
@@ -65,13 +67,13 @@ class RobotDriver(Protocol):
 
 
 # Starts the work with an index in the plan, and returns the function that cancels it.
-StartWork = Callable[[int, Told], Callable[[], object]]
+StartWork = Callable[[int, EndCallback], Callable[[], object]]
 
 
 class _Run:
     """A task in progress."""
 
-    def __init__(self, now_ns: int, place: Place, plan: ExecutionPlan, work: StartWork) -> None:
+    def __init__(self, now_ns: int, place: Point3, plan: ExecutionPlan, work: StartWork) -> None:
         self.execution = TaskExecution(plan, now_ns)
         self.near_m = plan.near_m
         self.heading, self.step, self.stay_ns = plan.heading, plan.step, plan.stay_ns
@@ -202,7 +204,7 @@ class WorkerCore:
         return self._stalled_ns // SECOND if stalled else 0
 
     def begin(
-        self, now_ns: int, place: Place, plan: ExecutionPlan, work: StartWork
+        self, now_ns: int, place: Point3, plan: ExecutionPlan, work: StartWork
     ) -> ExecutionResult | None:
         """Start a task; return its result if the robot refuses it."""
         untouched = plan.step == PICKUP
@@ -216,7 +218,7 @@ class WorkerCore:
         self._run, self._stepped_ns = _Run(now_ns, self._stand(place), plan, work), now_ns
         return None
 
-    def move(self, now_ns: int, place: Place) -> None:
+    def move(self, now_ns: int, place: Point3) -> None:
         """Record the place of the task; it changes when the task's object moves."""
         run, place = self._run, self._stand(place)
         if run is None or place == run.place:
@@ -300,7 +302,7 @@ class WorkerCore:
             self._stalled_at_ns = now_ns
         self._stepped_ns = now_ns
 
-    def _stand(self, place: Place) -> Place:
+    def _stand(self, place: Point3) -> Point3:
         found = None if self._roadmap is None else standing_place(self._roadmap, place[:2])
         return place if found is None else (*found, place[2])
 

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 import math
 from random import Random
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.tasks.messages import (
     TaskChanged,

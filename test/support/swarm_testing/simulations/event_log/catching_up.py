@@ -9,10 +9,11 @@ from collections.abc import Callable
 from random import Random
 from statistics import median
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.membership.messages import TransferRequest
 from swarm_consensus.core.raft.status import Role
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.event_log.protocol.holders import holders
 from swarm_consensus.features.event_log.protocol.records import Channel, NewRecord, RecordAppend

@@ -10,9 +10,10 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping
 from random import Random
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.raft.entry import Restored
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.storage.files import Files
 from swarm_consensus.core.storage.memory import SimulatedCrash

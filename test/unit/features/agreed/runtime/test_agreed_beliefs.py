@@ -15,8 +15,8 @@ from swarm_testing.agreed_subjects import (
 )
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
 from swarm_consensus.core.subjects.messages import BeliefSeen, DecideProgress
 from swarm_consensus.simulation.network import Faults
 

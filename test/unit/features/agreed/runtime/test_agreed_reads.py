@@ -9,8 +9,8 @@ from swarm_testing.agreed_subjects import in_force, published, settled_epoch, st
 from swarm_testing.seeds import half_in_soak
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.config import MILLISECOND
 from swarm_consensus.core.subjects.messages import (
     DecisionMade,
     DecisionReadResponse,

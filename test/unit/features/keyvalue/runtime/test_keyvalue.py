@@ -9,6 +9,7 @@ import pytest
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions import ledger as ledger_module
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.log_members import LogMembers
@@ -16,7 +17,7 @@ from swarm_consensus.core.raft.config import RaftConfig
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.raft.raft import Raft
 from swarm_consensus.core.runtime.proposals import ID_USED, Proposals
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND, RuntimeConfig
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.runtime_types.request_ids import RequestIds
 from swarm_consensus.core.state.commands import COMMANDS, keyvalue_command

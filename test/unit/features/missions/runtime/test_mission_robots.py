@@ -11,7 +11,7 @@ from swarm_testing.mission_driver import MissionDriver
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.missions.engine.payload import unpack
 from swarm_consensus.features.missions.messages import MissionsRequest, MissionsResponse
 from swarm_consensus.features.missions.protocol.events import MissionCompleted, MissionStatus

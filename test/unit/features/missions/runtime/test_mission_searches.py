@@ -7,8 +7,8 @@ from types import SimpleNamespace
 import pytest
 from swarm_testing.simulations import search as simulation
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.missions.engine.payload import pack

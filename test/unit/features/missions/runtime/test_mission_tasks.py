@@ -7,10 +7,10 @@ from contextlib import closing
 import pytest
 from swarm_testing.carriers import Carriers
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.recovery.founding import found_generation
 from swarm_consensus.core.recovery.generation import restored_generation
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.state.commands import TimeCommand
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state

@@ -8,7 +8,7 @@ import pytest
 from swarm_testing.mission_driver import MissionDriver
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.missions.messages import (

@@ -6,7 +6,7 @@ import numpy as np
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.runtime_types.config import SECOND
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime_types.events import Notice
 from swarm_consensus.features.models.messages import (
     ModelApplied,

@@ -5,9 +5,10 @@ import math
 import numpy as np
 import pytest
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectMap
 from swarm_consensus.features.objects.perception.detections import Detections
-from swarm_consensus.features.objects.perception.tracker import SECOND, Tracker, TrackerSettings
+from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings
 
 PLACE = np.array([[1.0, 2.0, 0.0]])
 

@@ -12,6 +12,7 @@ import pytest
 from swarm_testing.released import SECOND_RELEASE, sources_of
 
 from swarm_consensus.core.base.problems import Problems
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.objects.map.alignment import Alignment
@@ -20,7 +21,7 @@ from swarm_consensus.features.objects.map.object_map import MapSettings, ObjectM
 from swarm_consensus.features.objects.map.pages import FramePlacement, MapPage, TrackReport
 from swarm_consensus.features.objects.node.saved_map import ObjectMemory
 from swarm_consensus.features.objects.perception.detections import Detections
-from swarm_consensus.features.objects.perception.tracker import SECOND, Tracker, TrackerSettings
+from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings
 from swarm_consensus.features.objects.runtime.pages import decode_page, encode_page
 
 ROBOTS = ('a', 'b', 'c')

@@ -11,8 +11,8 @@ import pytest
 from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.base.problems import Problems
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionReadResponse
 from swarm_consensus.features.objects.landmarks.filter import rotation
 from swarm_consensus.features.objects.landmarks.slam import SlamSettings

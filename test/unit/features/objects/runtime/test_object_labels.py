@@ -10,13 +10,14 @@ import pytest
 from rclpy.serialization import deserialize_message
 from swarm_testing.virtual_swarm import policy
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.features.objects.landmarks.localization import LocalizationResult
 from swarm_consensus.features.objects.map.alignment import Alignment
 from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.node.convert import map_to_serialized
-from swarm_consensus.features.objects.perception.tracker import SECOND, Tracks
+from swarm_consensus.features.objects.perception.tracker import Tracks
 from swarm_consensus.features.objects.runtime.labels import PERIOD_NS, ObjectLabels
 from swarm_consensus.msg import ObjectMap
 

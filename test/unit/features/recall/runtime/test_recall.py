@@ -11,8 +11,8 @@ import pytest
 from swarm_testing.recall_driver import RecallDriver, memory, texts
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.recall.messages import (
     MemoryFetched,
     MemorySearched,

@@ -9,8 +9,8 @@ from dataclasses import replace
 import pytest
 from swarm_testing.recall_driver import RecallDriver, memory, texts
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.recall.protocol.messages import Query
 from swarm_consensus.features.recall.protocol.steps import parse_steps
 

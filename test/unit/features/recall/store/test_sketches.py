@@ -9,6 +9,7 @@ from random import Random
 import pytest
 from swarm_testing.recall_driver import memory
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.recall.protocol.messages import (
     Query,
     Sketch,
@@ -25,7 +26,7 @@ from swarm_consensus.features.recall.protocol.sketch_exchange import (
 from swarm_consensus.features.recall.protocol.words import UNICODE
 from swarm_consensus.features.recall.settings import KindRules
 from swarm_consensus.features.recall.store.database import MemoryStore
-from swarm_consensus.features.recall.store.sketcher import QUIET_NS, REBUILD_NS, SECOND, Sketcher
+from swarm_consensus.features.recall.store.sketcher import QUIET_NS, REBUILD_NS, Sketcher
 from swarm_consensus.features.recall.store.stems import word_stems
 
 WORDS = 'box boxes Tür tur skies sky running red_box object_17 17 café CAFE 箱子里 ___ of'.split()

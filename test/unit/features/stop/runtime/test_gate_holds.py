@@ -7,7 +7,7 @@ import math
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
-from swarm_consensus.core.runtime_types.config import MILLISECOND, SECOND
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.features.stop.messages import (
     ButtonUpdate,
     GateUpdate,

@@ -7,8 +7,8 @@ import itertools
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.core.runtime_types.config import SECOND
 from swarm_consensus.features.tasks.messages import (
     ObjectPlace,
     ObjectPlacesUpdate,

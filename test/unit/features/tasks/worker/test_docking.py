@@ -7,10 +7,10 @@ import pytest
 from swarm_testing.docking_server import DockingServer
 from swarm_testing.node_probe import NodeProbe
 
+from swarm_consensus.features.driving.node import calls
+from swarm_consensus.features.driving.protocol.calls import CallEnd
+from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.site.locations import Location
-from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
-from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
-from swarm_consensus.features.tasks.worker import calls
 from swarm_consensus.features.tasks.worker.docking import WorkDock
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.features.tasks.worker.validation import validate_worker

@@ -6,8 +6,9 @@ import math
 
 import pytest
 
-from swarm_consensus.features.tasks.protocol.execution.duty import SECOND, Duty, DutySettings
-from swarm_consensus.features.tasks.protocol.execution.motion import MotionHistory
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.features.driving.protocol.motion import MotionHistory
+from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
 
 
 def why(duty, now_ns):

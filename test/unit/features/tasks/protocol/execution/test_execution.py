@@ -6,10 +6,10 @@ from dataclasses import replace
 
 import pytest
 
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     DRIVE,
-    SECOND,
-    CallEnd,
     CancelCall,
     Effect,
     ExecutionInput,

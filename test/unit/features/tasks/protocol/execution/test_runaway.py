@@ -2,16 +2,16 @@
 
 import pytest
 
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.features.driving.protocol.calls import CallEnd
+from swarm_consensus.features.driving.protocol.motion import RobotLocation
+from swarm_consensus.features.driving.protocol.nav2_driver import Nav2Driver
 from swarm_consensus.features.stop.protocol.gate import GateOrder, VelocityGate
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
 from swarm_consensus.features.tasks.protocol.execution.execution import (
-    SECOND,
-    CallEnd,
     ExecutionOutcome,
     ExecutionPlan,
 )
-from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
-from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Nav2Driver
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 from swarm_consensus.simulation.nav2.course import Polyline, advance
 from swarm_consensus.simulation.nav2.model import REST, Nav2Model, Nav2State

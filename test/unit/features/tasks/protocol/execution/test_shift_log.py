@@ -6,11 +6,12 @@ from collections import deque
 
 import pytest
 
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.keyvalue.protocol.operations import Put, prefix_end
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 from swarm_consensus.features.site.locations import Location
-from swarm_consensus.features.tasks.protocol.execution.execution import SECOND, ExecutionOutcome
-from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
+from swarm_consensus.features.tasks.protocol.execution.execution import ExecutionOutcome
 from swarm_consensus.features.tasks.protocol.execution.shift_figures import HOURS
 from swarm_consensus.features.tasks.protocol.execution.shift_log import ShiftLog
 from swarm_consensus.features.tasks.shift_summary import SHARES, summarize_shift

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     DRIVE,
-    CallEnd,
     ExecutionInput,
     ExecutionOutcome,
     ExecutionPlan,

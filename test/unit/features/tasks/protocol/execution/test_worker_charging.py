@@ -7,6 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.features.driving.protocol.calls import CallEnd
+from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.keyvalue.protocol.operations import Put, prefix_end
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 from swarm_consensus.features.site.graph.cache import load_roadmap
@@ -18,12 +21,9 @@ from swarm_consensus.features.tasks.protocol.execution.charging import Charging
 from swarm_consensus.features.tasks.protocol.execution.consumption import Consumption
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
 from swarm_consensus.features.tasks.protocol.execution.execution import (
-    SECOND,
-    CallEnd,
     ExecutionOutcome,
     ExecutionPlan,
 )
-from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 from swarm_consensus.features.tasks.protocol.itinerary import DROPOFF, PICKUP
 from swarm_consensus.features.tasks.worker.findings import worker_findings

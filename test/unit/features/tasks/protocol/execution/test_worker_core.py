@@ -3,17 +3,17 @@
 import numpy as np
 import pytest
 
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.features.driving.protocol.calls import CallEnd
+from swarm_consensus.features.driving.protocol.motion import RobotLocation
+from swarm_consensus.features.driving.protocol.nav2_driver import Nav2Driver
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
 from swarm_consensus.features.tasks.protocol.execution.execution import (
-    SECOND,
-    CallEnd,
     ExecutionOutcome,
     ExecutionPlan,
 )
-from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
-from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Nav2Driver
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 from swarm_consensus.features.tasks.worker.findings import worker_findings
 

@@ -10,7 +10,7 @@ import pytest
 from rclpy.serialization import serialize_message
 from tf2_msgs.msg import TFMessage
 
-from swarm_consensus.features.tasks.worker.localization import RobotLocator
+from swarm_consensus.features.driving.node.localization import RobotLocator
 
 SECOND = 1_000_000_000
 

@@ -14,8 +14,10 @@ from rclpy.qos import QoSProfile
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.geometry.transforms import BASE_FRAMES, NoTransformError, TransformBuffer
 from swarm_consensus.core.ros.transform_topics import feed_transforms
-from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
-from swarm_consensus.features.tasks.protocol.execution.motion import RobotLocation
+from swarm_consensus.features.driving.protocol.motion import RobotLocation
+
+# The allocation of tasks rejects a worker at a larger coordinate.
+POSITION_MAX_M = 1e9
 
 
 class RobotLocator:
@@ -76,8 +78,8 @@ class RobotLocator:
             smooth = self._pose(frames[-1], frames[0], stamp_ns)
         except PerceptionError as error:
             return str(error)
-        if max(abs(x_m), abs(y_m)) > NUMBER_MAX:
-            return f'the position {x_m:g}, {y_m:g} in {self._map} is beyond {NUMBER_MAX:g} m'
+        if max(abs(x_m), abs(y_m)) > POSITION_MAX_M:
+            return f'the position {x_m:g}, {y_m:g} in {self._map} is beyond {POSITION_MAX_M:g} m'
         if not any(smooth) or self._buffer.newest_ns(frames[:-1]) is None:
             # Ignore odometry that is missing, static or left at the identity.
             smooth = x_m, y_m, yaw

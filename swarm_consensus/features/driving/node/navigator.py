@@ -20,18 +20,18 @@ from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, qos_profile_action_status_default
 from std_msgs.msg import Float64
 
-from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
-from swarm_consensus.features.tasks.protocol.execution.nav2_driver import (
+from swarm_consensus.core.geometry.types import Point3
+from swarm_consensus.features.driving.node.calls import ActionCall, ServerPresence
+from swarm_consensus.features.driving.node.goal_client import GoalClient
+from swarm_consensus.features.driving.protocol.calls import CallEnd
+from swarm_consensus.features.driving.protocol.nav2_driver import (
     NAME,
     ROUTE_ACTION,
     WAITING,
     WORKER_GOAL,
     Nav2Driver,
-    Place,
     RouteActionDriver,
 )
-from swarm_consensus.features.tasks.worker.calls import ActionCall, ServerPresence
-from swarm_consensus.features.tasks.worker.goal_client import GoalClient
 
 # Nav2 runs only one of its navigators at a time.
 NAVIGATORS = (NAME, 'navigate_through_poses')
@@ -48,7 +48,7 @@ OTHERS_S = 600.0
 _UNDER_WAY = (GoalStatus.STATUS_ACCEPTED, GoalStatus.STATUS_EXECUTING, GoalStatus.STATUS_CANCELING)
 
 
-def stamped_pose(frame: str, place: Place, yaw: float) -> PoseStamped:
+def stamped_pose(frame: str, place: Point3, yaw: float) -> PoseStamped:
     """Return a pose with a zero stamp."""
     found = PoseStamped()
     at, turned, found.header.frame_id = found.pose.position, found.pose.orientation, frame
@@ -171,7 +171,7 @@ class Navigator:
                 recoveries = getattr(message.feedback, 'number_of_recoveries', 0)
                 self.driver.feedback(self._now_ns(), goal, recoveries)
 
-    def send(self, goal: int, place: Place, yaw: float) -> None:
+    def send(self, goal: int, place: Point3, yaw: float) -> None:
         pose = stamped_pose(self._frame, place, yaw)
         pose.header.stamp = self._node.get_clock().now().to_msg()
         self._call(goal, NavigateToPose.Goal(pose=pose, behavior_tree=self.tree), self.driver.ended)
@@ -231,7 +231,7 @@ class RouteNavigator(Navigator):
         code, text = self.driver.status
         return text if code == WAITING and self.driver.available else ''
 
-    def send(self, goal: int, place: Place, yaw: float) -> None:
+    def send(self, goal: int, place: Point3, yaw: float) -> None:
         self._keep_place(self.driver.keep_s)
         super().send(goal, place, yaw)
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections import deque
 import math
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 
-SECOND = 1_000_000_000
 # A robot is at rest if it stays within these limits for REST_NS, with enough samples.
 REST_NS = 2 * SECOND // 5
 REST_M, REST_RAD = 0.015, 0.05

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Protocol
 
-from swarm_consensus.features.tasks.protocol.execution.duty import TaskRefusal
-from swarm_consensus.features.tasks.protocol.execution.execution import SECOND, CallEnd
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.geometry.types import Point3
+from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback, error_text
+from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
 
 # NavigateToPose returns the lowest code of the actions in its behaviour tree. The numbers are those
 # of nav2_msgs/action in 1.3.12 (Jazzy), 1.4.2 (Kilted) and 1.5.1 (Lyrical); each only adds codes.
@@ -60,19 +61,11 @@ REPLACE_NS = 3 * SECOND
 # A navigator without a lifecycle state counts as inactive for this long after it rejected a goal.
 REJECTED_NS = 6 * SECOND // 5
 
-Place = tuple[float, float, float]
-Told = Callable[[CallEnd, str], object]
-
-
-def error_text(code: int, text: str) -> str:
-    """Return the `error_code` and `error_msg` of a result as one text."""
-    return f'{text} (error_code {code})'.strip() if code else text
-
 
 class NavigatorPort(Protocol):
     """The requests to a navigator. The answers go to `Nav2Driver`."""
 
-    def send(self, goal: int, place: Place, yaw: float) -> None:
+    def send(self, goal: int, place: Point3, yaw: float) -> None:
         """Send a goal, which replaces the previous one."""
 
     def cancel(self, goal: int) -> None:
@@ -104,7 +97,7 @@ class Nav2Driver:
         self._active: bool | None = None
         self._clear_ns = self._rejected_until_ns = self._sent_ns = 0
         # Goals that may still be active, and the number of the newest.
-        self._goals: dict[int, Told] = {}
+        self._goals: dict[int, EndCallback] = {}
         self._goal = 0
         self._recoveries: int | None = None
         # Whether an abort without a code was blamed on an outage that has not been seen.
@@ -196,7 +189,7 @@ class Nav2Driver:
     def occupy(self, busy: bool, work_s: float) -> None:
         self.keep_s = work_s if busy else None
 
-    def drive(self, now_ns: int, place: Place, yaw: float, told: Told) -> None:
+    def drive(self, now_ns: int, place: Point3, yaw: float, told: EndCallback) -> None:
         self._goal += 1
         self._goals[self._goal] = told
         self._sent_ns, self._recoveries = now_ns, None

@@ -15,9 +15,8 @@ import uuid
 from action_msgs.msg import GoalStatus
 from rclpy.client import Client
 
-from swarm_consensus.features.tasks.protocol.execution.execution import CallEnd
-from swarm_consensus.features.tasks.protocol.execution.nav2_driver import Told, error_text
-from swarm_consensus.features.tasks.worker.goal_client import GoalClient
+from swarm_consensus.features.driving.node.goal_client import GoalClient
+from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback, error_text
 
 # A server counts as gone after this long; discovery may lose it briefly.
 AWAY_S = 2.0
@@ -62,7 +61,7 @@ class WorkCall:
     # The result of an action.
     result: Any = None
 
-    def __init__(self, presence: ServerPresence, told: Told) -> None:
+    def __init__(self, presence: ServerPresence, told: EndCallback) -> None:
         self.over = False
         self._presence = presence
         self._told = told
@@ -89,7 +88,9 @@ class ActionCall(WorkCall):
     :ivar error: `error_code` and `error_msg` of the result; 0 and '' if it has none.
     """
 
-    def __init__(self, client: GoalClient, presence: ServerPresence, goal: Any, told: Told) -> None:
+    def __init__(
+        self, client: GoalClient, presence: ServerPresence, goal: Any, told: EndCallback
+    ) -> None:
         super().__init__(presence, told)
         self.error = 0, ''
         self._client = client
@@ -145,7 +146,9 @@ class WorkServiceCall(WorkCall):
     A response with `success: false`, as in std_srvs/Trigger, is a failure.
     """
 
-    def __init__(self, client: Client, presence: ServerPresence, request: Any, told: Told) -> None:
+    def __init__(
+        self, client: Client, presence: ServerPresence, request: Any, told: EndCallback
+    ) -> None:
         super().__init__(presence, told)
         client.call_async(request).add_done_callback(self._answered)
 

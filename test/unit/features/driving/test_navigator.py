@@ -6,7 +6,7 @@ from unittest.mock import Mock
 from lifecycle_msgs.msg import State
 import pytest
 
-from swarm_consensus.features.tasks.worker import calls, navigator
+from swarm_consensus.features.driving.node import calls, navigator
 
 
 class Nav2:

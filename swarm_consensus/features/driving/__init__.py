@@ -1,0 +1,1 @@
+"""Drives a robot with Nav2, and observes its motion."""

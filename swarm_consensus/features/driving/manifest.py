@@ -1,0 +1,5 @@
+"""Manifest of driving."""
+
+from swarm_consensus.core.manifest import Manifest
+
+MANIFEST = Manifest(name='driving')

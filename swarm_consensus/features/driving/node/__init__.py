@@ -1,0 +1,1 @@
+"""The ROS clients that nav_worker and route_driver share."""

@@ -1,0 +1,1 @@
+"""The decisions about goals and motion, without I/O."""
