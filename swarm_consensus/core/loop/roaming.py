@@ -11,6 +11,7 @@ from __future__ import annotations
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
 from swarm_consensus.core.membership.messages import RESYNC_FORMAT, Resync
+from swarm_consensus.core.raft.learners import heartbeat_due_ns
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
@@ -28,12 +29,16 @@ class Roaming(Feature):
     messages = (Resync,)
 
     def __init__(self, core: Core, evidence: EvidenceExchange, agreed: AgreedLevel | None) -> None:
-        self._core, self._config = core, core.config
+        self._core = core
+        self._config = core.config
         self._evidence = evidence
         self._agreed = agreed
         self._heartbeat_ns = core.config.heartbeat_ticks * core.config.tick_ns
         self._gap_ns_max = GAP_TIMEOUTS * core.config.election_ticks * core.config.tick_ns
-        self._heard_ns = self._appended_ns = core.now_ns - self._gap_ns_max
+        # Arrival of the last frame. It starts so old that a boot does not count as a gap.
+        self._heard_ns = core.now_ns - self._gap_ns_max
+        # Arrival of the last frame of the log's traffic class.
+        self._appended_ns = self._heard_ns
         # The last known leader, since a robot that campaigns forgets it.
         self._leader = ''
         # By peer, when it may be answered again.
@@ -51,7 +56,8 @@ class Roaming(Feature):
         return ends_gap
 
     def _catch_up(self, silence_ns: int) -> None:
-        core, robot = self._core, self._config.robot
+        core = self._core
+        robot = self._config.robot
         peers = {*core.sender.overlay.ring, self._leader} - {robot}
         # A full channel can silence all learners at once, and their repeats would add to it.
         urgent = not core.sender.overlay.large
@@ -98,15 +104,17 @@ class Roaming(Feature):
             self._agreed.resend()
 
     def _overdue_ns(self) -> int:
-        """Return the time from which the silence is a gap."""
-        core, beat_ns = self._core, self._heartbeat_ns
-        due_ns = self._heard_ns + beat_ns
-        if self._config.robot not in core.raft.membership.voters:
-            # An append postpones a learner's heartbeat, and a lossless link gets only every second
-            # one (raft/learners.py).
-            due_ns = max(due_ns, self._appended_ns + 2 * beat_ns)
-            if self._leader not in core.sender.links.lossy:
-                due_ns += beat_ns
+        """Return when the silence becomes a gap: half a tick after the next heartbeat is due."""
+        core = self._core
+        if self._config.robot in core.raft.membership.voters:
+            due_ns = self._heard_ns + self._heartbeat_ns
+        else:
+            due_ns = heartbeat_due_ns(
+                heard_ns=self._heard_ns,
+                appended_ns=self._appended_ns,
+                round_ns=self._heartbeat_ns,
+                lossy=self._leader in core.sender.links.lossy,
+            )
         return due_ns + self._config.tick_ns // 2
 
     def _in_gap(self, now_ns: int) -> bool:
@@ -121,5 +129,6 @@ class Roaming(Feature):
 
     def _active(self, now_ns: int) -> bool:
         core = self._core
-        ready = self._leader and core.state.format >= RESYNC_FORMAT and not core.log_held()
-        return bool(ready) and core.sender.links.repair.allowed(now_ns)
+        if not self._leader or core.state.format < RESYNC_FORMAT or core.log_held():
+            return False
+        return core.sender.links.repair.allowed(now_ns)

@@ -4,13 +4,18 @@ Send schedule for learners, used when each recipient of a message costs a packet
 Learners receive only committed entries, so one message both replicates and commits. The first batch
 after an idle period is sent immediately, and later ones are rate-limited. Learners receive half as
 many heartbeats as voters and answer every second one. They also report gaps.
+
+The runtime depends on this schedule in two places, whose rules are here too: `heartbeat_due_ns` and
+`WaitingLearners`. They count ns, because the runtime uses them between ticks.
 """
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable
+from collections.abc import Container, Iterable, Sequence
 
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.raft.config import RaftConfig
+from swarm_consensus.core.raft.messages import AppendEntries
 from swarm_consensus.core.raft.progress import Flow, FollowerProgress
 
 # Average number of appends to learners per tick.
@@ -19,6 +24,10 @@ APPENDS_PER_TICK = 20
 ACK_APPENDS = 8
 # Timeout multiplier for learners, which respond less often than voters.
 PATIENCE = 3
+# A learner that is up to date on a lossless link gets one heartbeat in this many rounds.
+QUIET_ROUNDS = 2
+# A learner counts as waiting for appends for this long after the reply to its proposal or read.
+AWAIT_NS = 100 * MILLISECOND
 
 
 class Learners:
@@ -56,7 +65,9 @@ class Learners:
         self, followers: Iterable[FollowerProgress], commit: int, lossy: Container[str], now: int
     ) -> dict[tuple[int, bool], list[str]]:
         """Return the learners that are due a heartbeat, by (commit index, answer wanted)."""
-        beat, election = self._config.heartbeat_ticks, self._config.election_ticks
+        beat = self._config.heartbeat_ticks
+        election = self._config.election_ticks
+        quiet_period = QUIET_ROUNDS * beat
         groups: dict[tuple[int, bool], list[str]] = {}
         for p in followers:
             if p.robot not in self.names:
@@ -64,9 +75,47 @@ class Learners:
             ask = p.flow is not Flow.REPLICATE or now - p.answered_at > election // 2
             urgent = (ask or p.robot in lossy) and now - p.heard < PATIENCE * election
             # Send at least three heartbeats per election timeout.
-            period = beat if urgent or election < 6 * beat else 2 * beat
+            period = beat if urgent or election < 3 * quiet_period else quiet_period
             if (ask and urgent) or now - p.sent_at >= period:
                 p.sent_at = now
                 # A commit index beyond the sent entries would look like a gap.
                 groups.setdefault((min(commit, p.next - 1), ask), []).append(p.robot)
         return groups
+
+
+def heartbeat_due_ns(*, heard_ns: int, appended_ns: int, round_ns: int, lossy: bool) -> int:
+    """
+    Return the latest time at which `Learners.heartbeats` sends a learner its next heartbeat.
+
+    :param heard_ns: when the learner last received a frame.
+    :param appended_ns: when it last received an append.
+    :param round_ns: time between the leader's rounds of heartbeats.
+    :param lossy: whether the link to the leader loses frames.
+    """
+    period_ns = round_ns if lossy else QUIET_ROUNDS * round_ns
+    # An append restarts the period between two rounds, so the heartbeat may wait for another round.
+    return max(heard_ns, appended_ns + round_ns) + period_ns
+
+
+class WaitingLearners:
+    """
+    Decides which Raft messages a request waits for, so that only their loss is repaired fast.
+
+    An append to learners is not awaited, unless one of them has just proposed or read.
+    """
+
+    def __init__(self) -> None:
+        self._waits_until_ns: dict[str, int] = {}
+
+    def note_sent(
+        self, message: object, to: Sequence[str], voters: Container[str], now_ns: int
+    ) -> bool:
+        """Record a message that is sent to named robots; return whether a request waits for it."""
+        waiting = self._waits_until_ns
+        if isinstance(message, AppendEntries):
+            return any(robot in voters or now_ns < waiting.get(robot, 0) for robot in to)
+        receiver = to[0]
+        if receiver not in voters:
+            self._waits_until_ns = {robot: at for robot, at in waiting.items() if at > now_ns}
+            self._waits_until_ns[receiver] = now_ns + AWAIT_NS
+        return True

@@ -6,12 +6,14 @@ from collections import Counter
 from collections.abc import Callable, Collection, Sequence
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.membership.admission import NotNamed
 from swarm_consensus.core.membership.overlay import SMALL_SWARM, Overlay
 from swarm_consensus.core.membership.peer_tracker import PeerTracker, Presence
 from swarm_consensus.core.membership.ring import ring_neighbours
 from swarm_consensus.core.raft.effects import Send
+from swarm_consensus.core.raft.learners import WaitingLearners
 from swarm_consensus.core.raft.messages import (
     AppendEntries,
     Heartbeat,
@@ -48,11 +50,13 @@ DELAY_MAX_MS = 500
 PROBES_PERCENT = 5
 # Among more robots, evidence and agreements are not acknowledged: they grow quadratically.
 REPAIR_ROBOTS_MAX = 10
-# In a large swarm, a learner's appends are repaired only for this long after a proposal or read.
-AWAIT_NS = 100_000_000
 # A link sends CREDIT_SWARM / robots frames of fast repair without a response, at least CREDIT_MIN.
-CREDIT_SWARM, CREDIT_MIN = 80, 4
-_ELECTION, _LOG, _AGREEMENT = TrafficClass.ELECTION, TrafficClass.LOG, TrafficClass.AGREEMENT
+CREDIT_SWARM = 80
+CREDIT_MIN = 4
+# Enum member lookup is relatively slow, and these are compared for every message.
+_ELECTION = TrafficClass.ELECTION
+_LOG = TrafficClass.LOG
+_AGREEMENT = TrafficClass.AGREEMENT
 _VOTES = (VoteRequest, VoteReply, TimeoutNow)
 
 
@@ -129,7 +133,7 @@ class Sender:
             applied=applied,
             dropped=dropped,
         )
-        # That budget does not count acknowledgements and retransmissions.
+        # `bytes_per_second` does not count acknowledgements and retransmissions.
         self.links.repair.enabled = config.loss_repair and not config.bytes_per_second
         credit = CREDIT_SWARM // max(SMALL_SWARM, len(config.robots))
         self.links.credit_max = max(CREDIT_MIN, credit)
@@ -151,8 +155,8 @@ class Sender:
         # A commit index for the followers, sent separately only if no append carries it soon. This
         # halves the message count of a robot that proposes sequentially.
         self.notice: Send | None = None
+        self._waiting_learners = WaitingLearners()
         # Appends for many learners are sent after the step, so that responses to clients go first.
-        self._awaits_until_ns: dict[str, int] = {}
         self._deferred: list[Send] = []
 
     @property
@@ -187,7 +191,7 @@ class Sender:
             only the rules in wire.py.
         :param in_class: traffic class, if it differs from the default for the message type.
         :param urgent: whether a decision or stop waits for it, so that its loss is repaired fast.
-            Elections, the log and the agreement need no such mark.
+            Messages of elections, the log and the agreement are classified without this flag.
         """
         # Name probes must be broadcast, and an unlisted robot may not support direct frames.
         direct = self._peers.direct and to not in ((), self._own) and type(message) is not NotNamed
@@ -201,25 +205,18 @@ class Sender:
         if in_class is None:
             in_class = rules.traffic_class
         format_ = rules.format
-        if format_ == 1 or rules.any_time or self._formats.allows(format_):
-            of_raft = direct and (in_class is _LOG or type(message) in _VOTES)
-            if of_raft and self.overlay.large:
-                of_raft = self._is_awaited(message, to)
-            urgent = urgent or of_raft or in_class is _AGREEMENT
-            format_ = DIRECT if direct else format_
-            outcome = self._enqueue(message, to, in_class, slot, format_, urgent)
-        else:
-            outcome = EnqueueResult.TOO_NEW
-        if not outcome.taken:
-            # The protocols retransmit lost messages; the count appears in the diagnostics.
-            self._dropped[f'NOT_SENT_{outcome.name}'] += 1
-        return outcome
+        if not (format_ == 1 or rules.any_time or self._formats.allows(format_)):
+            self._count_not_sent(EnqueueResult.TOO_NEW)
+            return EnqueueResult.TOO_NEW
+        if direct:
+            format_ = DIRECT
+            if (in_class is _LOG or type(message) in _VOTES) and self._is_awaited(message, to):
+                urgent = True
+        return self._enqueue(message, to, in_class, slot, format_, urgent or in_class is _AGREEMENT)
 
     def offer_to_station(self, message: object, station: str, of_class: TrafficClass) -> None:
         """Queue a message in a direct frame of its own, whichever format is in force."""
-        outcome = self._enqueue(message, (station,), of_class, None, SINGLE)
-        if not outcome.taken:
-            self._dropped[f'NOT_SENT_{outcome.name}'] += 1
+        self._enqueue(message, (station,), of_class, None, SINGLE)
 
     def send_apart(self, swarm: int, to: str, batch: bytes) -> None:
         """Send a batch at once to a robot of another generation, in a frame with this `swarm`."""
@@ -237,10 +234,17 @@ class Sender:
         urgent: bool = False,
     ) -> EnqueueResult:
         try:
-            return self._outbox.offer(message, to, of_class, key, format_, urgent)
+            outcome = self._outbox.offer(message, to, of_class, key, format_, urgent)
         except EncodeError:
             # Protocols derive their numbers from those of peers, which may be the largest allowed.
-            return EnqueueResult.INVALID
+            outcome = EnqueueResult.INVALID
+        if not outcome.taken:
+            self._count_not_sent(outcome)
+        return outcome
+
+    def _count_not_sent(self, outcome: EnqueueResult) -> None:
+        # The protocols retransmit lost messages; the count appears in the diagnostics.
+        self._dropped[f'NOT_SENT_{outcome.name}'] += 1
 
     def skip_linger(self, of_class: TrafficClass) -> None:
         """Let the next frame of a class leave without the batching delay."""
@@ -273,7 +277,8 @@ class Sender:
 
     def heartbeat(self, presence: Presence) -> None:
         """Queue the heartbeat and the messages deferred until then."""
-        waiting, self._with_heartbeat = self._with_heartbeat, {}
+        waiting = self._with_heartbeat
+        self._with_heartbeat = {}
         if presence.probing or not self._peers.direct:
             # Address a probe only to robots with our name. Others would mistake it for a later boot
             # of the name's holder and drop that robot's frames.
@@ -284,9 +289,11 @@ class Sender:
         if to_all or self._peers.must_broadcast:
             self._peers.must_broadcast = False
             self.offer(presence)
-        near, audience = overlay.audience or overlay.ring, overlay.audience
+        near = overlay.audience or overlay.ring
+        audience = overlay.audience
         if not to_all and not audience and self._defers_gossip():
-            near = audience = near or ring_neighbours(self._config.robot, self._config.robots)
+            near = near or ring_neighbours(self._config.robot, self._config.robots)
+            audience = near
         if near:
             self.offer(presence, near)
         for message in filter(None, (reachability, *waiting.values())):
@@ -298,7 +305,8 @@ class Sender:
     def _route(
         self, of_class: TrafficClass, batch: bytes, to: str, receivers: Sequence[str], urgent: bool
     ) -> list[Frame]:
-        links, frames = self.links, []
+        links = self.links
+        frames = []
         urgent = urgent and self._repairs(of_class, receivers)
         if not receivers:
             if to[:1] == DIRECT_MARK:
@@ -324,14 +332,10 @@ class Sender:
         return 0 < copies < REPAIR_ROBOTS_MAX and self.links.repair.allowed(self.now_ns)
 
     def _is_awaited(self, message: object, to: tuple[str, ...]) -> bool:
-        """Return whether a request waits for a Raft message; track the learners that wait."""
-        waiting, voters, now_ns = self._awaits_until_ns, self.links.voters, self.now_ns
-        if isinstance(message, AppendEntries):
-            return any(robot in voters or now_ns < waiting.get(robot, 0) for robot in to)
-        if to[0] not in voters:
-            self._awaits_until_ns = {robot: at for robot, at in waiting.items() if at > now_ns}
-            self._awaits_until_ns[to[0]] = now_ns + AWAIT_NS
-        return True
+        """Return whether to repair a direct Raft message fast; a small swarm repairs them all."""
+        if not self.overlay.large:
+            return True
+        return self._waiting_learners.note_sent(message, to, self.links.voters, self.now_ns)
 
     def _are_all(self, robots: tuple[str, ...]) -> bool:
         """Return whether `robots` covers all peers, or all live ones if guests are allowed."""
@@ -342,7 +346,9 @@ class Sender:
 
     def offer_raft(self, send: Send) -> None:
         """Queue a Raft message; a pure commit notice is held back for piggybacking."""
-        message, notice, voters = send.message, self.notice, self.links.voters
+        message = send.message
+        notice = self.notice
+        voters = self.links.voters
         if self.overlay.large and isinstance(message, AppendEntries):
             if len(send.to) >= SMALL_SWARM and not any(robot in voters for robot in send.to):
                 self._deferred.append(send)
@@ -365,7 +371,8 @@ class Sender:
 
     def send_notice(self) -> bool:
         """Send the notice and the deferred appends; return whether there were any."""
-        notice, self.notice = self.notice, None
+        notice = self.notice
+        self.notice = None
         if notice is not None:
             self._offer_notice(notice)
         waited = self._offer_deferred() or notice is not None
@@ -393,7 +400,8 @@ class Sender:
         :param acks: whether to send acknowledgements separately, because no other frames follow
             soon.
         """
-        now_ns, radio = self.now_ns, self.radio
+        now_ns = self.now_ns
+        radio = self.radio
         released = radio.release([], now_ns) if radio.held else []
         held = radio.held
         if held:
@@ -440,7 +448,7 @@ class Sender:
             return ''
         config = self._config
         waiting = self._waiting_bytes(of_class)
-        if waiting * 1000 <= config.rate_per_peer * DELAY_MAX_MS:
+        if waiting * MS_PER_S <= config.rate_per_peer * DELAY_MAX_MS:
             return ''
         budget = f'bytes_per_second {config.bytes_per_second}'
         if config.rate_per_peer != config.bytes_per_second:
