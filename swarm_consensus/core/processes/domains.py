@@ -25,6 +25,15 @@ DOMAIN_IDS = range(1, 102)
 DOMAIN_ID_MAX = 232
 # Distance between the domains of a graph and its link; both stay below 102 if the first does.
 _LINK_OFFSET = 50
+# The first UDP port of domain 0, and the number of ports of each domain (RTPS 2.5, 9.6.2.3).
+_PORT_BASE = 7400
+_PORTS_PER_DOMAIN = 250
+
+
+def dds_ports(domain_id: int) -> range:
+    """Return the UDP ports on which DDS receives in a domain; the first is that of multicast."""
+    first = _PORT_BASE + _PORTS_PER_DOMAIN * domain_id
+    return range(first, first + _PORTS_PER_DOMAIN)
 
 
 def graph_domain(network: NetworkSettings) -> int:
@@ -67,7 +76,7 @@ def _has_participant(domain_id: int) -> bool:
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
             try:
                 # `swarm doctor` binds the first port of all domains, to the multicast group only.
-                probe.bind(('' if offset else '127.0.0.1', 7400 + 250 * domain_id + offset))
+                probe.bind(('' if offset else '127.0.0.1', dds_ports(domain_id)[offset]))
             except OSError:
                 return True
     return False

@@ -11,15 +11,20 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator
 import ctypes
-from pathlib import Path
 import socket
 import struct
 
+from swarm_consensus.core.processes.descriptors import open_descriptors
+from swarm_consensus.core.processes.domains import dds_ports
+
+PERIOD_S = 3.0
 # Consecutive checks that must find the same datagram. They are counted instead of timed, because a
 # suspended process reads nothing either.
 CHECKS = 5
-# The ports of a domain (RTPS 9.6.2.3). DDS never reads the other sockets, from which it sends.
-_PORT_BASE, _DOMAIN_PORTS = 7400, 250
+# Size of `struct sockaddr_in`.
+_ADDRESS_BYTES = 16
+# Two datagrams count as the same if this many of their first bytes are equal.
+_PEEK_BYTES = 256
 _PEEK = socket.MSG_PEEK | socket.MSG_DONTWAIT
 # A Python socket object would apply the default timeout to the descriptor. These calls do not
 # block, so they keep the GIL.
@@ -34,9 +39,11 @@ class ReceiveWatch:
     """
 
     def __init__(self, domain_id: int, blocked: Callable[[str], object]) -> None:
-        first = _PORT_BASE + _DOMAIN_PORTS * domain_id
-        self._ports = range(first, first + _DOMAIN_PORTS)
+        self.period_s = PERIOD_S
+        # Sockets on other ports only send, so an unread datagram there is no fault.
+        self._ports = dds_ports(domain_id)
         self._blocked = blocked
+        # For each port and unread datagram, the number of consecutive checks that found it.
         self._seen: Counter[tuple[int, bytes]] = Counter()
 
     def check(self) -> None:
@@ -48,18 +55,26 @@ class ReceiveWatch:
                 return
 
     def _unread(self) -> Iterator[tuple[int, bytes]]:
+        """Yield the port and the first queued datagram of each DDS socket that has one."""
         for descriptor in open_descriptors():
-            # The calls fail if it is no socket, is empty, or was closed meanwhile.
-            address, data = ctypes.create_string_buffer(16), ctypes.create_string_buffer(256)
-            if _LIBC.getsockname(descriptor, address, ctypes.byref(ctypes.c_uint(len(address)))):
-                continue
-            family, port = struct.unpack_from('HH', address.raw)
-            if family == socket.AF_INET and socket.ntohs(port) in self._ports:
-                if _LIBC.recv(descriptor, data, ctypes.c_size_t(len(data)), _PEEK) > 0:
-                    if data.raw.startswith(b'RTPS'):
-                        yield socket.ntohs(port), data.raw
+            port = _bound_port(descriptor)
+            if port is not None and port in self._ports:
+                head = _peek(descriptor)
+                if head.startswith(b'RTPS'):
+                    yield port, head
 
 
-def open_descriptors() -> list[int]:
-    """Return the file descriptors of this process; none on systems other than Linux."""
-    return [int(each.name) for each in Path('/proc/self/fd').glob('*')]
+def _bound_port(descriptor: int) -> int | None:
+    """Return the port of an IPv4 socket; None for any other descriptor, or a closed one."""
+    address = ctypes.create_string_buffer(_ADDRESS_BYTES)
+    if _LIBC.getsockname(descriptor, address, ctypes.byref(ctypes.c_uint(_ADDRESS_BYTES))):
+        return None
+    family, port = struct.unpack_from('HH', address.raw)
+    return socket.ntohs(port) if family == socket.AF_INET else None
+
+
+def _peek(descriptor: int) -> bytes:
+    """Return the start of a socket's first datagram, which stays queued; b'' if there is none."""
+    data = ctypes.create_string_buffer(_PEEK_BYTES)
+    received = _LIBC.recv(descriptor, data, ctypes.c_size_t(_PEEK_BYTES), _PEEK)
+    return data.raw if received > 0 else b''

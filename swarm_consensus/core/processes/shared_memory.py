@@ -9,14 +9,15 @@ reach any new reader through them.
 from __future__ import annotations
 
 from collections.abc import Callable
-from contextlib import suppress
 import json
 import os
 from pathlib import Path
 import re
 import threading
 
-LOOK_S = 2.0
+from swarm_consensus.core.processes.descriptors import descriptor_target, open_descriptors
+
+PERIOD_S = 2.0
 # Names a JSON file with the variables that configure the node without shared memory.
 UDP_VARIABLES = 'SWARM_UDP_VARIABLES'
 # A participant keeps the lock file of its own segment open. Its mappings would also show the
@@ -26,31 +27,43 @@ _OWN_SEGMENT = re.compile(r'/dev/shm/fast(dds|rtps)_[0-9a-f]+_el( \(deleted\))?'
 
 class SegmentWatch:
     """
-    Polls the segments that this process has now, in its own thread.
+    Watches the segments that this process has now.
 
-    :param lost: called once in that thread, with the reason, after the next start was set to UDP.
+    :param lost: called once in another thread, with the reason, after the next start was set to
+        UDP.
     """
 
     def __init__(self, lost: Callable[[str], object]) -> None:
+        self.period_s = PERIOD_S
         self._lost = lost
-        self._closed = threading.Event()
-        self._thread = threading.Thread(target=self._watch, name='segments', daemon=True)
-        self._thread.start()
+        self._descriptors = [each for each in open_descriptors() if _segment(each)]
+        # None until a loss is found.
+        self._reporter: threading.Thread | None = None
+
+    @property
+    def has_segments(self) -> bool:
+        """Return whether this process uses shared memory, so that `check` is needed."""
+        return bool(self._descriptors)
+
+    def check(self) -> None:
+        """Start the report if a segment was deleted."""
+        if self._reporter is not None:
+            return
+        if any(_segment(each).endswith('(deleted)') for each in self._descriptors):
+            # The report writes a file, and a slow disk must not delay the other watchdogs.
+            self._reporter = threading.Thread(target=self._report, name='segments', daemon=True)
+            self._reporter.start()
 
     def close(self) -> None:
-        """Stop polling."""
-        self._closed.set()
-        self._thread.join()
+        """Wait for the report, if one is under way; call this after the last `check`."""
+        if self._reporter is not None:
+            self._reporter.join()
 
-    def _watch(self) -> None:
-        links = [x for x in Path('/proc/self/fd').glob('*') if _segment(x)]
-        while links and not self._closed.wait(LOOK_S):
-            if any(_segment(link).endswith('(deleted)') for link in links):
-                self._lost(
-                    'the shared memory of DDS in /dev/shm was deleted, as systemd-logind does at '
-                    f'logout unless `loginctl enable-linger` is set; {_switch_to_udp()}'
-                )
-                return
+    def _report(self) -> None:
+        self._lost(
+            'the shared memory of DDS in /dev/shm was deleted, as systemd-logind does at '
+            f'logout unless `loginctl enable-linger` is set; {_switch_to_udp()}'
+        )
 
 
 def resume_udp() -> None:
@@ -75,9 +88,7 @@ def _mark(file: str) -> Path:
     return Path(f'{file}.used')
 
 
-def _segment(link: Path) -> str:
+def _segment(descriptor: int) -> str:
     """Return the target of a file descriptor if it is the lock of a segment, or else ''."""
-    with suppress(FileNotFoundError):  # closed meanwhile
-        if _OWN_SEGMENT.fullmatch(target := os.readlink(link)):
-            return target
-    return ''
+    target = descriptor_target(descriptor)
+    return target if _OWN_SEGMENT.fullmatch(target) else ''

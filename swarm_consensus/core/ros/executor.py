@@ -10,8 +10,8 @@ exception from a callback is a broken invariant and ends the process with a trac
 from __future__ import annotations
 
 import atexit
-from collections.abc import Callable, Iterable, Sequence
-from contextlib import closing, suppress
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import closing, contextmanager, suppress
 from functools import partial
 import gc
 import os
@@ -27,10 +27,12 @@ from rclpy.signals import SignalHandlerOptions
 
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.parameter import Parameter
+from swarm_consensus.core.processes.descriptors import open_descriptors
 from swarm_consensus.core.processes.interface_imports import import_type_support_alone
-from swarm_consensus.core.processes.receive_watch import ReceiveWatch, open_descriptors
+from swarm_consensus.core.processes.receive_watch import ReceiveWatch
 from swarm_consensus.core.processes.ros_home import NoLogFolderError
 from swarm_consensus.core.processes.shared_memory import SegmentWatch, resume_udp
+from swarm_consensus.core.processes.watchdog_timer import Watchdog, WatchdogTimer
 from swarm_consensus.core.ros.context import SPIN_PERIOD, init_ros, make_executor
 from swarm_consensus.core.ros.exit_deadline import ExitDeadline, skip_cleanup
 from swarm_consensus.core.ros.host_addresses import loopback_too
@@ -220,10 +222,7 @@ def _run_node(
         receiving = ReceiveWatch(node.context.get_domain_id(), blocked)
         with tamed_garbage_collector():
             spinning = True
-            with (
-                closing(StallWatch(partial(executor.create_task, node.stalled), receiving.check)),
-                closing(SegmentWatch(partial(executor.create_task, node.restart_or_ask))),
-            ):
+            with _watched(node, executor, receiving):
                 spin(executor, stop.event)
             leave(executor, node)
     except (*NO_STARTS, rclpy_implementation.RCLError) as error:
@@ -244,6 +243,17 @@ def _run_node(
             destroy_last_node(node)
         rclpy.try_shutdown()
     return node.exit_code, node.anew
+
+
+@contextmanager
+def _watched(node: ManagedNode, executor: Executor, receiving: ReceiveWatch) -> Iterator[None]:
+    """Run the watchdogs of DDS; the node reacts to their reports in its executor."""
+    watchdogs: list[Watchdog] = [StallWatch(partial(executor.create_task, node.stalled)), receiving]
+    segments = SegmentWatch(partial(executor.create_task, node.restart_or_ask))
+    if segments.has_segments:
+        watchdogs.append(segments)
+    with closing(segments), closing(WatchdogTimer(watchdogs)):
+        yield
 
 
 def _restart_blocked(

@@ -9,38 +9,31 @@ side. Only a new participant fixes that, and this side cannot detect whether one
 from __future__ import annotations
 
 from collections.abc import Callable
-import threading
 import time
 
-LOOK_S = 3.0
+PERIOD_S = 3.0
 # The lease of Fast DDS is 20 s from the last announcement, which may be 4 s old.
 STALL_S = 16.0
 
 
 class StallWatch:
     """
-    Polls the clock in its own thread, since a blocked executor does not stall DDS.
+    Measures the time between its checks.
 
-    :param stalled: called in that thread after each stall, with its length in s.
-    :param check: called in that thread at each poll.
+    It must not run in the executor, since a blocked executor does not stall DDS.
+
+    :param stalled: called by `check` after each stall, with its length in s.
     """
 
-    def __init__(self, stalled: Callable[[float], object], check: Callable[[], None]) -> None:
+    def __init__(self, stalled: Callable[[float], object]) -> None:
+        self.period_s = PERIOD_S
         self._stalled = stalled
-        self._check = check
-        self._closed = threading.Event()
-        self._looked_at = time.monotonic()
-        self._thread = threading.Thread(target=self._watch, name='stalls', daemon=True)
-        self._thread.start()
+        self._checked_s = time.monotonic()
 
-    def close(self) -> None:
-        """Stop polling."""
-        self._closed.set()
-        self._thread.join()
-
-    def _watch(self) -> None:
-        while not self._closed.wait(LOOK_S):
-            before, self._looked_at = self._looked_at, time.monotonic()
-            if self._looked_at - before > STALL_S:
-                self._stalled(self._looked_at - before)
-            self._check()
+    def check(self) -> None:
+        """Report a stall if the previous check was too long ago."""
+        now_s = time.monotonic()
+        elapsed_s = now_s - self._checked_s
+        self._checked_s = now_s
+        if elapsed_s > STALL_S:
+            self._stalled(elapsed_s)

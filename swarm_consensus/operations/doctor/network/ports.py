@@ -7,12 +7,13 @@ from typing import Literal, NamedTuple
 
 from swarm_consensus.core.link.zenoh import addresses as zenoh
 from swarm_consensus.core.processes import middleware
-from swarm_consensus.core.processes.domains import link_domain
+from swarm_consensus.core.processes.domains import dds_ports, link_domain
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
-# RTPS 2.5, 9.6.2.3: each domain has 250 ports, and each process on a host two of them.
-_DDS_PORT, _DDS_PORTS, _DDS_GROUP = 7400, 250, '239.255.0.1'
-# An answer of any process shows that the ports are open, so only the first few are probed.
+# The multicast address of DDS discovery in all domains.
+_DDS_GROUP = '239.255.0.1'
+# Each process on a host has two ports of its domain. An answer of any process shows that the ports
+# are open, so only the first few are probed.
 _PROBED_OFFSETS = (10, 12, 14, 16)
 # The default of net.ipv4.ip_local_port_range.
 _EPHEMERAL = 32768, 60999
@@ -48,7 +49,7 @@ class LinkChannel(NamedTuple):
         """The multicast address and port of discovery."""
         if self.protocol == 'Zenoh':
             return zenoh.SUBNET_GROUP, zenoh.SCOUTING_PORT + self.domain
-        return _DDS_GROUP, _DDS_PORT + _DDS_PORTS * self.domain
+        return _DDS_GROUP, dds_ports(self.domain).start
 
     @property
     def probed_ports(self) -> tuple[int, ...]:
@@ -60,8 +61,8 @@ class LinkChannel(NamedTuple):
     @property
     def ports(self) -> PortRange:
         """The ports on which a member receives unicast."""
-        first = self.probed_ports[0]
-        return PortRange('udp', first, first + (_DDS_PORTS - 1 if self.protocol == 'DDS' else 0))
+        ports = dds_ports(self.domain) if self.protocol == 'DDS' else self.probed_ports
+        return PortRange('udp', ports[0], ports[-1])
 
 
 class Router(NamedTuple):

@@ -28,8 +28,8 @@ extern "C" long recvfrom(int fd, void *data, size_t size, int flags, void *from,
 ROBOT = """
 import sys
 from swarm_consensus.core.node.consensus_node import main
-from swarm_consensus.core.ros import stall_watch
-stall_watch.LOOK_S = 0.5
+from swarm_consensus.core.processes import receive_watch
+receive_watch.PERIOD_S = 0.5
 sys.exit(main())
 """
 

@@ -19,7 +19,8 @@ from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES
 STALL_S = 0.8
 QUICK = f"""
 from swarm_consensus.core.ros import stall_watch
-stall_watch.LOOK_S, stall_watch.STALL_S = 0.05, {STALL_S}
+stall_watch.PERIOD_S = 0.05
+stall_watch.STALL_S = {STALL_S}
 """
 SAMPLE = """
 import sys
