@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import argparse
 import asyncio
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 import os
 import sys
 import time
 from types import MappingProxyType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped
@@ -85,44 +85,95 @@ def describe(
     :param admission: admission status reported by the queried robot (`RobotRow.admission`).
     :param problems: why robots make no progress (`RobotRow.problem`), by robot.
     """
-    alive = set(status.alive)
     peers = {peer.robot: peer for peer in status.peers}
-    lines = [
-        f'swarm {status.swarm}, term {status.term}, as {status.robot} sees it: '
-        f'{"has a quorum" if status.has_quorum else "NO QUORUM"}'
-        f'{", changing its membership" if status.changing_membership else ""}'
-    ]
     members = (*status.voters, *status.learners)
-    # Omit guests that have left and were never in swarm.yaml.
-    known = {peer.robot for peer in status.peers if peer.state is not None or not peer.guest}
-    others = sorted({*known, status.robot} - {*members})
+    others = _outside_log(status, members)
+    lines = [_headline(status)]
     for robot in (*members, *others):
         peer = peers.get(robot)
-        words = ['leader' if robot == status.leader else '']
-        if robot in members:
-            words.append('voter' if robot in status.voters else 'learner')
-        elif status.guest if peer is None else peer.guest:
-            words.append('guest')
-        elif members:
-            words.append('not in the log')
-        if robot == status.robot:
-            words.append('alive')
-        elif robot in members and (peer is None or peer.guest):
-            words.append('not in swarm.yaml')
-        elif peer is not None:
-            words.append(_state(peer, robot in alive))
-        words.append(f'WARNING: {plain(problems[robot])}' if problems.get(robot) else '')
-        words.append(f'log {peer.match_index}' if peer is not None and peer.match_index else '')
-        words.append(f'sees: {plain(sees[robot])}' if sees.get(robot) else '')
-        lines.append(f'  {robot:<16} {", ".join(word for word in words if word)}')
+        words = [
+            'leader' if robot == status.leader else '',
+            _part_in_log(status, robot, peer),
+            _liveness(status, robot, peer, is_member=robot in members),
+            *_details(peer, problems.get(robot, ''), sees.get(robot, '')),
+        ]
+        lines.append(f'  {robot:<16} {", ".join(filter(None, words))}')
     if members and status.has_quorum:
-        missing = [r for r in others if r != status.robot and not peers[r].guest]
-        gone = [r for r in members if r != status.robot and (r not in peers or peers[r].guest)]
-        guests = [r for r in others if r in alive and r != status.robot and peers[r].guest]
-        lines += _commands(status.robot, namespace, missing, gone, guests)
+        missing, gone, guests = _differences(status, members, others, peers)
+        lines += _commands(status.robot, namespace, missing=missing, gone=gone, guests=guests)
         if missing or gone:
             return lines
     return [*lines, admission] if admission else lines
+
+
+def _headline(status: RobotStatus) -> str:
+    return (
+        f'swarm {status.swarm}, term {status.term}, as {status.robot} sees it: '
+        f'{"has a quorum" if status.has_quorum else "NO QUORUM"}'
+        f'{", changing its membership" if status.changing_membership else ""}'
+    )
+
+
+def _outside_log(status: RobotStatus, members: Sequence[str]) -> list[str]:
+    """Return the known robots that are neither voters nor learners."""
+    # Omit guests that have left and were never in swarm.yaml.
+    known = {peer.robot for peer in status.peers if peer.state is not None or not peer.guest}
+    return sorted({*known, status.robot} - {*members})
+
+
+def _part_in_log(status: RobotStatus, robot: str, peer: Peer | None) -> str:
+    """Describe a robot's part in the log; the queried robot itself has no `peer`."""
+    if robot in status.voters:
+        return 'voter'
+    if robot in status.learners:
+        return 'learner'
+    is_guest = status.guest if peer is None else peer.guest
+    if is_guest:
+        return 'guest'
+    return 'not in the log' if status.voters or status.learners else ''
+
+
+def _liveness(status: RobotStatus, robot: str, peer: Peer | None, *, is_member: bool) -> str:
+    """Describe whether a robot is alive, or why the queried robot does not track it."""
+    if robot == status.robot:
+        return 'alive'
+    if is_member and (peer is None or peer.guest):
+        return 'not in swarm.yaml'
+    return '' if peer is None else _state(peer, robot in status.alive)
+
+
+def _details(peer: Peer | None, problem: str, sees: str) -> Iterator[str]:
+    if problem:
+        yield f'WARNING: {plain(problem)}'
+    if peer is not None and peer.match_index:
+        yield f'log {peer.match_index}'
+    if sees:
+        yield f'sees: {plain(sees)}'
+
+
+class _Differences(NamedTuple):
+    """
+    The peers on which swarm.yaml and the log differ.
+
+    :param missing: in swarm.yaml, but not in the log.
+    :param gone: in the log, but not in swarm.yaml.
+    :param guests: alive, but in neither.
+    """
+
+    missing: list[str]
+    gone: list[str]
+    guests: list[str]
+
+
+def _differences(
+    status: RobotStatus, members: Sequence[str], others: Sequence[str], peers: Mapping[str, Peer]
+) -> _Differences:
+    in_file = {status.robot, *(robot for robot, peer in peers.items() if not peer.guest)}
+    return _Differences(
+        missing=[robot for robot in others if robot in in_file and robot != status.robot],
+        gone=[robot for robot in members if robot not in in_file],
+        guests=[robot for robot in others if robot not in in_file and robot in status.alive],
+    )
 
 
 def _commands(

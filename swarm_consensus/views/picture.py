@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from swarm_consensus.core.base.units import SECOND
@@ -22,7 +22,14 @@ from swarm_consensus.views.links import (
 )
 from swarm_consensus.views.subjects import SubjectViews
 from swarm_consensus.views.traffic import Rates
-from swarm_consensus.views.values import DetectorRow, ObjectLine, RobotRow, SwarmView, WorkView
+from swarm_consensus.views.values import (
+    DetectorRow,
+    ObjectLine,
+    RobotRow,
+    SubjectView,
+    SwarmView,
+    WorkView,
+)
 
 
 @dataclass(slots=True)
@@ -157,48 +164,17 @@ class Picture:
             for name, robot in self._robots.items()
             if now_ns - robot.told_ns <= self._stale_ns
         }
-        peers = {
-            peer.robot for status in (heard or self._statuses()).values() for peer in status.peers
-        }
+        reported = self._fresh_findings(now_ns)
         subjects = self._subjects.look(heard.keys(), now_ns)
-        apart: dict[str, list[str]] = {}
-        for subject in subjects:
-            for belief in subject.beliefs:
-                if belief.apart:
-                    apart.setdefault(belief.robot, []).append(subject.subject)
-        problems = progress_problems(heard)
-        reported = {
-            name: robot.findings
-            for name, robot in self._robots.items()
-            if robot.findings is not None and now_ns - robot.findings_ns <= self._stale_ns
-        }
-        said: dict[str, list[Peer]] = {}
-        for status in heard.values():
-            for peer in status.peers:
-                if peer.state is not None:
-                    said.setdefault(peer.robot, []).append(peer)
-        rows = tuple(
-            replace(
-                self._row(name, heard, said.get(name, ()), now_ns),
-                apart=tuple(apart.get(name, ())),
-                problem=problems.get(name, ''),
-                diagnosed=name in reported,
-            )
-            for name in sorted({*self._robots, *peers})
-        )
+        rows = self._rows(heard, subjects, diagnosed=reported.keys(), now_ns=now_ns)
         # A robot that has left is neither partitioned nor down.
         there = [row.robot for row in rows if row.heard or row.state != 'left']
         hears = {name: heard_peers(status, self._deaf_ns) for name, status in heard.items()}
         quiet = {name: quiet_peers(status) for name, status in heard.items()}
         together, out_of_reach = parts(there, hears, quiet)
-        legacy = {name for each in heard.values() if each.radio for name in each.radio.legacy}
         findings = swarm_findings(heard, reported, of_nodes or {}, detectors)
         odd = [f'{self._odd_beliefs} beliefs were invalid'] if self._odd_beliefs else []
-        newest = max(
-            (heard or self._statuses()).values(),
-            key=lambda status: (status.term, bool(status.leader), status.has_quorum),
-            default=None,
-        )
+        newest = _newest(self._best_statuses(heard))
         return SwarmView(
             swarm='' if newest is None else newest.swarm,
             leader='' if newest is None else newest.leader,
@@ -217,12 +193,43 @@ class Picture:
             other_swarms=tuple(other_swarms),
             objects=self._objects,
             link_rows=link_rows(heard, hears),
-            legacy=tuple(sorted(legacy)),
+            legacy=_legacy_robots(heard.values()),
             detectors=tuple(detectors),
         )
 
-    def _statuses(self) -> dict[str, RobotStatus]:
-        return {name: robot.status for name, robot in self._robots.items()}
+    def _best_statuses(self, heard: Mapping[str, RobotStatus]) -> list[RobotStatus]:
+        """Return the fresh statuses; without any, the old ones still name members and leader."""
+        return list(heard.values()) or [robot.status for robot in self._robots.values()]
+
+    def _fresh_findings(self, now_ns: int) -> dict[str, tuple[Finding, ...]]:
+        return {
+            name: robot.findings
+            for name, robot in self._robots.items()
+            if robot.findings is not None and now_ns - robot.findings_ns <= self._stale_ns
+        }
+
+    def _rows(
+        self,
+        heard: Mapping[str, RobotStatus],
+        subjects: Iterable[SubjectView],
+        *,
+        diagnosed: Container[str],
+        now_ns: int,
+    ) -> tuple[RobotRow, ...]:
+        """Return a row for each robot that has reported, or that a status names as a peer."""
+        peers = {peer.robot for status in self._best_statuses(heard) for peer in status.peers}
+        apart = _subjects_apart(subjects)
+        problems = progress_problems(heard)
+        peer_reports = _peer_reports(heard.values())
+        return tuple(
+            replace(
+                self._row(name, heard, peer_reports.get(name, ()), now_ns),
+                apart=tuple(apart.get(name, ())),
+                problem=problems.get(name, ''),
+                diagnosed=name in diagnosed,
+            )
+            for name in sorted({*self._robots, *peers})
+        )
 
     def _row(
         self, name: str, heard: Mapping[str, RobotStatus], said: Sequence[Peer], now_ns: int
@@ -282,3 +289,37 @@ class Picture:
             admission=status.admission,
             sends=robot.rates.sends(status),
         )
+
+
+def _newest(statuses: Iterable[RobotStatus]) -> RobotStatus | None:
+    """Return the status that knows most about the current leader."""
+    return max(
+        statuses,
+        key=lambda status: (status.term, bool(status.leader), status.has_quorum),
+        default=None,
+    )
+
+
+def _legacy_robots(statuses: Iterable[RobotStatus]) -> tuple[str, ...]:
+    """Return the robots that any radio status lists as legacy."""
+    return tuple(sorted({name for each in statuses if each.radio for name in each.radio.legacy}))
+
+
+def _subjects_apart(subjects: Iterable[SubjectView]) -> dict[str, list[str]]:
+    """Return for each robot the subjects on which its belief is apart from the others."""
+    apart: dict[str, list[str]] = {}
+    for subject in subjects:
+        for belief in subject.beliefs:
+            if belief.apart:
+                apart.setdefault(belief.robot, []).append(subject.subject)
+    return apart
+
+
+def _peer_reports(statuses: Iterable[RobotStatus]) -> dict[str, list[Peer]]:
+    """Return for each robot the reports of the peers that know its state."""
+    reports: dict[str, list[Peer]] = {}
+    for status in statuses:
+        for peer in status.peers:
+            if peer.state is not None:
+                reports.setdefault(peer.robot, []).append(peer)
+    return reports

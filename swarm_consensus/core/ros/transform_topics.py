@@ -106,21 +106,34 @@ class TransformFeed:
             return
         frames = {step.child.lstrip('/') for step in steps}
         if not is_global:
-            if new := frames - self._namespaced:
-                self._buffer.forget(lambda frame, _: frame in new)
-            if steps and not static:
-                self.topic = topic
+            self._prefer_namespaced(topic, static, frames)
         elif not frames.isdisjoint(self._namespaced):
             if not static and self.topic != TF:
-                self._ignores_global = True
-                self._buffer.forget(lambda frame, fixed: not (fixed or frame in self._namespaced))
+                self._ignore_global()
                 return
             steps = [step for step in steps if step.child.lstrip('/') not in self._namespaced]
-        # A message that rearranges the tree may form a cycle until its last transform is added.
-        for step in [step for step in steps if self._add(step, static, is_global)]:
+        self._add_all(steps, static, is_global)
+        self._came(frames)
+
+    def _prefer_namespaced(self, topic: str, static: bool, frames: set[str]) -> None:
+        """Forget what the global topics said about frames that the robot's own topic has now."""
+        if new := frames - self._namespaced:
+            self._buffer.forget(lambda frame, _: frame in new)
+        if frames and not static:
+            self.topic = topic
+
+    def _ignore_global(self) -> None:
+        """Stop reading /tf, which describes another robot, and forget its dynamic frames."""
+        self._ignores_global = True
+        self._buffer.forget(lambda frame, fixed: not (fixed or frame in self._namespaced))
+
+    def _add_all(self, steps: list[StampedTransform], static: bool, is_global: bool) -> None:
+        # A message that rearranges the tree may form a cycle until its last transform is added,
+        # so a rejected transform is tried once more.
+        rejected = [step for step in steps if self._add(step, static, is_global)]
+        for step in rejected:
             if problem := self._add(step, static, is_global):
                 self._problems.add(problem)
-        self._came(frames)
 
     def _add(self, step: StampedTransform, static: bool, is_global: bool) -> PerceptionError | None:
         """Add a transform to the buffer; return the error if it is rejected."""

@@ -139,19 +139,38 @@ def _consensus(swarm: Swarm, robot: Robot) -> dict[str, Value]:
         **robot.consensus,
         **link_parameters(swarm.network),
     }
+    parameters |= _member_parameters(swarm)
+    parameters |= _storage_parameters(swarm)
+    parameters |= {name: value for name, value in derived.items() if name in owned}
+    parameters |= _named_section_parameters(swarm)
+    return parameters
+
+
+def _member_parameters(swarm: Swarm) -> dict[str, Value]:
+    """Return the lists with one item for each robot, unless all items have their default."""
+    parameters: dict[str, Value] = {}
     if any('weight' in member.consensus for member in swarm.robots):
         weights = [member.consensus.get('weight', 1.0) for member in swarm.robots]
         parameters['weights'] = cast('list[float]', weights)
     commands = [members_command(swarm, member) for member in swarm.robots]
     if commands != [f'{MEMBERS} {member.name}' for member in swarm.robots]:
         parameters['members_commands'] = commands
-    if swarm.storage_folder:
-        parameters['storage_folder'] = swarm.storage_folder
-    if swarm.storage_on_damage:
-        parameters['storage_on_damage'] = swarm.storage_on_damage
-    if swarm.keys_folder:
-        parameters['keys_folder'] = swarm.keys_folder
-    parameters |= {name: value for name, value in derived.items() if name in owned}
+    return parameters
+
+
+def _storage_parameters(swarm: Swarm) -> dict[str, Value]:
+    """Return the settings of the storage and the keys that swarm.yaml gives."""
+    parameters = {
+        'storage_folder': swarm.storage_folder,
+        'storage_on_damage': swarm.storage_on_damage,
+        'keys_folder': swarm.keys_folder,
+    }
+    return {name: value for name, value in parameters.items() if value}
+
+
+def _named_section_parameters(swarm: Swarm) -> dict[str, Value]:
+    """Return the names and the values of the entries of sections such as `subjects`."""
+    parameters: dict[str, Value] = {}
     for section in sections_of(NamedSection):
         if section.listed_in and (named := getattr(swarm, section.key)):
             parameters[section.listed_in] = list(named)

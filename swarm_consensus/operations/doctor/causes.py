@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 import re
+from typing import NamedTuple
 
 from swarm_consensus.core.health.finding import Finding, Severity, merged
 from swarm_consensus.core.health.symptoms import without_symptoms
@@ -142,23 +143,42 @@ def _unexplained(
     explained = {robot for each in network for robot in each.robots}
     anyone = any(row.heard for row in view.robots)
     severity = Severity.WARNING if anyone else Severity.ERROR
-    # A robot that stands still delivers its latched status, and nothing after it.
-    once = {row.robot for row in view.robots if row.age_s >= 0 and not row.heard} - explained
-    if stopped := tuple(sorted(once & set(absent))):
+    stopped, running, unknown = _split_absent([x for x in absent if x not in explained], view)
+    if stopped:
         fix = 'see its log; with use_sim_time, a robot makes no progress unless /clock is published'
         yield Finding('robot-absent', 'has stopped reporting', fix, severity, stopped)
-    alive = {row.robot for row in view.robots if row.state == 'alive'} - explained - once
-    if running := tuple(robot for robot in absent if robot in alive):
+    if running:
         text = 'not heard here, although other robots hear it; the cause is unknown'
         fix = 'check the network between it and this machine; on a busy machine, raise --timeout'
         yield Finding('robot-absent', text, fix, severity, running)
-    robots = tuple(robot for robot in absent if robot not in explained | once | alive)
-    if robots or not (anyone or explained or stopped):
+    fix = 'start it with `swarm up`; if it runs, run `swarm doctor FILE` on its machine too'
+    if not (anyone or explained or stopped):
         others = f'; these swarms are: {", ".join(view.other_swarms)}' if view.other_swarms else ''
-        yield Finding(
-            'robot-absent',
-            'not heard' if anyone or explained or stopped else f'no robot is heard{others}',
-            'start it with `swarm up`; if it runs, run `swarm doctor FILE` on its machine too',
-            severity,
-            robots,
-        )
+        yield Finding('robot-absent', f'no robot is heard{others}', fix, severity, unknown)
+    elif unknown:
+        yield Finding('robot-absent', 'not heard', fix, severity, unknown)
+
+
+class _AbsentRobots(NamedTuple):
+    """
+    Absent robots, by what is known of them.
+
+    :param stopped: their status has arrived, but is old.
+    :param running: no status has arrived, but other robots report them as alive.
+    :param unknown: the rest.
+    """
+
+    stopped: tuple[str, ...]
+    running: tuple[str, ...]
+    unknown: tuple[str, ...]
+
+
+def _split_absent(absent: Sequence[str], view: SwarmView) -> _AbsentRobots:
+    # A robot that stands still delivers its latched status, and nothing after it.
+    stale = {row.robot for row in view.robots if row.age_s >= 0 and not row.heard}
+    alive = {row.robot for row in view.robots if row.state == 'alive'} - stale
+    return _AbsentRobots(
+        stopped=tuple(sorted(stale.intersection(absent))),
+        running=tuple(robot for robot in absent if robot in alive),
+        unknown=tuple(robot for robot in absent if robot not in stale | alive),
+    )

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, replace
 import os
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.health.machine import (
     MachineReport,
@@ -71,36 +72,68 @@ def examine_machines(
     :param statuses: the diagnostic statuses of each robot that is heard.
     """
     sources = {robot: x for robot, each in statuses.items() for x in each if x.machine is not None}
-    reports = {robot: each.machine for robot, each in sources.items() if each.machine is not None}
-    here = {x: each for x, each in storage.reports.items() if x not in reports}
-    clocks_s = {
+    received = {robot: each.machine for robot, each in sources.items() if each.machine is not None}
+    only_here = {robot: each for robot, each in storage.reports.items() if robot not in received}
+    reports = received | only_here
+    clocks_s = _measured_clocks_s(sources)
+    # In a trial, the swarm is on this machine, and its file lasts no longer than its data.
+    trial = storage.holds_all and storage.file_is_temporary
+
+    findings = list(clock_findings(clocks_s, CLOCK_TOLERANCE_S + _longest_round_trip_s(view)))
+    # Running robots report a full disk by themselves.
+    for robot, report in only_here.items():
+        findings += _about(robot, full_disk(report.directory, report.free_bytes))
+    for robot, report in sorted(reports.items()):
+        findings += _about(robot, _disk_findings(robot, report, view, trial=trial))
+        if swarm is not None:
+            robots = max(len(swarm.robots), len(statuses))
+            findings += _about(robot, buffer_findings(swarm.network, robots, report.kernel))
+
+    unexamined = _unexamined(swarm, statuses.keys(), reports, clocks_s.keys(), trial=trial)
+    return Examination(tuple(findings), unexamined)
+
+
+def _about(robot: str, findings: Iterable[Finding]) -> list[Finding]:
+    return [replace(each, robots=(robot,)) for each in findings]
+
+
+def _measured_clocks_s(sources: Mapping[str, NodeStatus]) -> dict[str, float]:
+    """Return by how much each robot's clock is ahead, where enough reports have arrived."""
+    return {
         robot: each.clock_s
         for robot, each in sources.items()
         if each.clock_s is not None and each.count >= CLOCK_SAMPLES_MIN
     }
-    trips_s = [row.round_trip_s or 0.0 for row in view.link_rows]
-    findings = list(clock_findings(clocks_s, CLOCK_TOLERANCE_S + max(trips_s, default=0.0)))
-    # Running robots report these by themselves.
-    for robot, report in here.items():
-        findings += [
-            replace(x, robots=(robot,)) for x in full_disk(report.directory, report.free_bytes)
-        ]
-    reports |= here
-    slow = {robot for each in view.findings if each.code == 'disk-slow' for robot in each.robots}
-    # In a trial, the swarm is on this machine, and its file lasts no longer than its data.
-    trial = storage.holds_all and storage.file_is_temporary
-    for robot, report in sorted(reports.items()):
-        found = [] if trial or not report.temporary else [_temporary(report)]
-        if (report.write_s or 0.0) > WRITE_S_MAX and robot not in slow:
-            found.append(slow_disk(report.write_s or 0.0, 'about'))
-        if swarm is not None:
-            robots = max(len(swarm.robots), len(statuses))
-            found += buffer_findings(swarm.network, robots, report.kernel)
-        findings += [replace(each, robots=(robot,)) for each in found]
+
+
+def _longest_round_trip_s(view: SwarmView) -> float:
+    return max((row.round_trip_s or 0.0 for row in view.link_rows), default=0.0)
+
+
+def _disk_findings(
+    robot: str, report: MachineReport, view: SwarmView, *, trial: bool
+) -> Iterator[Finding]:
+    """Yield the findings of a temporary disk, and of a slow one that the robot does not report."""
+    if report.temporary and not trial:
+        yield _temporary(report)
+    if report.write_s is not None and report.write_s > WRITE_S_MAX:
+        if not any(each.code == 'disk-slow' and robot in each.robots for each in view.findings):
+            yield slow_disk(report.write_s, 'about')
+
+
+def _unexamined(
+    swarm: Swarm | None,
+    heard: Set[str],
+    reports: Mapping[str, MachineReport],
+    with_clock: Set[str],
+    *,
+    trial: bool,
+) -> tuple[str, ...]:
+    """Return a text for each check that lacks its data, with the robots that it affects."""
     buffered = swarm is not None and needs_buffers(swarm.network)
-    gaps = {
-        'the disk of {}: no report of the machine arrives': statuses.keys() - reports.keys(),
-        'the clock of {}: too few reports of the machine arrive': statuses.keys() - clocks_s.keys(),
+    gaps: dict[str, Collection[str]] = {
+        'the disk of {}: no report of the machine arrives': heard - reports.keys(),
+        'the clock of {}: too few reports of the machine arrive': heard - with_clock,
         'the speed of the disk of {}: no write was measured': [
             robot for robot, report in reports.items() if report.write_s is None
         ],
@@ -111,8 +144,7 @@ def examine_machines(
             robot for robot, report in reports.items() if trial and report.temporary
         ],
     }
-    unexamined = (text.format(listed(robots)) for text, robots in gaps.items() if robots)
-    return Examination(tuple(findings), tuple(unexamined))
+    return tuple(text.format(listed(robots)) for text, robots in gaps.items() if robots)
 
 
 def clock_findings(ahead_s: Mapping[str, float], tolerance_s: float) -> Iterator[Finding]:
@@ -133,7 +165,7 @@ def clock_findings(ahead_s: Mapping[str, float], tolerance_s: float) -> Iterator
 
 
 def _difference(ahead_s: float) -> str:
-    return f'{seconds(round(abs(ahead_s) * 1e9))} {"ahead of" if ahead_s > 0 else "behind"}'
+    return f'{seconds(round(abs(ahead_s) * SECOND))} {"ahead of" if ahead_s > 0 else "behind"}'
 
 
 def _temporary(report: MachineReport) -> Finding:

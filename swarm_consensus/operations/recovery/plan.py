@@ -26,6 +26,9 @@ LOSSES = (
     'Until a missing voter hears the recovered swarm, it can go on with other missing voters.',
 )
 
+# A clock that is far ahead must leave this many generation numbers for later recoveries.
+_SPARE_GENERATIONS = 2**20
+
 
 class RecoveryError(Exception):
     """The recovery is refused or impossible, and nothing was changed; the message says why."""
@@ -85,43 +88,88 @@ def plan_recovery(
     :param force: accept a source that is not the most advanced.
     :raises RecoveryError: it is needless, impossible, or would lose more than necessary.
     """
-    source, old = stored_survivor(robot, stored), stored_membership(stored)
+    source = stored_survivor(robot, stored)
+    old = stored_membership(stored)
     own = stored_generation(stored.records).generation
     if source.end is None or not source.has_log:
         raise RecoveryError(f'{robot} has no log: recover from another robot, or restore a backup')
-    peers = [each for each in others if each.generation == own.number]
-    peers += [Survivor(x, own.number) for x in named if all(x != each.robot for each in peers)]
-    if leaders := [each.robot for each in peers if each.leads]:
-        raise RecoveryError(f'{leaders[0]} leads, so a quorum is alive; nothing needs recovery')
-    if any(each.robot == robot for each in peers):
-        raise RecoveryError(f'{robot} runs on another machine: stop it, and recover there')
+    peers = _peers_in(own, others, named)
+    _check_stopped(robot, peers)
     alive = {robot, *named, *(each.robot for each in peers if each.has_log)}
     if source.generation != FENCED_MARK and has_quorum(old, alive):
         raise RecoveryError(_needless(robot, own, [each for each in old.voters if each in alive]))
     objections = list(_objections(source, own, peers, others))
     if objections and not force:
         raise RecoveryError('; '.join(objections) + '. To accept the loss, add --force')
+
+    survivors, missing = _other_voters(robot, old, peers)
+    last_term, last_index = source.end
+    generation = Generation(
+        number=_next_number(own, now_ms),
+        origin=own.origin,
+        previous=own.number,
+        last_term=last_term,
+        last_index=last_index,
+        survivors=survivors,
+    )
+    return RecoveryPlan(
+        source=source,
+        generation=generation,
+        membership=_with_only_voter(robot, old, allowed),
+        missing=missing,
+        doubts=(*objections, *_uncompared_logs(old, peers)),
+    )
+
+
+def _peers_in(
+    own: Generation, others: Sequence[Survivor], named: Collection[str]
+) -> list[Survivor]:
+    """Return the found robots of this generation, and those that only the operator names."""
+    peers = [each for each in others if each.generation == own.number]
+    found = {each.robot for each in peers}
+    return peers + [Survivor(robot, own.number) for robot in named if robot not in found]
+
+
+def _check_stopped(robot: str, peers: Sequence[Survivor]) -> None:
+    """Raise RecoveryError if the swarm has a leader, or the robot runs elsewhere."""
+    if leaders := [each.robot for each in peers if each.leads]:
+        raise RecoveryError(f'{leaders[0]} leads, so a quorum is alive; nothing needs recovery')
+    if any(each.robot == robot for each in peers):
+        raise RecoveryError(f'{robot} runs on another machine: stop it, and recover there')
+
+
+def _other_voters(
+    robot: str, old: Membership, peers: Sequence[Survivor]
+) -> tuple[tuple[str, ...], tuple[str, ...]]:
+    """Return the voters besides the robot: those that have survived, and the missing ones."""
+    voters = [each for each in dict.fromkeys(old.voters + old.outgoing) if each != robot]
+    found = {each.robot for each in peers}
+    survivors = tuple(each for each in voters if each in found)
+    missing = tuple(each for each in voters if each not in found)
+    return survivors, missing
+
+
+def _next_number(own: Generation, now_ms: int) -> int:
+    """Return the number of the new generation; raise RecoveryError if none is left."""
     if own.number == GENERATION_MAX:
         raise RecoveryError('the generation numbers are used up: restore a backup')
-    voters = dict.fromkeys(old.voters + old.outgoing)
-    found = {robot, *(each.robot for each in peers)}
-    survivors = tuple(each for each in voters if each in found and each != robot)
-    # A clock that is far ahead must leave numbers for later recoveries.
-    number = max(own.number + 1, min(now_ms, GENERATION_MAX - 2**20))
-    learners = [x for x in old.robots if x != robot and (allowed is None or x in allowed)]
-    unknown = [
+    return max(own.number + 1, min(now_ms, GENERATION_MAX - _SPARE_GENERATIONS))
+
+
+def _with_only_voter(robot: str, old: Membership, allowed: Collection[str] | None) -> Membership:
+    """Return the membership in which the robot alone votes, and the allowed others are learners."""
+    learners = (x for x in old.robots if x != robot and (allowed is None or x in allowed))
+    return Membership((robot,), tuple(learners))
+
+
+def _uncompared_logs(old: Membership, peers: Sequence[Survivor]) -> list[str]:
+    """Return a warning for each member whose last log entry is unknown."""
+    return [
         f'the log of {each.robot} could not be compared; stop it, and run `swarm recover FILE '
         '--dry-run` on it. If it is more advanced, it will be fenced'
         for each in peers
         if each.end is None and each.robot in old.robots
     ]
-    return RecoveryPlan(
-        source,
-        Generation(number, own.origin, own.number, *source.end, survivors),
-        Membership((robot,), tuple(learners)),
-        tuple(each for each in voters if each not in found),
-        (*objections, *unknown),
-    )
 
 
 def _needless(robot: str, own: Generation, voters: Sequence[str]) -> str:

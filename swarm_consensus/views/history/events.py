@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 import math
 from typing import Any
 
+from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.views.evidence.ids import DecisionId
@@ -86,9 +87,10 @@ def _percent(probability: float) -> str:
 
 
 def _decision(record: TimedRecord[LoggedDecision], robot: str) -> EventSummary:
-    each, level = record.fields, record.fields.level.name.lower()
+    each = record.fields
+    level = record.fields.level.name.lower()
     answer = f'{each.choice} ({_percent(each.confidence) if each.robots else "proposed"})'
-    name = DecisionId(int(record.time_s * 1e3), robot, level, each.revision, each.subject)
+    name = DecisionId(int(record.time_s * MS_PER_S), robot, level, each.revision, each.subject)
     text = _words(answer if each.status.answered else '', level, each.reason)
     return EventSummary(each.subject, each.status.name, text, 'decision', str(name))
 
@@ -108,7 +110,8 @@ def _mission(record: TimedRecord[LoggedMission], _robot: str) -> EventSummary:
 
 def _object(record: TimedRecord[LoggedObject], _robot: str) -> EventSummary:
     each = record.fields
-    (label, probability), (x, y, _) = each.likeliest, each.position
+    label, probability = each.likeliest
+    x, y, _ = each.position
     doubt = '' if each.status == Status.DECIDED else 'not decided'
     text = _words(f'{label} ({_percent(probability)}) at {x:.1f}, {y:.1f} m', doubt)
     return EventSummary(each.id, each.event.upper(), text, 'object', each.id)
@@ -162,6 +165,29 @@ def _repeats(records: list[TimedRecord[Any]]) -> set[int]:
     return found
 
 
+def _pop_newest(scans: Sequence[_Scan]) -> Iterator[tuple[_Scan, TimedRecord[Any]]]:
+    """Remove and yield the records of all scans, newest first, each with its scan."""
+    # Stop where one stream's scan ends, since its unread records may be the next in time.
+    while all(each.records or not each.has_older for each in scans):
+        left = [each for each in scans if each.records]
+        if not left:
+            return
+        newest = max(left, key=lambda each: each.records[-1].time_s)
+        yield newest, newest.records.pop()
+
+
+def _older_offsets(scans: Sequence[_Scan]) -> dict[str, int] | None:
+    """Return `PastEventPage.older` for the records that the scans have left."""
+    if any(each.records or each.has_older for each in scans):
+        return {each.stream: each.end for each in scans}
+    return None
+
+
+def _contains(summary: EventSummary, text: str) -> bool:
+    words = f'{summary.name} {summary.status.replace("_", " ")} {summary.text}'
+    return text.casefold() in words.casefold()
+
+
 async def event_page(
     reader: EventLogReader,
     source: HistorySource,
@@ -198,21 +224,21 @@ async def event_page(
     scans = [each for each in await asyncio.gather(*map(scan, wanted)) if each is not None]
     events: list[PastEvent] = []
     searched_s = None
-    # Stop where one stream's scan ends, since its unread records may be the next in time.
-    while len(events) < PAGE_EVENTS and all(each.records or not each.has_older for each in scans):
-        left = [each for each in scans if each.records]
-        if not left:
-            break
-        newest = max(left, key=lambda each: each.records[-1].time_s)
-        record = newest.records.pop()
+    for origin, record in _pop_newest(scans):
         searched_s = source.shown_time(record.time_s)
-        if record.offset in newest.repeats or (until_s is not None and searched_s > until_s):
+        if record.offset in origin.repeats or (until_s is not None and searched_s > until_s):
             continue
-        summary = LISTED_STREAMS[newest.stream][1](record, source.robot)
-        words = f'{summary.name} {summary.status.replace("_", " ")} {summary.text}'
-        if text.casefold() in words.casefold():
-            events.append(PastEvent(newest.stream, record.offset, searched_s, summary))
-    has_older = any(each.records or each.has_older for each in scans)
-    older = {each.stream: each.end for each in scans} if has_older else None
+        _, summarize = LISTED_STREAMS[origin.stream]
+        summary = summarize(record, source.robot)
+        if _contains(summary, text):
+            events.append(PastEvent(origin.stream, record.offset, searched_s, summary))
+            if len(events) == PAGE_EVENTS:
+                break
     notes.sort(key=lambda note: note.about)
-    return PastEventPage(source.robot, tuple(events), older, searched_s, tuple(notes))
+    return PastEventPage(
+        robot=source.robot,
+        events=tuple(events),
+        older=_older_offsets(scans),
+        searched_s=searched_s,
+        notes=tuple(notes),
+    )

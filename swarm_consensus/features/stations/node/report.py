@@ -38,6 +38,13 @@ def _by_reason(reasons: Mapping[str, str], verdict: str) -> list[str]:
     return [f'{verdict}: {_named(each)}: {reason}' for reason, each in names.items()]
 
 
+def _summary(mirrors: RobotMirrors) -> str:
+    summary = f'mirrors {_named(mirrors.mirrored) or "no robot"}'
+    if mirrors.local:
+        summary += f'; on this graph already: {_named(mirrors.local)}'
+    return summary
+
+
 class StationReport:
     """
     Publishes the state of a station, and logs its changes.
@@ -57,7 +64,10 @@ class StationReport:
         peers: Iterable[str] = (),
     ) -> None:
         self._peer_names = HostNames(peers)
-        self._node, self._swarm, self._name, self._link_problems = node, swarm, name, link_problems
+        self._node = node
+        self._swarm = swarm
+        self._name = name
+        self._link_problems = link_problems
         self._diagnostics = node.create_publisher(DiagnosticArray, '/diagnostics', reliable_qos(10))
         self._refusals = node.create_publisher(DiagnosticStatus, REFUSALS_TOPIC, reliable_qos(10))
         self._started_at = time.monotonic() + START_S
@@ -77,7 +87,8 @@ class StationReport:
 
     def update(self, mirrors: RobotMirrors) -> None:
         """Publish if that is due; call it often, since new refusals are due at once."""
-        now, refused = time.monotonic(), mirrors.refusals()
+        now = time.monotonic()
+        refused = mirrors.refusals()
         if refused and (refused != self._refused or now >= self._due_at):
             self._refusals.publish(self._status(DiagnosticStatus.WARN, 'refused', refused))
         self._refused = refused
@@ -87,6 +98,26 @@ class StationReport:
             self._diagnose(mirrors, started=now >= self._started_at)
 
     def _diagnose(self, mirrors: RobotMirrors, started: bool) -> None:
+        """Log what is new, and publish the status on /diagnostics."""
+        problems = self._problems(mirrors, started)
+        for problem in problems:
+            self.warn(problem)
+        summary = _summary(mirrors)
+        if summary != self._summary and (started or mirrors.mirrored):
+            self._summary = summary
+            self._node.get_logger().info(summary)
+        if not mirrors.heard:
+            level = DiagnosticStatus.ERROR if started else DiagnosticStatus.WARN
+        else:
+            level = DiagnosticStatus.WARN if problems else DiagnosticStatus.OK
+        values = self._mirror_values(mirrors) | self._key_values()
+        message = DiagnosticArray(
+            status=[self._status(level, '; '.join(problems) or summary, values)]
+        )
+        message.header.stamp = self._node.get_clock().now().to_msg()
+        self._diagnostics.publish(message)
+
+    def _problems(self, mirrors: RobotMirrors, started: bool) -> list[str]:
         problems = list(self._link_problems())
         if started and not mirrors.heard:
             problems.append('no robot is heard')
@@ -95,17 +126,10 @@ class StationReport:
         problems += _by_reason(mirrors.lost, 'not heard')
         problems += _by_reason(self._refused, 'refused')
         problems += mirrors.problems()
-        for problem in problems:
-            self.warn(problem)
-        summary = f'mirrors {_named(mirrors.mirrored) or "no robot"}'
-        if mirrors.local:
-            summary += f'; on this graph already: {_named(mirrors.local)}'
-        if summary != self._summary and (started or mirrors.mirrored):
-            self._summary = summary
-            self._node.get_logger().info(summary)
-        level = DiagnosticStatus.WARN if problems or not mirrors.heard else DiagnosticStatus.OK
-        if started and not mirrors.heard:
-            level = DiagnosticStatus.ERROR
+        return problems
+
+    def _mirror_values(self, mirrors: RobotMirrors) -> dict[str, str]:
+        """Return the diagnostic values that say which robots are reached."""
         values = {
             'swarm': self._swarm,
             'mirrored': ' '.join(mirrors.mirrored),
@@ -116,17 +140,18 @@ class StationReport:
         values |= {REASON + robot: why for robot, why in mirrors.lost.items() if why != SILENT}
         if mirrors.only_robots:
             values[ONLY_ROBOTS] = ' '.join(mirrors.only_robots)
+        return values
+
+    def _key_values(self) -> dict[str, str]:
+        """Return the diagnostic values of this station's rights and of the robots' keys."""
+        values = {}
         if (keyring := self.keyring) and (role := keyring.role(self._name)) in keyring.roles:
             held = {STOP_ROBOTS, *(each.partition(':')[0] for each in keyring.roles[role])}
             values[LACKED_RIGHTS] = ' '.join(each for each in RIGHTS if each not in held)
         for robot, head in sorted(self.key_heads.items()):
             label = announcement_label(head)
             values[label] = f'{values.get(label, "")} {robot}'.lstrip()
-        message = DiagnosticArray(
-            status=[self._status(level, '; '.join(problems) or summary, values)]
-        )
-        message.header.stamp = self._node.get_clock().now().to_msg()
-        self._diagnostics.publish(message)
+        return values
 
     def _status(self, level: bytes, text: str, values: Mapping[str, str]) -> DiagnosticStatus:
         return DiagnosticStatus(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 import os
 
@@ -14,6 +14,7 @@ from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.operations.doctor.examination import Examination, Scope, absent_robots
 from swarm_consensus.operations.doctor.network import host_causes
 from swarm_consensus.operations.doctor.network.between_robots import link_findings
+from swarm_consensus.operations.doctor.network.evidence import HostEvidence
 from swarm_consensus.operations.doctor.network.ports import (
     LinkChannel,
     channel_of,
@@ -63,29 +64,42 @@ def examine_network(swarm: Swarm | None, observation: NetworkObservation | None)
         return Examination(unexamined=(f'the network: {setting} determines its hosts and ports',))
     if observation is None:
         return Examination()
-    survey = observation.survey
     view = observation.view
-    # The probes do not explain why a robot has fallen silent meanwhile.
-    reported = {row.robot for row in view.robots if row.age_s >= 0}
-    absent = [robot for robot in absent_robots(swarm, view) if robot not in reported]
-    unexamined = list(survey.unexamined)
-    if swarm is None:
-        found = [] if reported else [_without_file(survey, channel_of(network))]
-    elif absent and survey.seconds < SURVEY_S_MIN:
-        found = []
-        unexamined.append('why robots are not heard: this check needs a longer --timeout')
-    else:
-        found = _merged(findings_of_hosts(swarm, survey, absent))
-        if not network.routers and (unnamed := [x.name for x in swarm.robots if not x.host]):
-            unexamined.append(f'the route to {listed(unnamed)}: swarm.yaml names no `host`')
+    surveyed = _examine_survey(swarm, observation.survey, view)
+    found = list(surveyed.findings)
     if not any(row.heard for row in view.robots):
-        if view.other_swarms:
-            # The names of these swarms are the better clue, which `causes` gives.
-            found = [each for each in found if each.code != 'robot-absent']
-        found = [replace(each, severity=Severity.ERROR) for each in found]
+        found = _as_errors(found, view)
     explained = {robot for each in found for robot in each.robots} | separated_robots(view)
     found += link_findings(view, explained)
-    return Examination(tuple(found), tuple(unexamined), _SYMPTOMS if found else frozenset())
+    unexamined = (*observation.survey.unexamined, *surveyed.unexamined)
+    return Examination(tuple(found), unexamined, _SYMPTOMS if found else frozenset())
+
+
+def _examine_survey(swarm: Swarm | None, survey: NetworkSurvey, view: SwarmView) -> Examination:
+    """Return what the probes say about the way from this machine to the robots."""
+    # The probes do not explain why a robot has fallen silent meanwhile.
+    reported = {row.robot for row in view.robots if row.age_s >= 0}
+    if swarm is None:
+        if reported:
+            return Examination()
+        return Examination((_without_file(survey, channel_of(NetworkSettings())),))
+    absent = [robot for robot in absent_robots(swarm, view) if robot not in reported]
+    if absent and survey.seconds < SURVEY_S_MIN:
+        text = 'why robots are not heard: this check needs a longer --timeout'
+        return Examination(unexamined=(text,))
+    found = tuple(_merged(findings_of_hosts(swarm, survey, absent)))
+    unnamed = [robot.name for robot in swarm.robots if not robot.host]
+    if unnamed and not swarm.network.routers:
+        return Examination(found, (f'the route to {listed(unnamed)}: swarm.yaml names no `host`',))
+    return Examination(found)
+
+
+def _as_errors(found: Sequence[Finding], view: SwarmView) -> list[Finding]:
+    """Return the findings for a swarm of which no robot is heard."""
+    if view.other_swarms:
+        # The names of these swarms are the better clue, which `causes` gives.
+        found = [each for each in found if each.code != 'robot-absent']
+    return [replace(each, severity=Severity.ERROR) for each in found]
 
 
 def _reaches_out(network: NetworkSettings) -> bool:
@@ -102,36 +116,51 @@ def findings_of_hosts(
             yield _no_network(network, absent)
         return
     if network.routers:
-        yield from _of_routers(survey, absent) if absent else ()
+        if absent:
+            yield from _of_routers(survey, absent)
         return
     hosts = {x.name: survey.hosts[x.host] for x in swarm.robots if x.host in survey.hosts}
     for robot, host in hosts.items():
-        if robot not in absent:
-            if finding := host_causes.quality_finding(host):
-                yield _about('its host', finding, [robot])
-        elif not _reaches_out(network):
-            text = f'`discovery: {network.discovery}` does not reach its host'
-            yield Finding('discovery-range', text, 'set `discovery: subnet`', robots=(robot,))
-        else:
-            finding = host_causes.absence_finding(host, network) or Finding(
-                'robot-absent',
-                f'answers in {channel_of(network)}',
-                'check that the robot runs there, with the same `swarm`, keys and middleware; on '
-                'a busy machine, raise --timeout',
-            )
-            yield _about('not heard; its host', finding, [robot])
+        if robot in absent:
+            yield _of_absent_robot(robot, host, network)
+        elif finding := host_causes.quality_finding(host):
+            yield _about('its host', finding, [robot])
     # The survey leaves out this machine, whose robots no fault of the network explains.
     named = {robot.name for robot in swarm.robots if robot.host}
     if _reaches_out(network) and (unnamed := [x for x in absent if x not in named]):
-        peers: dict[Finding, list[str]] = {}
-        for name, host in survey.hosts.items():
-            if host not in hosts.values() and (x := host_causes.absence_finding(host, network)):
-                peers.setdefault(x, []).append(name)
-        for finding, names in peers.items():
-            subject = f'not heard, and its host is unknown; the static peer {listed(names)}'
-            yield _about(subject, finding, unnamed)
-        if not peers:
-            yield _without_host(survey, network, unnamed)
+        yield from _of_unnamed_robots(unnamed, survey, network, hosts.values())
+
+
+def _of_absent_robot(robot: str, host: HostEvidence, network: NetworkSettings) -> Finding:
+    """Return the cause for an absent robot whose host was probed."""
+    if not _reaches_out(network):
+        text = f'`discovery: {network.discovery}` does not reach its host'
+        return Finding('discovery-range', text, 'set `discovery: subnet`', robots=(robot,))
+    finding = host_causes.absence_finding(host, network) or Finding(
+        'robot-absent',
+        f'answers in {channel_of(network)}',
+        'check that the robot runs there, with the same `swarm`, keys and middleware; on a busy '
+        'machine, raise --timeout',
+    )
+    return _about('not heard; its host', finding, [robot])
+
+
+def _of_unnamed_robots(
+    robots: Sequence[str],
+    survey: NetworkSurvey,
+    network: NetworkSettings,
+    robot_hosts: Collection[HostEvidence],
+) -> Iterator[Finding]:
+    """Yield for absent robots without a `host` the faults of the other static peers, or clues."""
+    peers: dict[Finding, list[str]] = {}
+    for name, host in survey.hosts.items():
+        if host not in robot_hosts and (fault := host_causes.absence_finding(host, network)):
+            peers.setdefault(fault, []).append(name)
+    for fault, names in peers.items():
+        subject = f'not heard, and its host is unknown; the static peer {listed(names)}'
+        yield _about(subject, fault, robots)
+    if not peers:
+        yield _without_host(survey, network, robots)
 
 
 def _about(subject: str, finding: Finding, robots: Iterable[str]) -> Finding:
