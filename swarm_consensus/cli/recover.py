@@ -8,6 +8,7 @@ import sys
 import time
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.cli.arguments import file_name, seconds
 from swarm_consensus.core.recovery.generation import (
@@ -118,7 +119,7 @@ def _recover(swarm: Swarm, arguments: argparse.Namespace) -> None:
         stored[robot],
         [*(each for each in local.values() if each.robot != robot), *heard],
         allowed=_allowed(swarm),
-        now_ms=time.time_ns() // 1_000_000,
+        now_ms=time.time_ns() // MILLISECOND,
         named=[each for each in arguments.survivor if each != robot],
         force=arguments.force,
     )
@@ -215,7 +216,7 @@ def _join(swarm: Swarm, arguments: argparse.Namespace) -> None:
     print(f'{robot} gives up its log, shared state and stops for those of generation {number}.')
     if _confirmed(arguments, f'Let {robot} join generation {number}?'):
         generation = kept.generation if known else Generation(number)
-        aside = join(place, robot, content, generation, time.time_ns() // 1_000_000)
+        aside = join(place, robot, content, generation, time.time_ns() // MILLISECOND)
         print(f'Start {robot}.' + (f' Its old files are in {aside}' if content else ''))
 
 

@@ -85,10 +85,19 @@ class SimulatedCalls:
 
         :param unknown: builds the result with the status UNKNOWN from a reason.
         """
-        world, attempts = self._world, Attempts(unknown)
+        world = self._world
         deadline_ns = world.now_ns + request.timeout_ns
-        resend_ns, boots = self._random.choice(RESEND_NS), world.boots(robot)
-        call = _Call(client, request, retry, attempts, robot, boots, deadline_ns, resend_ns, on_end)
+        call = _Call(
+            client=client,
+            request=request,
+            retry=retry,
+            attempts=Attempts(unknown),
+            robot=robot,
+            boots=world.boots(robot),
+            deadline_ns=deadline_ns,
+            resend_ns=self._random.choice(RESEND_NS),
+            on_end=on_end,
+        )
         self._running += 1
         world.at(deadline_ns + GRACE_NS, lambda: self._time_out(call))
         self._plan_resend(call)
@@ -112,7 +121,8 @@ class SimulatedCalls:
                 call.attempts.lost()
 
     def _send(self, call: _Call, robot: str) -> None:
-        world, key = self._world, next(self._keys)
+        world = self._world
+        key = next(self._keys)
         left_ns = max(MILLISECOND, call.deadline_ns - world.now_ns)
         request = replace(call.request, key=key, timeout_ns=left_ns)
         self.overlapping += any(other is call for _, other in self._pending.values())
@@ -146,7 +156,8 @@ class SimulatedCalls:
             self._end(call, call.attempts.timed_out('no response before the deadline'))
 
     def _end(self, call: _Call, result: WriteResponse) -> None:
-        on_end, call.on_end = call.on_end, None
+        on_end = call.on_end
+        call.on_end = None
         assert on_end is not None
         self._running -= 1
         answer = result.decision if isinstance(result, ProposeResponse) else result

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 import re
 from typing import Protocol
 
+from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.features.missions.protocol.activity_policy import (
     ROBOT_ACTIVITY,
     SEARCH_ACTIVITY,
@@ -132,7 +133,7 @@ def _parse(patterns: dict[str, tuple[str, str]], event: _Event) -> tuple[str, di
 def _step(kind: str, found: dict[str, str], at_s: float) -> TimelineStep:
     name = found['name']
     if kind == 'timer':
-        name = f'Timer of {int(name) / 1000:g} s'
+        name = f'Timer of {int(name) / MS_PER_S:g} s'
     elif name == ROBOT_ACTIVITY:
         kind, name = 'robot', 'Reserve a robot'
     elif name == TASK_ACTIVITY:

@@ -11,6 +11,8 @@ from collections.abc import Callable
 import threading
 import time
 
+from swarm_consensus.core.base.units import SECOND
+
 PACE_MIN = 0.1
 # Minimum difference of the stamps from which a pace is computed.
 SAMPLE_S = 0.9
@@ -42,7 +44,7 @@ class PacedClock:
 
     def now_ns(self) -> int:
         """Return the time in ns."""
-        return round(self.now_s() * 1e9)
+        return round(self.now_s() * SECOND)
 
     def tell_stamp(self, robot: str, stamp_s: float) -> None:
         """Add the stamp of a periodic message that has just arrived."""

@@ -109,10 +109,12 @@ class _Mcap:
             self.span_ns = (statistics.message_start_time, statistics.message_end_time)
             return
         self._indexed = False
-        first_ns, last_ns = 2**64, 0
+        first_ns = 2**64
+        last_ns = 0
         for topic, logged_ns, _ in self._read(None):
             self.counts[topic] += 1
-            first_ns, last_ns = min(first_ns, logged_ns), max(last_ns, logged_ns)
+            first_ns = min(first_ns, logged_ns)
+            last_ns = max(last_ns, logged_ns)
         self.span_ns = (first_ns, last_ns)
 
     def records(self, topics: Collection[Topic]) -> Iterator[Record]:

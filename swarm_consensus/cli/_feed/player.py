@@ -89,7 +89,8 @@ class FeedPlayer:
         routes: dict[str, list[Route]] = {}
         for route in self._plan.routes:
             routes.setdefault(route.stream.name, []).append(route)
-        start_ns, start_s = 0, None
+        start_ns = 0
+        start_s = None
         for item in source.items(list(routes)):
             if start_s is None:
                 # Start the clock here: opening the source takes time, and early messages may be

@@ -25,8 +25,10 @@ if TYPE_CHECKING:
     from swarm_consensus.cli._feed.video import VideoWriter
 
 DEPTH = 100
-# An image counts as lost after this time or this multiple of the slowest response.
-RESEND_S, RESEND_FACTOR = 5.0, 3.0
+# An image without a response counts as lost after this time.
+RESEND_S = 5.0
+# For a slow detector, the time grows to this multiple of its slowest response.
+RESEND_FACTOR = 3.0
 UNANSWERED_MAX = 10_000
 
 
@@ -43,7 +45,8 @@ class Results:
 
     def __init__(self, session: Session, consumer: FeedTarget) -> None:
         self.consumer = consumer
-        self.sent = self.answered = 0
+        self.sent = 0
+        self.answered = 0
         self.labels: Counter[str] = Counter()
         self.newest = ''
         self.writer: VideoWriter | None = None
@@ -53,7 +56,8 @@ class Results:
         # The latest image and its source time, kept until `wait` returns, and its result.
         self._pending: tuple[Any, int] | None = None
         self._answer: Detection2DArray | None = None
-        self._sent_s = self._slowest_s = 0.0
+        self._sent_s = 0.0
+        self._slowest_s = 0.0
         self._status: StageStatus | None = None
         session.node.create_subscription(
             Detection2DArray, consumer.detections, self._on_detections, DEPTH
@@ -65,8 +69,10 @@ class Results:
         self._unanswered[stamp_to_ns(image.header.stamp)] = None
         if len(self._unanswered) > UNANSWERED_MAX:
             del self._unanswered[next(iter(self._unanswered))]
-        self._pending, self._sent_s = (image, time_ns), time.monotonic()
-        self._answer = self._status = None
+        self._pending = (image, time_ns)
+        self._sent_s = time.monotonic()
+        self._answer = None
+        self._status = None
 
     def note_status(self, status: StageStatus) -> None:
         """Store the detector's diagnostic status."""
@@ -132,5 +138,6 @@ def _labels_and_scores(message: Detection2DArray) -> tuple[list[str], list[float
 
 
 def _corners(box: Any) -> tuple[float, float, float, float]:
-    x, y = box.center.position.x, box.center.position.y
+    x = box.center.position.x
+    y = box.center.position.y
     return x - box.size_x / 2, y - box.size_y / 2, x + box.size_x / 2, y + box.size_y / 2

@@ -37,7 +37,10 @@ RANGES = {'depth': SensorRole.DEPTH, 'scan': SensorRole.SCAN, 'cloud': SensorRol
 # Discovery counts as complete when no further node has appeared for this long.
 QUIET_S = 2.0
 LOOK_S = 0.25
-CALL_S, CALLS_MAX = 3.0, 10
+# Timeout for finding a service, and for one call of it.
+CALL_S = 3.0
+# Number of attempts at a call.
+CALLS_MAX = 10
 
 
 def find_consumers(session: Session, robots: Sequence[str], wait_s: float) -> list[FeedTarget]:
@@ -48,7 +51,8 @@ def find_consumers(session: Session, robots: Sequence[str], wait_s: float) -> li
     :raises FeedError: a robot has no such node after `wait_s`.
     """
     found: dict[tuple[str, str], FeedTarget | None] = {}
-    changed_s = start_s = time.monotonic()
+    start_s = time.monotonic()
+    changed_s = start_s
     while True:
         for name, namespace in session.node.get_node_names_and_namespaces():
             if (name, namespace) not in found and _is_inference(session.node, name, namespace):

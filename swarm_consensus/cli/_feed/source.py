@@ -8,7 +8,8 @@ from typing import Any, Protocol
 
 from swarm_consensus.core.base.values import value
 
-IMAGE, COMPRESSED_IMAGE = 'sensor_msgs/msg/Image', 'sensor_msgs/msg/CompressedImage'
+IMAGE = 'sensor_msgs/msg/Image'
+COMPRESSED_IMAGE = 'sensor_msgs/msg/CompressedImage'
 
 
 class FeedError(Exception):

@@ -78,7 +78,8 @@ class VideoFile:
 
     def items(self, streams: Sequence[str]) -> Iterator[SourceMessage]:
         """See Source."""
-        first_s, end_ns = None, 0
+        first_s = None
+        end_ns = 0
         reformatter = VideoReformatter()
         with _opened(self._name) as container:
             for frame in container.decode(video=0):
@@ -106,7 +107,8 @@ class Webcam:
     """
 
     def __init__(self, name: str, device: str = 'v4l2') -> None:
-        self._name, self._device = name, device
+        self._name = name
+        self._device = device
         self.streams: Sequence[SourceTopic] = [SourceTopic(name, IMAGE, SensorRole.IMAGE)]
         self.duration_ns: int | None = None
         self._changed = threading.Condition()
@@ -127,7 +129,8 @@ class Webcam:
             while True:
                 with self._changed:
                     self._changed.wait_for(lambda: self._newest is not None, WEBCAM_TIMEOUT_S)
-                    newest, self._newest = self._newest, None
+                    newest = self._newest
+                    self._newest = None
                 if newest is None:
                     raise FeedError(f'no image from {self._name} for {WEBCAM_TIMEOUT_S:g} s')
                 if isinstance(newest, FeedError):
@@ -188,14 +191,16 @@ class VideoWriter:
         """Append an image [height, width, 3]; raises FeedError."""
         height, width = rgb.shape[:2]
         with self._errors():
-            stream = self._stream = self._stream or self._add_stream(width, height)
+            self._stream = self._stream or self._add_stream(width, height)
+            stream = self._stream
             if (width + width % 2, height + height % 2) == (stream.width, stream.height):
                 rgb = np.pad(rgb, ((0, height % 2), (0, width % 2), (0, 0)), 'edge')
             else:
                 rgb = np.asarray(ImageOps.pad(Image.fromarray(rgb), (stream.width, stream.height)))
             frame = av.VideoFrame.from_ndarray(rgb, format='rgb24')
             self._pts = max(self._pts + 1, round(time_ns / SECOND / TIME_BASE))
-            frame.pts, frame.time_base = self._pts, TIME_BASE
+            frame.pts = self._pts
+            frame.time_base = TIME_BASE
             self._container.mux(stream.encode(frame))
         self.frames += 1
 
@@ -209,7 +214,8 @@ class VideoWriter:
         stream = self._container.add_stream(CODECS[self.path.suffix.lower()])
         assert isinstance(stream, VideoStream)
         # Common players need yuv420p, which needs even sizes.
-        stream.width, stream.height = width + width % 2, height + height % 2
+        stream.width = width + width % 2
+        stream.height = height + height % 2
         stream.pix_fmt = 'yuv420p'
         stream.codec_context.time_base = TIME_BASE
         stream.codec_context.max_b_frames = 0  # With irregular times they spoil the duration.

@@ -207,12 +207,14 @@ class JsonConsole(Console):
                 return
             self._close(label, record)
         if severity := _SEVERITY.match(text):
-            level, text = severity[1].lower(), text[severity.end() :]
+            level = severity[1].lower()
+            text = text[severity.end() :]
         elif text.strip():
             level = 'error' if _CRASH.match(text) else 'unknown'
         else:
             return
-        record = self._open[label] = _Record(_utc_time(), level, [text])
+        record = _Record(_utc_time(), level, [text])
+        self._open[label] = record
         record.timer = threading.Timer(_RECORD_WAIT_S, self._close, (label, record))
         record.timer.start()
 

@@ -53,7 +53,8 @@ def dashboard_command(swarm: str) -> tuple[ProcessCommand, str]:
     """
     from swarm_consensus.core.processes.child_process import ProcessCommand
 
-    port, token = dashboard_port(), secrets.token_urlsafe(18)
+    port = dashboard_port()
+    token = secrets.token_urlsafe(18)
     words = (sys.executable, '-m', 'swarm_consensus.cli.main', 'dashboard', '--port', str(port))
     command = ProcessCommand('dashboard', '', (*words, '--swarm', swarm), {TOKEN_VARIABLE: token})
     return command, f'dashboard: http://{HOST}:{port}/#token={token}'

@@ -33,6 +33,9 @@ _KEY = re.compile(r'\x1b[\[O]([0-?]*[ -/]*[@-~])|.', re.DOTALL)
 _UNFINISHED = re.compile(r'\x1b([\[O][0-?]*)?\Z')
 # The time to wait for the rest of an escape sequence, before it counts as the escape key.
 _ESCAPE_S = 0.05
+# Positions in the list that `termios.tcgetattr` returns.
+_LOCAL_FLAGS = 3
+_CONTROL_CHARACTERS = 6
 
 
 def parse_keys(text: str) -> list[str]:
@@ -69,12 +72,15 @@ def keyboard() -> Iterator[Callable[[float], list[str]]]:
             timeout_s = _ESCAPE_S
         return parse_keys(text)
 
-    before, mode = termios.tcgetattr(descriptor), termios.tcgetattr(descriptor)
-    local_flags, characters = 3, mode[6]
-    mode[local_flags] &= ~(termios.ECHO | termios.ICANON)
-    characters[termios.VMIN], characters[termios.VTIME] = 1, 0
+    before = termios.tcgetattr(descriptor)
+    mode = termios.tcgetattr(descriptor)
+    characters = mode[_CONTROL_CHARACTERS]
+    mode[_LOCAL_FLAGS] &= ~(termios.ECHO | termios.ICANON)
+    characters[termios.VMIN] = 1
+    characters[termios.VTIME] = 0
     # Ctrl-Z and Ctrl-\ would leave the terminal in this mode.
-    characters[termios.VSUSP] = characters[termios.VQUIT] = 0
+    characters[termios.VSUSP] = 0
+    characters[termios.VQUIT] = 0
     try:
         termios.tcsetattr(descriptor, termios.TCSANOW, mode)
         yield read

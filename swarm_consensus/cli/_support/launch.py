@@ -76,7 +76,8 @@ def load(context: LaunchContext, file: str | Path) -> Swarm:
     """Load a swarm.yaml for the robots and guests that the launch arguments select."""
     selected = launch_arguments.selection(context.launch_configurations)
     warn(selected.warnings)
-    robots, guests = selected.robots, selected.guests
+    robots = selected.robots
+    guests = selected.guests
     return load_swarm(file, robots=robots if robots or guests else None, guests=guests)
 
 
@@ -101,7 +102,8 @@ def actions_of(
     environment = tool_environment(swarm.network, directory)
     respawn = flag(context, 'respawn')
     given = context.launch_configurations
-    log_level, selected = launch_arguments.log_level(given), launch_arguments.selection(given)
+    log_level = launch_arguments.log_level(given)
+    selected = launch_arguments.selection(given)
     wanted = selected.robots + selected.guests
     # Always keep the world nodes, which belong to no robot.
     specs = [spec for spec in specs if not wanted or spec.robot in ('', *wanted)]

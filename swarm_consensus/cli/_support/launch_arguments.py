@@ -21,7 +21,8 @@ from swarm_consensus.features.stop.manifest import VELOCITY_GATE
 Configurations = Mapping[str, str]
 
 _SELECTING = ('robots', 'robot', 'guests')
-_TRUE, _FALSE = ('true', '1', 'yes', 'on'), ('false', '0', 'no', 'off')
+_TRUE = ('true', '1', 'yes', 'on')
+_FALSE = ('false', '0', 'no', 'off')
 _LOG_LEVELS = ('debug', 'info', 'warn', 'error', 'fatal')
 _SCOPE_HINT = 'Put each include into a GroupAction, so that its arguments end with it.'
 

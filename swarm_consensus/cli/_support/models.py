@@ -101,7 +101,8 @@ def try_models(specs: Iterable[NodeSpec], picture: bytes | None = None) -> Model
             spec = spec_from(values)
             fails, text, _ = tried(spec)
         except ModelError as error:
-            fails, text = True, str(error)
+            fails = True
+            text = str(error)
         if text:
             (wrong if fails else doubtful).setdefault(text, []).append(node.label)
         if not fails and (lines := told(spec, values['temperature'], limits)):

@@ -58,7 +58,8 @@ def watched_simulation(
         # A hundred robots have many outputs, so skip the panels that ignore them.
         if type(panel).hear is not Panel.hear:
             swarm.listen(panel.hear)
-    due_s = late_s = time.monotonic()
+    due_s = time.monotonic()
+    late_s = due_s
     due_ns = swarm.world.now_ns
 
     def step() -> None:
@@ -73,7 +74,8 @@ def watched_simulation(
         if now_ns >= due_ns:
             time.sleep(max(0.0, due_s - time.monotonic()))
             # A run that has fallen behind does not hurry to catch up.
-            due_s, due_ns = time.monotonic() + STEP_NS / SECOND / factor, now_ns + STEP_NS
+            due_s = time.monotonic() + STEP_NS / SECOND / factor
+            due_ns = now_ns + STEP_NS
         swarm.world.at(now_ns + SLOT_NS, step)
 
     swarm.world.at(swarm.world.now_ns, step)
@@ -132,6 +134,7 @@ def fleet_survey(fleet: KinematicFleet) -> Callable[[], SimulationScene]:
 
 
 def _duty(robot: FleetRobot) -> DutyRow:
-    worker, state = robot.worker, WorkerDuty.ON if robot.on_duty else WorkerDuty.OFF
+    worker = robot.worker
+    state = WorkerDuty.ON if robot.on_duty else WorkerDuty.OFF
     charging = (worker.charging and worker.charging.status) or ('', '')
     return DutyRow(state, battery=round(robot.body.battery.level, 2), charging=charging)

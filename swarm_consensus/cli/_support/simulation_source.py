@@ -58,7 +58,8 @@ class SimulationSource:
         self._picture = Picture()
         self._scene = SimulationScene()
         self._routes: RightOfWayView | None = None
-        self._tasks, self._missions = TaskCopy(), MissionCopy()
+        self._tasks = TaskCopy()
+        self._missions = MissionCopy()
         self._task_indexes: dict[str, tuple[int, int]] = {}
         swarm.listen(self._hear)
         for robot in swarm.robots:
@@ -79,7 +80,8 @@ class SimulationSource:
     def look(self) -> SwarmView:
         """Return the current snapshot."""
         with self._lock:
-            view, scene = self._picture.look(self._swarm.world.now_ns), self._scene
+            view = self._picture.look(self._swarm.world.now_ns)
+            scene = self._scene
         return replace(
             view,
             places={robot: (x, y, 0.0) for robot, (x, y, _) in scene.poses.items()},
@@ -92,7 +94,8 @@ class SimulationSource:
         return ''
 
     def _with_stored(self, scene: SimulationScene) -> SimulationScene:
-        swarm, world = self._swarm, self._swarm.world
+        swarm = self._swarm
+        world = self._swarm.world
         runtimes = map(world.runtime, filter(None, (swarm.leader, *swarm.robots)))
         if (runtime := next(filter(None, runtimes), None)) is None:
             unknown = SearchListResponse(0, Status.UNKNOWN, 'no robot runs')

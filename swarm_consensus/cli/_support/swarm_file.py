@@ -26,7 +26,8 @@ def run_with_file(run: Callable[[argparse.Namespace], int], arguments: argparse.
         else:
             print(error, file=sys.stderr)
         return 1
-    network, domains = swarm.network, [graph_domain(swarm.network)]
+    network = swarm.network
+    domains = [graph_domain(swarm.network)]
     # The defaults of the domains depend on the environment, which changes below.
     fixed = replace(network, domain_id=domains[0], link_domain_id=link_domain(network))
     swarm = replace(swarm, network=fixed)
@@ -43,14 +44,16 @@ def run_with_file(run: Callable[[argparse.Namespace], int], arguments: argparse.
                 print(f'no station can start: {error}', file=sys.stderr)
                 print('only a robot that runs on this host can be reached', file=sys.stderr)
             else:
-                network, domains = station_graph(network, domain), [domain, *domains]
+                network = station_graph(network, domain)
+                domains = [domain, *domains]
         stack.enter_context(_environment(lasting_tool_environment(network)))
         if started is not None and getattr(arguments, 'waits_for_station', True):
             # The verb needs the client anyway, and the station is starting meanwhile.
             importlib.import_module('swarm_consensus.client')
             if not started():
                 return 1
-        arguments.described, arguments.domains = swarm, tuple(dict.fromkeys(domains))
+        arguments.described = swarm
+        arguments.domains = tuple(dict.fromkeys(domains))
         if getattr(arguments, 'swarm', None) == '':
             arguments.swarm = swarm.name
         if getattr(arguments, 'namespace', '') is None:

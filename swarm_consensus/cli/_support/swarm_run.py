@@ -200,10 +200,12 @@ class SwarmRun:
 
     def _await_readiness(self) -> ReadinessState | None:
         """Return the complete readiness, or None if it will not come; report what is late."""
-        said, late_at = '', None
+        said = ''
+        late_at = None
         while not self._signals and not self._gave_up():
             # Read these first: the check prints its last state before it ends.
-            check_ended, over = READINESS in self._ended, self._over()
+            check_ended = READINESS in self._ended
+            over = self._over()
             if (standing := self._standing) is not None:
                 self._notify_ready(standing)
                 if standing.complete:

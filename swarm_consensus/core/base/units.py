@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 # Durations in ns.
+MICROSECOND = 1000
 MILLISECOND = 1_000_000
 SECOND = 1_000_000_000
 

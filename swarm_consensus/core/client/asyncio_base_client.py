@@ -48,7 +48,8 @@ class AsyncioBaseClient(AsyncioDecisionMethods, AsyncioAdministrationMethods):
 
     async def __aenter__(self) -> Self:
         await self._bridge.open()
-        loop, thread = asyncio.get_running_loop(), threading.get_ident()
+        loop = asyncio.get_running_loop()
+        thread = threading.get_ident()
 
         def find(client: BaseClient) -> PollingFuture[BaseClient]:
             client._connection.channels.use_loop(loop, thread)

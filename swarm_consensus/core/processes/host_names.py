@@ -56,7 +56,9 @@ class HostNames:
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
         self.names = tuple(dict.fromkeys(filter(is_host_name, peers)))
-        self._on_change, self._look, self._clock = on_change, look, clock
+        self._on_change = on_change
+        self._look = look
+        self._clock = clock
         self._changed = threading.Condition()
         self._addresses: dict[str, tuple[str, ...]] = {}
         self._failed_at_s: dict[str, float] = {}

@@ -100,7 +100,8 @@ def resolved_peers(domain: int | None = None) -> Iterator[None]:
     :param domain: of that context; None uses ROS_DOMAIN_ID.
     """
     with _ENVIRONMENT_LOCK:
-        peers, named = static_peers(), os.environ.get('ROS_DOMAIN_ID', '').strip()
+        peers = static_peers()
+        named = os.environ.get('ROS_DOMAIN_ID', '').strip()
         if not any(map(is_host_name, peers)):
             yield
             return

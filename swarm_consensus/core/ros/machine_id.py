@@ -19,7 +19,9 @@ from swarm_consensus.core.ros.host_addresses import host_addresses
 
 # `eprosima::Host::instance()`. The object starts with two short ids, and then has the machine id.
 _HOST = '_ZN8eprosima4Host8instanceEv'
-_ID_AT, _ID_BYTES = 8, 32
+# Offset and size of the machine id in that object.
+_ID_AT = 8
+_ID_BYTES = 32
 
 
 def distinguish_host() -> None:

@@ -108,7 +108,8 @@ class Deduplication(Generic[OutcomeT]):
         """
         if self._seen is None and format_ >= CLIENT_IDS_FORMAT:
             self._take_over_clients()
-        key = name, number = parse_request_id(request_id)
+        key = parse_request_id(request_id)
+        name, number = key
         if self._seen is None or (acked and _ROBOT_SESSION(name)):
             self._admitted = key, None
             return self.sessions.admit(index, name, number, acked, base_index)

@@ -48,7 +48,8 @@ def position_in(name: str, number: int) -> IdPosition:
     if number == 1 and _HEX(name):
         # A client counts up from a random number.
         id_class = GENERATED if name[0] == '~' else HEX
-        name, number = name[:-2], int(name[-2:], 16)
+        number = int(name[-2:], 16)
+        name = name[:-2]
     group = f'{name}#{number >> 6}'.encode(errors='surrogatepass')
     return id_class, hashlib.blake2b(group, digest_size=_HASH_BYTES).digest(), number & 63
 
@@ -85,7 +86,8 @@ class SeenIds:
         key = _bucket_of(position)
         bucket = self._buckets.get(key)
         if bucket is None:
-            bucket = self._buckets[key] = bytearray()
+            bucket = bytearray()
+            self._buckets[key] = bucket
         start = _find(bucket, group)
         if start < 0:
             if len(bucket) >= BUCKET_GROUPS_MAX * _GROUP_BYTES:

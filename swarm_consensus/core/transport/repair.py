@@ -10,22 +10,26 @@ from __future__ import annotations
 
 from collections import deque
 
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.transport.budget import TokenBucket
 
 # At this round-trip time, repair is no faster than the protocols' own timers.
-CONGESTED_NS = 40_000_000
+CONGESTED_NS = 40 * MILLISECOND
 # A round trip that exceeds twice the shortest one by this much shows an overload.
-QUEUE_NS = 60_000_000
+QUEUE_NS = 60 * MILLISECOND
 # The same in ticks, if that is longer: slow timers do not notice a shorter queue.
 QUEUE_TICKS = 3
 # A sample is the shortest round trip of an interval, so that a single pause is no congestion.
-INTERVAL_NS = 20_000_000
-# Congestion begins when this many of the last samples are slow, and lasts until at most one is.
-SAMPLES, SLOW_SAMPLES = 8, 5
+INTERVAL_NS = 20 * MILLISECOND
+# Number of recent samples that are kept.
+SAMPLES = 8
+# Congestion begins when this many of the kept samples are slow, and lasts until at most one is.
+SLOW_SAMPLES = 5
 # How long a short round trip counts; about two link reports.
-FAST_NS = 1_000_000_000
+FAST_NS = SECOND
 # How long repair stays off; doubled whenever the congestion returns within HOLD_NS_MAX.
-HOLD_NS_MIN, HOLD_NS_MAX = 2_000_000_000, 32_000_000_000
+HOLD_NS_MIN = 2 * SECOND
+HOLD_NS_MAX = 32 * SECOND
 # Limit for the repaired traffic of one robot, with a burst of one second.
 BYTES_PER_SECOND = 250_000
 
@@ -49,9 +53,11 @@ class RepairGate:
         self._interval = -1
         # The peer of the last round trip, and until when it and the previous peer count as fast.
         self._peer = ''
-        self._fast_until_ns = self._other_fast_until_ns = 0
+        self._fast_until_ns = 0
+        self._other_fast_until_ns = 0
         self._hold_ns = HOLD_NS_MIN
-        self._off_since_ns = self._off_until_ns = -HOLD_NS_MAX
+        self._off_since_ns = -HOLD_NS_MAX
+        self._off_until_ns = -HOLD_NS_MAX
         self._bucket = TokenBucket(BYTES_PER_SECOND, BYTES_PER_SECOND, 0)
 
     def allowed(self, now_ns: int) -> bool:
@@ -78,7 +84,8 @@ class RepairGate:
     def measured(self, peer: str, round_trip_ns: int, now_ns: int) -> None:
         """Record a round-trip time to a peer."""
         if peer != self._peer:
-            self._peer, self._other_fast_until_ns = peer, self._fast_until_ns
+            self._peer = peer
+            self._other_fast_until_ns = self._fast_until_ns
         fast = round_trip_ns < CONGESTED_NS
         self._fast_until_ns = now_ns + FAST_NS if fast else 0
         # One slow or lying peer is no congestion while another responds quickly.

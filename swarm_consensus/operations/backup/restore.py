@@ -14,6 +14,7 @@ import shutil
 import tempfile
 import time
 
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.loop.voter_changes import first_membership
 from swarm_consensus.core.raft.entry import Membership
@@ -148,6 +149,6 @@ def _write(
     # The clock may be wrong, and stops and request ids are ordered by the number of the boot.
     before = [part.incarnation for part in archive.index.parts if part.robot == robot]
     with closing(SqliteStorage(folder, swarm=swarm, robot=robot)) as storage:
-        incarnation = storage.boot(max([time.time_ns() // 1_000_000, *before]) + 1)
+        incarnation = storage.boot(max([time.time_ns() // MILLISECOND, *before]) + 1)
         records = list(merged.of(robot, archive.records(robot), incarnation))
         found_generation(storage, state, generation, membership, records)

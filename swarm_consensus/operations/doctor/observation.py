@@ -20,8 +20,10 @@ from swarm_consensus.views.live.listener import Listener
 from swarm_consensus.views.values import SwarmView
 
 _POLL_S = 0.2
-# The subjects of the statuses of station_node, and of a robot whose link is not shared.
-_STATION, _GATEWAY = 'station', 'stations'
+# The subject of the status of station_node.
+_STATION = 'station'
+# The subject of a status that only a robot whose link is not shared publishes.
+_GATEWAY = 'stations'
 # Within this many reports of consensus_node, the slowest status of a robot has arrived too.
 _REPORTS_MIN = 4
 

@@ -12,6 +12,7 @@ import msgspec
 from rclpy.node import Node
 from rclpy.qos import QoSProfile, ReliabilityPolicy
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.machine import MACHINE, MachineReport
 
 # Nodes report every one or two seconds.
@@ -70,7 +71,7 @@ class StatusCollector:
                 continue
             values = {pair.key: pair.value for pair in status.values}
             machine = _machine(values)
-            clocks_s = [] if machine is None else [(machine.time_ns - now_ns) / 1e9]
+            clocks_s = [] if machine is None else [(machine.time_ns - now_ns) / SECOND]
             clocks_s += [] if before is None or before.clock_s is None else [before.clock_s]
             with self._lock:
                 self._statuses[name] = NodeStatus(

@@ -33,7 +33,8 @@ def encoded(collections: Collections) -> EncodedState:
 
 def _differences(old: EncodedState, new: EncodedState) -> Iterator[tuple[str, str, bytes | None]]:
     for name in {**old, **new}:
-        before, after = old.get(name, {}), new.get(name, {})
+        before = old.get(name, {})
+        after = new.get(name, {})
         if before != after:
             yield from ((name, key, None) for key in before if key not in after)
             yield from ((name, key, item) for key, item in after.items() if before.get(key) != item)

@@ -140,7 +140,8 @@ class ViewerFeed:
             result += [(x, snapshot) for x in viewers if not x.follows and x.brief == brief]
         for follows in {each.follows for each in viewers if each.follows}:
             following = [each for each in viewers if each.follows == follows]
-            state, now_s = follows(view), time.time()
+            state = follows(view)
+            now_s = time.time()
             # Viewers that keep up have the same state, and share the messages.
             olds = {id(each.state): each.state for each in following}
             texts = {key: change_messages(old, state, now_s) for key, old in olds.items()}

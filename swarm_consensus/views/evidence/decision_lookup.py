@@ -13,6 +13,7 @@ from typing import Any
 
 import msgspec
 
+from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord
@@ -101,12 +102,12 @@ async def _logged(reader: EventLogReader, heard: Sequence[str], key: DecisionId)
         message = record.value
         if not hasattr(message, 'revision'):
             return False
-        times_ms = (record.time_s * 1e3, _stamp_ns(message) / 1e6)
+        times_ms = (record.time_s * MS_PER_S, _stamp_ns(message) / 1e6)
         in_time = any_time or any(abs(each - key.time_ms) < 2.0 for each in times_ms)
         return in_time and (message.subject, message.level, message.revision) == wanted
 
     with suppress(NotRecordedError):
-        return await newest(reader, robot, 'decisions', matches, key.time_ms / 1e3 + WRITTEN_S)
+        return await newest(reader, robot, 'decisions', matches, key.time_ms / MS_PER_S + WRITTEN_S)
     # The time is unknown or simulated, or the clocks differ.
     return await newest(reader, robot, 'decisions', matches)
 
@@ -120,7 +121,7 @@ async def _recorded(
         time_s = (await _logged(reader, heard, key)).time_s
         return await _search(reader, robot, line, time_s + WRITTEN_S, time_s + LAG_S)
     with suppress(NotRecordedError):
-        return await _search(reader, robot, line, key.time_ms / 1e3 + WRITTEN_S)
+        return await _search(reader, robot, line, key.time_ms / MS_PER_S + WRITTEN_S)
     return await _search(reader, robot, line, None)
 
 
@@ -165,4 +166,4 @@ def _reached(line: DecisionLine) -> Callable[[Any], bool]:
 
 
 def _stamp_ns(message: Any) -> int:
-    return int(message.stamp.sec * 1_000_000_000 + message.stamp.nanosec)
+    return int(message.stamp.sec * SECOND + message.stamp.nanosec)

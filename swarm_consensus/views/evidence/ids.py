@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Sequence
 import re
 
+from swarm_consensus.core.base.units import MILLISECOND, MS_PER_S
 from swarm_consensus.core.base.values import value
 from swarm_consensus.views.values import DecisionLine, SubjectView
 
 _ID = re.compile(r'(\d{1,14}):([^:]*):(fused|agreed|committed):(\d{1,10}):(.*)', re.DOTALL)
 # The seconds of a ROS stamp have 31 bits, and a search begins a little after the time.
-_TIME_MS_MAX = (2**31 - 60) * 1000
+_TIME_MS_MAX = (2**31 - 60) * MS_PER_S
 
 
 @value
@@ -50,7 +51,7 @@ class DecisionId:
 def decision_id(line: DecisionLine) -> str:
     """Return the id of a line of the decision log."""
     robot = line.proposer or line.known_by[0]
-    time_ms = max(0, line.time_ns // 1_000_000)
+    time_ms = max(0, line.time_ns // MILLISECOND)
     return str(DecisionId(time_ms, robot, line.level, line.revision, line.subject))
 
 

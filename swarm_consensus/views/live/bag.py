@@ -84,9 +84,10 @@ class Bag:
                 self._schemas[kind] = self._writer.register_schema(
                     kind, 'ros2msg', definition(kind).encode()
                 )
-            channel = self._channels[topic] = self._writer.register_channel(
+            channel = self._writer.register_channel(
                 topic, 'cdr', self._schemas[kind], {QOS_KEY: qos} if qos else {}
             )
+            self._channels[topic] = channel
         self._count += 1
         self._writer.add_message(channel, time_ns, data, time_ns)
 

@@ -182,7 +182,8 @@ class MapTopics:
             self._fleet.tell_pose(source.robot, place, _yaw(pose.orientation), at_s)
 
     def _receive_grid(self, topic: str, message: OccupancyGrid) -> None:
-        info, cells = message.info, np.asarray(message.data, np.int8)
+        info = message.info
+        cells = np.asarray(message.data, np.int8)
         origin = (
             info.origin.position.x,
             info.origin.position.y,
@@ -197,11 +198,12 @@ class MapTopics:
             cells = cells.reshape(info.height, info.width)
             self._fleet.floor = floor_of_grid(cells, info.resolution, origin)
         except ValueError as error:
-            self._fleet.floor, self._problems[topic] = None, str(error)
+            self._fleet.floor = None
+            self._problems[topic] = str(error)
 
 
 def _yaw(turn: Quaternion) -> float | None:
     """Return the heading of an orientation, or None if the quaternion is zero or not finite."""
-    x, y, z, w = turn.x, turn.y, turn.z, turn.w
-    sine, cosine = 2.0 * (w * z + x * y), w * w + x * x - y * y - z * z
+    sine = 2.0 * (turn.w * turn.z + turn.x * turn.y)
+    cosine = turn.w * turn.w + turn.x * turn.x - turn.y * turn.y - turn.z * turn.z
     return math.atan2(sine, cosine) if 0.0 < math.hypot(sine, cosine) < math.inf else None

@@ -13,8 +13,11 @@ from swarm_consensus.features.stations.status_values import LACKED_RIGHTS
 from swarm_consensus.views.right_of_way import RightOfWayView, view_of_listing
 
 ANSWER_S = 5.0
-# The pause between reads grows with the listing, in which a point has 16 bytes.
-POLL_S, POLL_MAX_S, POLL_PER_POINT_S = 1.0, 3.0, 0.001
+# Shortest and longest pause between reads.
+POLL_S = 1.0
+POLL_MAX_S = 3.0
+# The pause grows with the listing, in which a point has 16 bytes.
+POLL_PER_POINT_S = 0.001
 # Pause while right of way is not in force.
 REFUSED_S = 10.0
 OLD_S = 5.0
@@ -35,7 +38,8 @@ class RouteFollower:
         """Return the listing, or None without right of way."""
         if (last := self._last) is None:
             return None
-        found, age_s = last[0], self._clock() - last[1]
+        found, asked_s = last
+        age_s = self._clock() - asked_s
         problem = f'the last listing is {age_s:.0f} s old' if age_s > OLD_S else ''
         return replace(found, problem=found.problem or problem, denied=self._denied)
 
@@ -54,7 +58,8 @@ class RouteFollower:
 
     async def read(self, client: SwarmClient, robot: str) -> None:
         """Ask a robot. Without an answer, the last listing stays and ages."""
-        asked_s, pause_s = self._clock(), POLL_S
+        asked_s = self._clock()
+        pause_s = POLL_S
         try:
             found = await client.routes.list(timeout=ANSWER_S)
         except SwarmClientError:
@@ -65,7 +70,8 @@ class RouteFollower:
         if found.status is Status.REFUSED:
             # A missing right must not look like a floor without closed areas.
             hidden = RightOfWayView(problem=found.reason), asked_s
-            self._last, pause_s = hidden if 'read_routes' in found.reason else None, REFUSED_S
+            self._last = hidden if 'read_routes' in found.reason else None
+            pause_s = REFUSED_S
         else:
             self._last = view_of_listing(found, robot), asked_s
             points = sum(len(each.x) for each in found.routes)

@@ -199,7 +199,8 @@ class Dashboard:
         fields = await request_fields(
             request, subject=str, choice=str, robot=str, expected_revision=int
         )
-        subject, choice = fields.get('subject', ''), fields.get('choice', '')
+        subject = fields.get('subject', '')
+        choice = fields.get('choice', '')
         if not subject or not choice:
             raise refusal(web.HTTPBadRequest, 'subject and choice must not be empty')
         refuse_reserved('propose', subject)

@@ -326,7 +326,8 @@ class SwarmObserver:
             self._odd_message(station, error)
             return
         with self._lock:
-            station.robot, station.swarm = status.robot, status.swarm
+            station.robot = status.robot
+            station.swarm = status.swarm
             station.heard_s = self._clock.now_s()
             self._swarm = self._swarm or status.swarm
             if station.swarm != self._swarm:
@@ -341,7 +342,8 @@ class SwarmObserver:
             self._picture.tell_status(status, self._clock.now_ns(), stamp_to_ns(message.stamp))
             if station.early_radio is not None:
                 self._tell_radio(station, station.early_radio)
-            early, station.early = station.early, []
+            early = station.early
+            station.early = []
             for decision in early:
                 self._tell_decision(station, decision)
 
@@ -412,7 +414,8 @@ class SwarmObserver:
         with self._lock:
             report_worker(self._reports, station.namespace, message, self._clock.now_s())
             if message.on_duty and place is not None:
-                station.worker_m, station.worker_s = place, self._clock.now_s()
+                station.worker_m = place
+                station.worker_s = self._clock.now_s()
 
     def _on_condition(self, station: _Station, told: WorkerCondition) -> None:
         with self._lock:
@@ -429,7 +432,8 @@ class SwarmObserver:
             place = _place(message.pose.pose.position)
             if place is not None:
                 with self._lock:
-                    station.odom_m, station.odom_frame = place, message.header.frame_id
+                    station.odom_m = place
+                    station.odom_frame = message.header.frame_id
 
         return take
 

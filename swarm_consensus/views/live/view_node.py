@@ -8,6 +8,7 @@ of them for tasks. It does so only while it is active.
 from __future__ import annotations
 
 from array import array
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 import math
 from pathlib import Path
@@ -55,11 +56,11 @@ def marker_array(markers: Iterable[Marker], frame_id: str, stamp: Time) -> Marke
     """
     wipe = MarkerMessage(action=MarkerMessage.DELETEALL)
     array = MarkerArray(markers=[wipe])
-    numbers: dict[str, int] = {}
+    counts: Counter[str] = Counter()
     for marker in markers:
         # RViz identifies markers by namespace and ID.
-        number = numbers[marker.layer] = numbers.get(marker.layer, -1) + 1
-        array.markers.append(_message(marker, number))
+        array.markers.append(_message(marker, counts[marker.layer]))
+        counts[marker.layer] += 1
     for message in array.markers:
         message.header.frame_id = frame_id
         message.header.stamp = stamp
@@ -94,9 +95,11 @@ def map_message(path: Path, frame_id: str) -> OccupancyGrid:
     message = OccupancyGrid(data=array('b', cells.tobytes()))
     message.header.frame_id = frame_id
     info = message.info
-    info.resolution, (info.height, info.width) = resolution, cells.shape
+    info.resolution = resolution
+    info.height, info.width = cells.shape
     info.origin.position = Point(x=x, y=y)
-    info.origin.orientation.z, info.origin.orientation.w = math.sin(yaw / 2), math.cos(yaw / 2)
+    info.origin.orientation.z = math.sin(yaw / 2)
+    info.origin.orientation.w = math.cos(yaw / 2)
     return message
 
 

@@ -46,7 +46,8 @@ class WorkExplanations:
         # Robots send no itineraries for ended tasks, so the last ones are kept for their places.
         self._itineraries: dict[str, Itinerary] = {}
         self._locations: tuple[Location, ...] = ()
-        self._due_s = self._locations_due_s = -math.inf
+        self._due_s = -math.inf
+        self._locations_due_s = -math.inf
         self.changed = True
         self.has_site: bool | None = None
 
@@ -75,7 +76,8 @@ class WorkExplanations:
         # A robot without a site refuses.
         if found.status in (Status.DECIDED, Status.REFUSED):
             self.changed |= found.locations != self._locations
-            self._locations, self._locations_due_s = found.locations, math.inf
+            self._locations = found.locations
+            self._locations_due_s = math.inf
             self.has_site = found.status is Status.DECIDED
 
     async def _read(self, client: SwarmClient) -> None:
@@ -83,7 +85,8 @@ class WorkExplanations:
             return await client.tasks.explain(after=after, timeout=ANSWER_S)
 
         page = await if_available(ask(''))
-        found, itineraries = list(page.tasks), list(page.itineraries)
+        found = list(page.tasks)
+        itineraries = list(page.itineraries)
         while page.more and page.tasks:
             page = await if_available(ask(found[-1].task))
             found += page.tasks
@@ -100,7 +103,8 @@ class WorkExplanations:
 
     def _keep(self, texts: TaskTexts, suspects: dict[str, str]) -> None:
         self.changed |= (texts, suspects) != (self._texts, self._suspects)
-        self._texts, self._suspects = texts, suspects
+        self._texts = texts
+        self._suspects = suspects
 
     def added_to(self, work: WorkView) -> WorkView:
         """Return a snapshot with the explanations that fit its tasks."""

@@ -96,7 +96,8 @@ class _Feed(Generic[Line]):
             node.executor.create_task(self._refresh, client, robot, applied_index)
 
     async def _refresh(self, client: SwarmClient, robot: str, applied_index: int) -> None:
-        resyncs, lines = self._resyncs, None
+        resyncs = self._resyncs
+        lines = None
         self._copy.begin_read()
         try:
             lines, problem = await self._read(client)
@@ -108,9 +109,12 @@ class _Feed(Generic[Line]):
         if current:
             later_s = max(CHECK_S, CHECK_PER_LINE_S * len(self._copy))
             self._check_s = later_s if self._in_sync else SETTLE_S
-            self.robot, self.problem = robot, problem
-            self._in_sync, self._index = lines is not None, applied_index
-        self._read_s, self._reading = time.monotonic(), False
+            self.robot = robot
+            self.problem = problem
+            self._in_sync = lines is not None
+            self._index = applied_index
+        self._read_s = time.monotonic()
+        self._reading = False
 
 
 class WorkFollower:
@@ -125,7 +129,8 @@ class WorkFollower:
     def __init__(self, node: Node, publish: Callable[[WorkView], None]) -> None:
         self._node = node
         self._publish = publish
-        self._task_copy, self._mission_copy = TaskCopy(), MissionCopy()
+        self._task_copy = TaskCopy()
+        self._mission_copy = MissionCopy()
         self._tasks = _Feed(
             self._task_copy, _read_tasks, lambda each: _task_line(from_message(TaskState, each))
         )
@@ -149,7 +154,8 @@ class WorkFollower:
         :param topics: types of the robot's topics by name, in case that they are renamed.
         """
         self.close()
-        self.robot, self.client = robot, client
+        self.robot = robot
+        self.client = client
         renamed = {kind.rpartition('/')[2]: topic for topic, kind in topics.items()}
         for kind, name, feed in (
             (TaskStateMessage, 'task_events', self._tasks),
@@ -176,7 +182,9 @@ class WorkFollower:
         """Stop following the robot; the lines stay and are marked as out of date."""
         while self._subscriptions:
             self._node.destroy_subscription(self._subscriptions.pop())
-        self.robot, self.client, self._status = '', None, None
+        self.robot = ''
+        self.client = None
+        self._status = None
         self._explanations = WorkExplanations()
         self._resync()
 
@@ -188,7 +196,8 @@ class WorkFollower:
             self._caught_up.pop(status.robot, None)
         if status.robot != self.robot:
             return
-        before, self._status = self._status, status
+        before = self._status
+        self._status = status
         if before is not None and (
             status.incarnation != before.incarnation
             or status.first_index > max(before.first_index, before.applied_index + 1)

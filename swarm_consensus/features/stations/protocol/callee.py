@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from itertools import count
 
 from swarm_consensus.core.base.calls import CallStatus
-from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.units import MICROSECOND, SECOND
 from swarm_consensus.core.transport.budget import TokenBucket
 from swarm_consensus.core.transport.chunks import OPENING, UnitFragment, UnitKind, end_unit
 from swarm_consensus.core.transport.errors import MalformedError
@@ -146,7 +146,7 @@ class Callee:
         elif reason := self._crowded(station):
             self._reply(station, SessionEnd(message.token, reason), now_ns)
         else:
-            offer = SessionOffer(message.token, self._boot, now_ns // 1000, message.clock_us)
+            offer = SessionOffer(message.token, self._boot, now_ns // MICROSECOND, message.clock_us)
             self._reply(station, offer, now_ns)
 
     def item(self, item: CallItem) -> None:
@@ -255,7 +255,7 @@ class Callee:
 
     def _start(self, station: _Station, message: SessionData, now_ns: int) -> _Process | None:
         """Start the session of a message, or refuse it."""
-        offered_ns = message.offered_us * 1000
+        offered_ns = message.offered_us * MICROSECOND
         if message.boot != self._boot:
             self.refused['OLD_SESSION'] += 1
             reason = 'the robot has restarted'
@@ -286,7 +286,7 @@ class Callee:
     def _close(self, process: _Process, reason: str) -> None:
         station, session = process.station, process.session
         del station.processes[session.token]
-        station.ended[session.token] = session.offered_us * 1000
+        station.ended[session.token] = session.offered_us * MICROSECOND
         for urgent, calls in process.calls.items():
             for number in tuple(calls):
                 self._abort(process, urgent, number, reason)
@@ -342,7 +342,7 @@ class Callee:
         if len(unit) < OPENING.size:
             raise MalformedError('a call has no endpoint')
         endpoint, made_us = OPENING.unpack_from(unit)
-        age_ns = now_ns - made_us * 1000
+        age_ns = now_ns - made_us * MICROSECOND
         if not 0 <= age_ns <= CALL_AGE_NS_MAX + len(unit) * SECOND // PAYLOAD_BYTES_PER_SECOND:
             self._refuse(call, 'LATE', f'the call took {age_ns / SECOND:.0f} s to reach the robot')
             return

@@ -13,7 +13,7 @@ from itertools import count
 from random import Random
 
 from swarm_consensus.core.base.calls import CallStatus
-from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.units import MICROSECOND, SECOND
 from swarm_consensus.core.transport.chunks import (
     OPENING,
     UnitFragment,
@@ -165,7 +165,10 @@ class Caller:
             return
         robot.due_ns = 0
         if isinstance(message, SessionOffer):
-            if robot.session is None and 0 <= now_ns - message.echo_us * 1000 < OFFER_AGE_NS_MAX:
+            if (
+                robot.session is None
+                and 0 <= now_ns - message.echo_us * MICROSECOND < OFFER_AGE_NS_MAX
+            ):
                 self._start(robot, incarnation, message, now_ns)
         elif robot.session is None:
             if isinstance(message, SessionEnd):
@@ -232,7 +235,7 @@ class Caller:
 
     def _request(self, robot: _Robot, period_ns_max: int, now_ns: int) -> None:
         if now_ns >= robot.ask_ns:
-            self._requests.append((robot.name, SessionRequest(robot.token, now_ns // 1000)))
+            self._requests.append((robot.name, SessionRequest(robot.token, now_ns // MICROSECOND)))
             least_ns = max(REQUEST_NS_MIN, REQUEST_NS_PER_ROBOT * len(self._robots))
             waited_ns = now_ns - robot.since_ns
             robot.ask_ns = now_ns + min(max(least_ns, waited_ns // 10), period_ns_max)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
+from swarm_consensus.core.base.units import MICROSECOND
 from swarm_consensus.core.transport.budget import TokenBucket
 from swarm_consensus.core.transport.chunks import (
     CHUNK_BYTES_MAX,
@@ -141,7 +142,7 @@ class CallSession:
     def note_clocks(self, clock_us: int, echo_us: int, now_ns: int) -> None:
         """Record the clocks in a message."""
         self.other_us = max(self.other_us, clock_us)
-        self.echoed_ns = max(self.echoed_ns, min(echo_us * 1000, now_ns))
+        self.echoed_ns = max(self.echoed_ns, min(echo_us * MICROSECOND, now_ns))
 
     def receive(self, message: SessionData, now_ns: int) -> list[UnitFragment]:
         """
@@ -159,7 +160,7 @@ class CallSession:
         :param held: the lanes, by urgency, that have to wait for the carrier.
         """
         messages = []
-        head = (self.token, self._boot, self.offered_us, now_ns // 1000, self.other_us)
+        head = (self.token, self._boot, self.offered_us, now_ns // MICROSECOND, self.other_us)
         if self.keep_alive:
             self.keep_alive = False
             messages.append(SessionData(*head))

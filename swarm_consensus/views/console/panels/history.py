@@ -90,7 +90,9 @@ class HistoryPanel(Panel):
         source = (await self._sources(request))[0]
 
         async def beginning(stream: str) -> dict[str, object]:
-            offset, time_s, problem = 0, None, ''
+            offset = 0
+            time_s = None
+            problem = ''
             try:
                 offset, time_s = await self._reader.oldest(source.robot, stream)
             except EventLogError as error:

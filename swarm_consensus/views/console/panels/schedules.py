@@ -26,8 +26,9 @@ class SchedulesPanel(Panel):
     async def _change(self, request: web.Request) -> web.StreamResponse:
         await self.context.authorize(request)
         name = (await request_fields(request, name=str)).get('name', '')
+        action = request.match_info['action']
         # The same id goes to each robot that is tried.
-        action, once = request.match_info['action'], uuid.uuid4().hex
+        once = uuid.uuid4().hex
         found = await self.context.ask_any(
             lambda client: getattr(client.schedules, action)(name, timeout=10.0, request_id=once)
         )

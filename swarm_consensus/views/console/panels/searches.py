@@ -13,9 +13,16 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.views.console.panel import Panel, PanelContext
 from swarm_consensus.views.console.web_requests import json_response, refusal, request_fields
 
-LIST_S, ANSWER_S = 5.0, 10.0
-# All pages share one listing. It is kept longer if it is large, or was refused.
-KEEP_S, KEEP_PER_BYTE_S, REFUSED_S = 1.0, 2e-5, 10.0
+# Timeout of a listing.
+LIST_S = 5.0
+# Timeout of an operator's answer, and of a listing with images.
+ANSWER_S = 10.0
+# All pages share one listing, which is kept at least this long.
+KEEP_S = 1.0
+# A large listing is kept longer, so that listings cost at most 50 kB/s.
+KEEP_PER_BYTE_S = 2e-5
+# Pause after a robot has refused the listing.
+REFUSED_S = 10.0
 
 
 class SearchesPanel(Panel):
@@ -24,7 +31,8 @@ class SearchesPanel(Panel):
     def __init__(self, context: PanelContext) -> None:
         super().__init__(context)
         self._reading = asyncio.Lock()
-        self._text, self._due_s = '', -math.inf
+        self._text = ''
+        self._due_s = -math.inf
 
     def routes(self) -> list[web.RouteDef]:
         return [

@@ -24,9 +24,12 @@ class ShiftPanel(Panel):
         given = request.query.get('hours', str(HOURS_DEFAULT))
         if given not in map(str, range(1, HOURS_KEPT + 1)):
             raise refusal(web.HTTPBadRequest, f"'hours' must be 1 to {HOURS_KEPT}")
-        context, view, hours = self.context, await self.context.look(), int(given)
+        hours = int(given)
+        context = self.context
+        view = await context.look()
         if scene := context.scene:
-            known = [each.robot for each in view.robots], view.work.locations
-            return json_response(summarize_shift(scene.shift, scene.wall_s, *known, hours))
+            robots = [each.robot for each in view.robots]
+            summary = summarize_shift(scene.shift, scene.wall_s, robots, view.work.locations, hours)
+            return json_response(summary)
         _, found = await context.ask('', lambda client: read_shift(client, view, hours))
         return json_response(found)

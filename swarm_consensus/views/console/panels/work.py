@@ -59,7 +59,8 @@ class WorkPanel(Panel):
 
     def collections(self, view: SwarmView) -> Collections:
         """Return the counts, and the first unfinished tasks and missions."""
-        work, before = view.work, self._work
+        work = view.work
+        before = self._work
         self._work = work
         self._versions['tasks'] += work.tasks is not before.tasks
         self._versions['missions'] += work.missions is not before.missions
@@ -121,11 +122,13 @@ class WorkPanel(Panel):
         return _list_response(request, work, work.missions, statuses, _mission_words)
 
     async def _task(self, request: web.Request) -> web.StreamResponse:
-        name, work = request.query.get('name', ''), await self._current()
+        name = request.query.get('name', '')
+        work = await self._current()
         return json_response(_find(work, 'task', work.tasks, name))
 
     async def _mission(self, request: web.Request) -> web.StreamResponse:
-        name, work = request.query.get('name', ''), await self._current()
+        name = request.query.get('name', '')
+        work = await self._current()
         page = _page_number(request)
         line = _find(work, 'mission', work.missions, name)
         try:
