@@ -56,15 +56,15 @@ class ServerPresence:
 
 
 class WorkCall:
-    """A call in progress; `told` is called with the outcome and the server's reason."""
+    """A call in progress; `on_end` is called with the outcome and the server's reason."""
 
     # The result of an action.
     result: Any = None
 
-    def __init__(self, presence: ServerPresence, told: EndCallback) -> None:
+    def __init__(self, presence: ServerPresence, on_end: EndCallback) -> None:
         self.over = False
         self._presence = presence
-        self._told = told
+        self._on_end = on_end
 
     def cancel(self) -> None:
         """Request cancellation, if the call supports it; safe to call repeatedly."""
@@ -77,7 +77,7 @@ class WorkCall:
     def _end(self, end: CallEnd, reason: str) -> None:
         if not self.over:
             self.over = True
-            self._told(end, reason)
+            self._on_end(end, reason)
 
 
 class ActionCall(WorkCall):
@@ -85,19 +85,23 @@ class ActionCall(WorkCall):
     An action goal from sending to result; create it in the executor thread.
 
     :ivar goal_id: id of the goal.
-    :ivar error: `error_code` and `error_msg` of the result; 0 and '' if it has none.
+    :ivar error_code: of the result; 0 if it has none.
+    :ivar error_msg: of the result; '' if it has none.
     """
 
     def __init__(
-        self, client: GoalClient, presence: ServerPresence, goal: Any, told: EndCallback
+        self, client: GoalClient, presence: ServerPresence, goal: Any, on_end: EndCallback
     ) -> None:
-        super().__init__(presence, told)
-        self.error = 0, ''
+        super().__init__(presence, on_end)
+        self.error_code = 0
+        self.error_msg = ''
         self._client = client
-        self._cancelled = self._accepted = False
-        self._sent_s = self._asked_s = time.monotonic()
+        self._cancelled = False
+        self._accepted = False
+        self._sent_s = time.monotonic()
+        self._result_requested_s = self._sent_s
         self.goal_id = uuid.uuid4().bytes
-        client.send(self.goal_id, goal).add_done_callback(self._answered)
+        client.send(self.goal_id, goal).add_done_callback(self._on_response)
 
     def cancel(self) -> None:
         self._cancelled = True
@@ -112,10 +116,12 @@ class ActionCall(WorkCall):
         if not self._accepted:
             if now_s - self._sent_s > ANSWER_S:
                 self._end(CallEnd.LOST, 'it has neither accepted nor rejected the goal')
-        elif now_s - self._asked_s > max(RENEW_S, RENEW_SHARE * (now_s - self._sent_s)):
-            self._ask()
+            return
+        interval_s = max(RENEW_S, RENEW_SHARE * (now_s - self._sent_s))
+        if now_s - self._result_requested_s > interval_s:
+            self._request_result()
 
-    def _answered(self, future: Any) -> None:
+    def _on_response(self, future: Any) -> None:
         self._accepted = future.result().accepted
         if self._client.destroyed:
             return
@@ -125,18 +131,20 @@ class ActionCall(WorkCall):
         if self._cancelled or self.over:
             self.cancel()
         if not self.over:
-            self._ask()
+            self._request_result()
 
-    def _ask(self) -> None:
-        self._asked_s = time.monotonic()
-        self._client.result(self.goal_id).add_done_callback(self._ended)
+    def _request_result(self) -> None:
+        self._result_requested_s = time.monotonic()
+        self._client.result(self.goal_id).add_done_callback(self._on_result)
 
-    def _ended(self, future: Any) -> None:
+    def _on_result(self, future: Any) -> None:
         response = future.result()
+        self.result = response.result
         # NavigateToPose has these fields in Jazzy and Kilted; other actions may too.
-        result = self.result = response.result
-        self.error = getattr(result, 'error_code', 0), getattr(result, 'error_msg', '')
-        self._end(_ENDS.get(response.status, CallEnd.LOST), error_text(*self.error))
+        self.error_code = getattr(self.result, 'error_code', 0)
+        self.error_msg = getattr(self.result, 'error_msg', '')
+        end = _ENDS.get(response.status, CallEnd.LOST)
+        self._end(end, error_text(self.error_code, self.error_msg))
 
 
 class WorkServiceCall(WorkCall):
@@ -147,13 +155,14 @@ class WorkServiceCall(WorkCall):
     """
 
     def __init__(
-        self, client: Client, presence: ServerPresence, request: Any, told: EndCallback
+        self, client: Client, presence: ServerPresence, request: Any, on_end: EndCallback
     ) -> None:
-        super().__init__(presence, told)
-        client.call_async(request).add_done_callback(self._answered)
+        super().__init__(presence, on_end)
+        client.call_async(request).add_done_callback(self._on_response)
 
-    def _answered(self, future: Any) -> None:
+    def _on_response(self, future: Any) -> None:
         response = future.result()
-        well = getattr(response, 'success', True)
-        reason = str(getattr(response, 'message', ''))
-        self._end(CallEnd.SUCCEEDED if well else CallEnd.ABORTED, '' if well else reason)
+        if getattr(response, 'success', True):
+            self._end(CallEnd.SUCCEEDED, '')
+        else:
+            self._end(CallEnd.ABORTED, str(getattr(response, 'message', '')))

@@ -13,24 +13,27 @@ from rclpy.qos import QoSProfile, ReliabilityPolicy
 from swarm_consensus.core.ros.action_client import goal_id
 
 NEWEST = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
+# In a request to cancel, the zero id stands for the goals of all clients.
+ALL_GOALS = bytes(16)
 
 
 class GoalClient:
     """Calls the services of an action. Each request returns a future."""
 
     def __init__(self, node: Node, kind: Any, name: str, group: CallbackGroup) -> None:
-        self._node, self._types = node, kind.Impl
+        self._node = node
+        self._types = kind.Impl
         # The callback of a response may still run after `destroy`.
         self.destroyed = False
         prefix = f'{node.resolve_topic_name(name)}/_action'
-        self._send, self._result, self._cancel = self._clients = [
-            node.create_client(service, f'{prefix}/{part}', callback_group=group)
-            for service, part in (
-                (kind.Impl.SendGoalService, 'send_goal'),
-                (kind.Impl.GetResultService, 'get_result'),
-                (CancelGoal, 'cancel_goal'),
-            )
-        ]
+
+        def client(service: Any, part: str) -> Any:
+            return node.create_client(service, f'{prefix}/{part}', callback_group=group)
+
+        self._send = client(kind.Impl.SendGoalService, 'send_goal')
+        self._result = client(kind.Impl.GetResultService, 'get_result')
+        self._cancel = client(CancelGoal, 'cancel_goal')
+        self._clients = (self._send, self._result, self._cancel)
         self._feedback = node.create_subscription(
             kind.Impl.FeedbackMessage, f'{prefix}/feedback', lambda _: None, NEWEST
         )
@@ -50,7 +53,7 @@ class GoalClient:
         """Request the result of a goal."""
         return self._result.call_async(self._types.GetResultService.Request(goal_id=goal_id(uuid)))
 
-    def cancel(self, uuid: bytes = bytes(16)) -> Any:
+    def cancel(self, uuid: bytes = ALL_GOALS) -> Any:
         """Cancel a goal; the default means the goals of all clients."""
         info = GoalInfo(goal_id=goal_id(uuid))
         return self._cancel.call_async(CancelGoal.Request(goal_info=info))
@@ -58,8 +61,11 @@ class GoalClient:
     def take_feedback(self) -> Any:
         """Return the newest feedback message of any goal since the last call, or None."""
         with self._feedback.handle:
-            found = self._feedback.handle.take_message(self._types.FeedbackMessage, False)
-        return found and found[0]
+            taken = self._feedback.handle.take_message(self._types.FeedbackMessage, False)
+        if taken is None:
+            return None
+        message, _ = taken
+        return message
 
     def destroy(self) -> None:
         """Destroy the clients and the subscription."""

@@ -6,13 +6,15 @@ from collections.abc import Callable, Mapping
 import math
 from typing import Any
 
-from geometry_msgs.msg import PoseStamped
+from geometry_msgs.msg import PoseStamped, Quaternion
 from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
 from rclpy.qos import QoSProfile
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.geometry.transforms import BASE_FRAMES, NoTransformError, TransformBuffer
+from swarm_consensus.core.geometry.types import Pose, Vector
 from swarm_consensus.core.ros.transform_topics import feed_transforms
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 
@@ -30,14 +32,15 @@ class RobotLocator:
     """
 
     def __init__(self, node: Node, group: CallbackGroup, values: Mapping[str, Any]) -> None:
+        self.age_ns = 0
         self._node = node
-        self._map, base_frame = values['map_frame'].lstrip('/'), values['base_frame']
+        self._map = values['map_frame'].lstrip('/')
         robot = values['robot'] or node.get_namespace().rpartition('/')[2]
-        names = (f'{robot}/{name}' for name in BASE_FRAMES)
-        self._bases = (base_frame.lstrip('/'),) if base_frame else (*names, *BASE_FRAMES)
-        self._timeout_ns, self.age_ns = round(values['localization_timeout'] * 1e9), 0
+        self._bases = _base_frames(robot, values['base_frame'])
+        self._timeout_ns = round(values['localization_timeout'] * SECOND)
         # The newest stamp, and when it was first seen.
-        self._stamp_ns = self._seen_ns = 0
+        self._stamp_ns = 0
+        self._seen_ns = 0
         self._problems = Problems()
         self._buffer = TransformBuffer()
         self._subscriptions: list[Any] = []
@@ -65,13 +68,9 @@ class RobotLocator:
         stamp_ns = now_ns if newest_ns is None else newest_ns
         if newest_ns == 0:
             return f'a transform from {frames[0]} to {self._map} has no stamp'
-        if stamp_ns != self._stamp_ns:
-            self._stamp_ns, self._seen_ns = stamp_ns, now_ns
-        # A timestamp from a clock that runs ahead must also age.
-        age_ns = now_ns - min(stamp_ns, self._seen_ns)
-        self.age_ns = max(age_ns, 0)
-        if age_ns > self._timeout_ns:
-            age_s = age_ns / 1e9
+        self.age_ns = self._age_ns(now_ns, stamp_ns)
+        if self.age_ns > self._timeout_ns:
+            age_s = self.age_ns / SECOND
             return f'the newest transform from {frames[0]} to {self._map} is {age_s:.1f} s old'
         try:
             x_m, y_m, yaw = self._pose(self._map, frames[0], stamp_ns)
@@ -85,24 +84,34 @@ class RobotLocator:
             smooth = x_m, y_m, yaw
         return RobotLocation(newest_ns, x_m, y_m, yaw, smooth)
 
-    def on_map(self, goal: PoseStamped) -> tuple[float, float, float]:
+    def on_map(self, goal: PoseStamped) -> Pose:
         """Return x, y and yaw of a pose, by the newest transform; raise PerceptionError if none."""
-        frame, at, q = goal.header.frame_id.lstrip('/'), goal.pose.position, goal.pose.orientation
+        frame = goal.header.frame_id.lstrip('/')
+        at = goal.pose.position
+        q = goal.pose.orientation
         if not frame or not math.isfinite(at.x + at.y + at.z + q.x + q.y + q.z + q.w):
             raise NoTransformError('the goal needs a frame_id and finite numbers')
-        frames = {*self._buffer.above(frame)} ^ {*self._buffer.above(self._map)}
-        found = self._buffer.lookup(self._map, frame, self._buffer.newest_ns(frames) or 0)
-        x_m, y_m, _ = found.rotation @ (at.x, at.y, at.z) + found.translation
-        ahead = q.w * q.w + q.x * q.x - q.y * q.y - q.z * q.z, 2 * (q.w * q.z + q.x * q.y)
-        dx, dy, _ = found.rotation @ (*ahead, 2 * (q.x * q.z - q.w * q.y))
+        # The transforms above the common ancestor of the two frames do not matter.
+        frames = set(self._buffer.above(frame)) ^ set(self._buffer.above(self._map))
+        transform = self._buffer.lookup(self._map, frame, self._buffer.newest_ns(frames) or 0)
+        x_m, y_m, _ = transform.rotation @ (at.x, at.y, at.z) + transform.translation
+        dx, dy, _ = transform.rotation @ _forward(q)
         if not math.isfinite(dx + dy):
             raise NoTransformError('the orientation of the goal is invalid')
         return float(x_m), float(y_m), math.atan2(dy, dx)
 
-    def _pose(self, target: str, source: str, stamp_ns: int) -> tuple[float, float, float]:
-        found = self._buffer.lookup(target, source, stamp_ns)
-        yaw = math.atan2(found.rotation[1, 0], found.rotation[0, 0])
-        return float(found.translation[0]), float(found.translation[1]), yaw
+    def _age_ns(self, now_ns: int, stamp_ns: int) -> int:
+        """Return the age of the newest stamp. A stamp from a clock that runs ahead also ages."""
+        if stamp_ns != self._stamp_ns:
+            self._stamp_ns = stamp_ns
+            self._seen_ns = now_ns
+        return max(now_ns - min(stamp_ns, self._seen_ns), 0)
+
+    def _pose(self, target: str, source: str, stamp_ns: int) -> Pose:
+        transform = self._buffer.lookup(target, source, stamp_ns)
+        x_m, y_m, _ = transform.translation
+        yaw = math.atan2(transform.rotation[1, 0], transform.rotation[0, 0])
+        return float(x_m), float(y_m), yaw
 
     def _missing(self, chains: list[list[str]]) -> str:
         known = next((chain for chain in chains if len(chain) > 1), None)
@@ -118,3 +127,19 @@ class RobotLocator:
         """Destroy the subscriptions."""
         while self._subscriptions:
             self._node.destroy_subscription(self._subscriptions.pop())
+
+
+def _base_frames(robot: str, base_frame: str) -> tuple[str, ...]:
+    """Return the frames that may be the robot's base, the preferred one first."""
+    if base_frame:
+        return (base_frame.lstrip('/'),)
+    prefixed = (f'{robot}/{name}' for name in BASE_FRAMES)
+    return (*prefixed, *BASE_FRAMES)
+
+
+def _forward(q: Quaternion) -> Vector:
+    """Return the direction of the x axis after a rotation. The quaternion may have any length."""
+    x = q.w * q.w + q.x * q.x - q.y * q.y - q.z * q.z
+    y = 2 * (q.w * q.z + q.x * q.y)
+    z = 2 * (q.x * q.z - q.w * q.y)
+    return x, y, z

@@ -25,16 +25,17 @@ from swarm_consensus.features.driving.node.calls import ActionCall, ServerPresen
 from swarm_consensus.features.driving.node.goal_client import GoalClient
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.nav2_driver import (
-    NAME,
+    NAV2_ACTION,
     ROUTE_ACTION,
     WAITING,
     WORKER_GOAL,
+    DriveStatus,
     Nav2Driver,
     RouteActionDriver,
 )
 
 # Nav2 runs only one of its navigators at a time.
-NAVIGATORS = (NAME, 'navigate_through_poses')
+NAVIGATORS = (NAV2_ACTION, 'navigate_through_poses')
 LATCHED = QoSProfile(depth=1, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 # Discovery lists a killed server for 20 s, so it counts as gone after this many unanswered polls.
 SILENT_POLLS = 10
@@ -45,16 +46,20 @@ GOALS_MAX = 100
 # Expiry of another client's goal without status updates: a quickly restarted navigator has lost the
 # goal and never reports it.
 OTHERS_S = 600.0
+# The value on `keep_place` that lets the robot park; others are the expected work in s.
+MAY_PARK = -1.0
 _UNDER_WAY = (GoalStatus.STATUS_ACCEPTED, GoalStatus.STATUS_EXECUTING, GoalStatus.STATUS_CANCELING)
 
 
 def stamped_pose(frame: str, place: Point3, yaw: float) -> PoseStamped:
     """Return a pose with a zero stamp."""
-    found = PoseStamped()
-    at, turned, found.header.frame_id = found.pose.position, found.pose.orientation, frame
-    at.x, at.y, at.z = map(float, place)
-    turned.z, turned.w = math.sin(yaw / 2), math.cos(yaw / 2)
-    return found
+    stamped = PoseStamped()
+    stamped.header.frame_id = frame
+    position = stamped.pose.position
+    position.x, position.y, position.z = map(float, place)
+    stamped.pose.orientation.z = math.sin(yaw / 2)
+    stamped.pose.orientation.w = math.cos(yaw / 2)
+    return stamped
 
 
 class Navigator:
@@ -67,9 +72,13 @@ class Navigator:
     :param frame: frame of the goals.
     """
 
-    # The action, the lifecycle node that serves it, and the `behavior_tree` of the goals.
-    action, server, tree = NAME, 'bt_navigator', ''
+    # The name and type of the action.
+    action = NAV2_ACTION
     kind: Any = NavigateToPose
+    # The lifecycle node that serves the action.
+    server = 'bt_navigator'
+    # The `behavior_tree` of the goals.
+    tree = ''
     # Further actions whose goals take the robot over.
     watched: tuple[str, ...] = NAVIGATORS
     driver_type = Nav2Driver
@@ -83,13 +92,17 @@ class Navigator:
         self._frame = frame
         self._client = GoalClient(node, self.kind, self.action, group)
         self._presence = ServerPresence(self._client.server_is_ready)
-        self._state = node.create_client(GetState, f'{self.server}/get_state', callback_group=group)
+        self._state_client = node.create_client(
+            GetState, f'{self.server}/get_state', callback_group=group
+        )
         self._polls: deque[Any] = deque()
+        # Requests for the state since the last response or feedback.
         self._silent_polls = 0
+        # Whether the lifecycle state is active; None if the server reports none.
         self._active: bool | None = None
         # Goals that may still be active, by the driver's number.
         self._calls: dict[int, ActionCall] = {}
-        self._own: deque[bytes] = deque(maxlen=GOALS_MAX)
+        self._own_goal_ids: deque[bytes] = deque(maxlen=GOALS_MAX)
         # When each action was last seen with a goal of another client.
         self._others_s: dict[str, float] = {}
         self._subscriptions = [
@@ -114,13 +127,17 @@ class Navigator:
 
     def _on_status(self, name: str, message: GoalStatusArray) -> None:
         others = any(
-            each.status in _UNDER_WAY and bytes(each.goal_info.goal_id.uuid) not in self._own
+            each.status in _UNDER_WAY
+            and bytes(each.goal_info.goal_id.uuid) not in self._own_goal_ids
             for each in message.status_list
         )
-        self._others_s[name] = time.monotonic() if others else -math.inf
-        self._note_others()
+        if others:
+            self._others_s[name] = time.monotonic()
+        else:
+            self._others_s.pop(name, None)
+        self._update_taken_over()
 
-    def _note_others(self) -> None:
+    def _update_taken_over(self) -> None:
         now_s = time.monotonic()
         self.driver.taken_over = any(now_s - at_s < OTHERS_S for at_s in self._others_s.values())
 
@@ -140,20 +157,22 @@ class Navigator:
         present = self._presence.there and self._silent_polls <= SILENT_POLLS
         if not present:
             self._others_s.clear()
-        self._note_others()
+        self._update_taken_over()
         self.driver.observe(self._now_ns(), present, self._active)
 
     def _poll_state(self) -> None:
-        if not self._state.service_is_ready():
+        if not self._state_client.service_is_ready():
             # An action that has just vanished still counts as present, so it keeps its state.
             if self._client.server_is_ready() or not self._presence.there:
-                self._active, self._silent_polls = None, 0
+                self._active = None
+                self._silent_polls = 0
             return
         self._silent_polls += 1
         if len(self._polls) >= POLLS_OPEN:
-            self._state.remove_pending_request(self._polls.popleft())
-        self._polls.append(self._state.call_async(GetState.Request()))
-        self._polls[-1].add_done_callback(self._on_state)
+            self._state_client.remove_pending_request(self._polls.popleft())
+        poll = self._state_client.call_async(GetState.Request())
+        self._polls.append(poll)
+        poll.add_done_callback(self._on_state)
 
     def _on_state(self, future: Any) -> None:
         if self._client.destroyed:
@@ -177,14 +196,17 @@ class Navigator:
         self._call(goal, NavigateToPose.Goal(pose=pose, behavior_tree=self.tree), self.driver.ended)
 
     def _call(self, goal: int, request: Any, report: Callable[..., object]) -> None:
+        """Send a goal. `report` receives its end, with the arguments of `Nav2Driver.ended`."""
+
         def ended(end: CallEnd, reason: str) -> None:
             self._take_feedback()
-            code, text = self._calls.pop(goal).error
-            report(self._now_ns(), goal, end, code, text if code else reason)
+            call = self._calls.pop(goal)
+            text = call.error_msg if call.error_code else reason
+            report(self._now_ns(), goal, end, call.error_code, text)
 
         call = ActionCall(self._client, self._presence, request, ended)
         self._calls[goal] = call
-        self._own.append(call.goal_id)
+        self._own_goal_ids.append(call.goal_id)
 
     def cancel(self, goal: int) -> None:
         if goal in self._calls:
@@ -198,7 +220,7 @@ class Navigator:
         for call in self._calls.values():
             call.cancel()
         self._client.destroy()
-        self._node.destroy_client(self._state)
+        self._node.destroy_client(self._state_client)
         for subscription in self._subscriptions:
             self._node.destroy_subscription(subscription)
 
@@ -206,7 +228,9 @@ class Navigator:
 class RouteNavigator(Navigator):
     """Drives through route_driver, and keeps it from parking a robot that has a task."""
 
-    action, server, tree = ROUTE_ACTION, 'route_driver', WORKER_GOAL
+    action = ROUTE_ACTION
+    server = 'route_driver'
+    tree = WORKER_GOAL
     driver_type = RouteActionDriver
     driver: RouteActionDriver
 
@@ -215,7 +239,8 @@ class RouteNavigator(Navigator):
     ) -> None:
         super().__init__(node, group, now_ns, frame)
         self._keep = node.create_publisher(Float64, 'keep_place', LATCHED)
-        self._kept_s: float | None = math.nan
+        # The last message on `keep_place`; None before the first.
+        self._kept_s: float | None = None
         self._subscriptions.append(
             node.create_subscription(
                 DiagnosticStatus, 'drive_status', self._on_report, LATCHED, callback_group=group
@@ -223,7 +248,7 @@ class RouteNavigator(Navigator):
         )
 
     def _on_report(self, message: DiagnosticStatus) -> None:
-        self.driver.status = message.name, message.message
+        self.driver.status = DriveStatus(message.name, message.message)
 
     def tick(self) -> str:
         self.driver.tick(self._now_ns())
@@ -236,9 +261,10 @@ class RouteNavigator(Navigator):
         super().send(goal, place, yaw)
 
     def _keep_place(self, work_s: float | None) -> None:
-        if work_s != self._kept_s:
-            self._kept_s = work_s
-            self._keep.publish(Float64(data=-1.0 if work_s is None else work_s))
+        keep_s = MAY_PARK if work_s is None else work_s
+        if keep_s != self._kept_s:
+            self._kept_s = keep_s
+            self._keep.publish(Float64(data=keep_s))
 
     def destroy(self) -> None:
         super().destroy()

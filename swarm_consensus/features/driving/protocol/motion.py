@@ -7,13 +7,16 @@ import math
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.types import Point, Pose
 
 # A robot is at rest if it stays within these limits for REST_NS, with enough samples.
 REST_NS = 2 * SECOND // 5
-REST_M, REST_RAD = 0.015, 0.05
-REST_SIGHTS = 3
+REST_M = 0.015
+REST_RAD = 0.05
+REST_SAMPLES = 3
 # Progress thresholds, larger than the sway of a stuck robot.
-MOVED_M, TURNED_RAD = 0.1, 0.25
+MOVED_M = 0.1
+TURNED_RAD = 0.25
 
 
 @value
@@ -29,7 +32,16 @@ class RobotLocation:
     x_m: float
     y_m: float
     yaw: float
-    smooth: tuple[float, float, float]
+    smooth: Pose
+
+
+@value
+class _Sample:
+    """An observed pose with its sensor timestamp."""
+
+    stamp_ns: int
+    point: Point
+    yaw: float
 
 
 class MotionHistory:
@@ -41,12 +53,15 @@ class MotionHistory:
     """
 
     def __init__(self, now_ns: int) -> None:
-        self.moved_ns = self.turned_ns = now_ns
-        # Stamp, x, y and yaw.
-        self._sights: deque[tuple[int, float, float, float]] = deque()
-        self._seen_ns = now_ns
-        self._from: tuple[float, float] | None = None
-        self._from_yaw = 0.0
+        self.moved_ns = now_ns
+        self.turned_ns = now_ns
+        # The stamps ascend.
+        self._samples: deque[_Sample] = deque()
+        # When the newest sample arrived.
+        self._received_ns = now_ns
+        # The position at `moved_ns`, and the yaw at `turned_ns`.
+        self._moved_to: Point | None = None
+        self._turned_to = 0.0
 
     def see(self, now_ns: int, stamp_ns: int, x_m: float, y_m: float, yaw: float) -> None:
         """
@@ -54,28 +69,35 @@ class MotionHistory:
 
         :param stamp_ns: sensor timestamp; a sample with a repeated stamp is ignored.
         """
-        if self._sights and stamp_ns == self._sights[-1][0]:
+        samples = self._samples
+        if samples and stamp_ns == samples[-1].stamp_ns:
             return
-        if self._sights and stamp_ns < self._sights[-1][0]:
+        if samples and stamp_ns < samples[-1].stamp_ns:
             # The simulation restarted.
-            self._sights.clear()
-        self._sights.append((stamp_ns, x_m, y_m, yaw))
+            samples.clear()
+        point = x_m, y_m
+        samples.append(_Sample(stamp_ns, point, yaw))
         # Keep one sample beyond the window so that the samples span all of it.
-        while len(self._sights) > 2 and stamp_ns - self._sights[1][0] >= REST_NS:
-            self._sights.popleft()
-        self._seen_ns = now_ns
-        if self._from is None or math.dist(self._from, (x_m, y_m)) > MOVED_M:
-            self._from, self.moved_ns = (x_m, y_m), now_ns
-        if abs(math.remainder(yaw - self._from_yaw, math.tau)) > TURNED_RAD:
-            self._from_yaw, self.turned_ns = yaw, now_ns
+        while len(samples) > 2 and stamp_ns - samples[1].stamp_ns >= REST_NS:
+            samples.popleft()
+        self._received_ns = now_ns
+        if self._moved_to is None or math.dist(self._moved_to, point) > MOVED_M:
+            self._moved_to = point
+            self.moved_ns = now_ns
+        if abs(math.remainder(yaw - self._turned_to, math.tau)) > TURNED_RAD:
+            self._turned_to = yaw
+            self.turned_ns = now_ns
 
     def resting(self, now_ns: int) -> bool:
         """Return whether recent poses show the robot standing still."""
-        if len(self._sights) < REST_SIGHTS or now_ns - self._seen_ns > REST_NS:
+        samples = self._samples
+        if len(samples) < REST_SAMPLES or now_ns - self._received_ns > REST_NS:
             return False
-        last_ns, x_m, y_m, yaw = self._sights[-1]
-        return last_ns - self._sights[0][0] >= REST_NS and all(
-            math.dist((x, y), (x_m, y_m)) <= REST_M
-            and abs(math.remainder(turned - yaw, math.tau)) <= REST_RAD
-            for _, x, y, turned in self._sights
+        newest = samples[-1]
+        if newest.stamp_ns - samples[0].stamp_ns < REST_NS:
+            return False
+        return all(
+            math.dist(sample.point, newest.point) <= REST_M
+            and abs(math.remainder(sample.yaw - newest.yaw, math.tau)) <= REST_RAD
+            for sample in samples
         )

@@ -22,6 +22,8 @@ from swarm_consensus.features.site.graph.grid import FloorGrid
 
 # Nav2 needs up to 20 s to start.
 MISSING_S = 30.0
+# The period of the diagnostic status.
+REPORT_S = 1.0
 
 
 class DriverHealth:
@@ -39,15 +41,19 @@ class DriverHealth:
         floor: FloorGrid,
         available: Callable[[], bool],
     ) -> None:
-        self._node, self._robot, self._floor, self._available = node, robot, floor, available
-        self._seen_s = time.monotonic()
-        self._map: Finding | None = None
+        self._node = node
+        self._robot = robot
+        self._floor = floor
+        self._available = available
+        # When `follow_path` last had an active server, or this object was created.
+        self._available_s = time.monotonic()
+        self._map_finding: Finding | None = None
         self._publisher = node.create_publisher(DiagnosticArray, '/diagnostics', 10)
         self._maps = node.create_subscription(
             OccupancyGrid, 'map', self._on_map, latched_qos(1), callback_group=group
         )
         steady = Clock(clock_type=ClockType.STEADY_TIME)
-        self._timer = node.create_timer(1.0, self._report, group, steady)
+        self._timer = node.create_timer(REPORT_S, self._report, group, steady)
 
     def destroy(self) -> None:
         """Destroy the ROS entities."""
@@ -56,28 +62,36 @@ class DriverHealth:
         self._node.destroy_publisher(self._publisher)
 
     def _on_map(self, message: OccupancyGrid) -> None:
-        info, cells = message.info, np.asarray(message.data, np.int8)
-        at, turn = info.origin.position, info.origin.orientation
-        origin = at.x, at.y, 2 * math.atan2(turn.z, turn.w)
-        valid = math.isfinite(sum(origin)) and 0 < info.resolution < math.inf
-        if valid and 0 < cells.size == info.height * info.width:
-            walls = ((cells < FREE) | (cells >= OCCUPIED)).reshape(info.height, info.width)
-            self._map = map_finding(self._floor, FloorGrid(walls, info.resolution, origin))
+        grid = _floor_grid(message)
+        if grid is None:
+            text = "the robot's map has an invalid size or origin"
+            self._map_finding = Finding('map-differs', text)
         else:
-            self._map = Finding('map-differs', "the robot's map has an invalid size or origin")
+            self._map_finding = map_finding(self._floor, grid)
 
-    def _report(self) -> None:
-        found, now_s = [self._map] if self._map else [], time.monotonic()
+    def _findings(self) -> list[Finding]:
+        found = []
+        now_s = time.monotonic()
         if self._available():
-            self._seen_s = now_s
-        elif now_s - self._seen_s >= MISSING_S:
+            self._available_s = now_s
+        elif now_s - self._available_s >= MISSING_S:
             text = 'the action follow_path has no active server, so the robot cannot drive'
             fix = "start and activate Nav2's controller_server in the robot's namespace"
-            found.insert(0, Finding('follow-path-missing', text, fix, Severity.ERROR))
-        errors = any(each.severity is Severity.ERROR for each in found)
-        level = DiagnosticStatus.ERROR if errors else DiagnosticStatus.WARN
+            found.append(Finding('follow-path-missing', text, fix, Severity.ERROR))
+        if self._map_finding is not None:
+            found.append(self._map_finding)
+        return found
+
+    def _report(self) -> None:
+        found = self._findings()
+        if any(each.severity is Severity.ERROR for each in found):
+            level = DiagnosticStatus.ERROR
+        elif found:
+            level = DiagnosticStatus.WARN
+        else:
+            level = DiagnosticStatus.OK
         status = DiagnosticStatus(
-            level=level if found else DiagnosticStatus.OK,
+            level=level,
             name=f'{self._node.get_fully_qualified_name().lstrip("/")}: nav2',
             message='; '.join(each.text for each in found) or 'no findings',
             hardware_id=self._robot,
@@ -86,3 +100,19 @@ class DriverHealth:
         array = DiagnosticArray(status=[status])
         array.header.stamp = self._node.get_clock().now().to_msg()
         self._publisher.publish(array)
+
+
+def _floor_grid(message: OccupancyGrid) -> FloorGrid | None:
+    """Return the walls of a map, or None if its size or origin is invalid."""
+    info = message.info
+    cells = np.asarray(message.data, np.int8)
+    position = info.origin.position
+    orientation = info.origin.orientation
+    yaw = 2 * math.atan2(orientation.z, orientation.w)
+    origin = position.x, position.y, yaw
+    if not (math.isfinite(sum(origin)) and 0 < info.resolution < math.inf):
+        return None
+    if cells.size == 0 or cells.size != info.height * info.width:
+        return None
+    walls = ((cells < FREE) | (cells >= OCCUPIED)).reshape(info.height, info.width)
+    return FloorGrid(walls, info.resolution, origin)

@@ -7,7 +7,7 @@ from RViz on `route_goal_pose`. It reports the robot's pose, and parks the robot
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 import math
 import random
@@ -18,7 +18,7 @@ from typing import Any
 from diagnostic_msgs.msg import DiagnosticStatus
 from geometry_msgs.msg import PoseWithCovarianceStamped
 from nav2_msgs.action import NavigateToPose
-from rclpy.callback_groups import MutuallyExclusiveCallbackGroup
+from rclpy.callback_groups import CallbackGroup, MutuallyExclusiveCallbackGroup
 from rclpy.clock import Clock, ClockType
 from rclpy.duration import Duration
 from std_msgs.msg import Float64
@@ -37,7 +37,8 @@ from swarm_consensus.features.driving.node.localization import RobotLocator
 from swarm_consensus.features.driving.node.navigator import LATCHED, stamped_pose
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
-from swarm_consensus.features.driving.protocol.nav2_driver import WORKER_GOAL
+from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
+from swarm_consensus.features.driving.protocol.nav2_driver import WORKER_GOAL, DriveStatus
 from swarm_consensus.features.routes import wire
 from swarm_consensus.features.routes.driver_node.follower import PathFollower
 from swarm_consensus.features.routes.driver_node.goals import ClientGoals, GoalEnded
@@ -49,11 +50,16 @@ from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
 from swarm_consensus.features.routes.messages import RouteGoal, RoutePose
 from swarm_consensus.features.site.settings import SiteSettings
 
-STEP_S, LOOK_S = 0.1, 0.5
+# The period of the driver's steps.
+STEP_S = 0.1
+# The period of the requests for the state of Nav2's controller.
+POLL_S = 0.5
+# While simulated time is slow or paused, the driver steps at least at this interval.
+STEP_MAX_S = 0.5
 # Maximum wait at shutdown for the controller to end its goal.
 LEAVE_S = 3.0
-# Nav2's codes ComputePathToPose.GOAL_OUTSIDE_MAP and NavigateToPose.TF_ERROR.
-GOAL_OUTSIDE_MAP, TF_ERROR = 204, 9002
+# The feedback's `number_of_recoveries` is an int16.
+RECOVERIES_MAX = 2**15 - 1
 
 
 class RouteDriverNode(ManagedNode):
@@ -61,12 +67,16 @@ class RouteDriverNode(ManagedNode):
 
     def __init__(self, **arguments: Any) -> None:
         super().__init__(ROUTE_DRIVER, **arguments)
+        # The functions that destroy the ROS entities; empty unless the node is configured.
         self._entities: list[Callable[[], object]] = []
         self._settings = NodeParameters(self, frozen=lambda: bool(self._entities))
         self.autostart = bool(self._settings.declare(ROUTE_DRIVER_PARAMETERS)['autostart'])
         self._settings.warn_of_unknown()
-        self._uncertainty_m, self._begun_ns = 0.0, 0
-        self._said: tuple[str, str] | None = None
+        # The standard deviation of the position on `amcl_pose`; inf if that is invalid.
+        self._uncertainty_m = 0.0
+        # When the newest goal began.
+        self._begun_ns = 0
+        self._published_status: DriveStatus | None = None
 
     def configure(self) -> None:
         values: Any = self._settings.values
@@ -76,49 +86,82 @@ class RouteDriverNode(ManagedNode):
             raise StartError(str(error)) from None
         if site is None or not values['site_right_of_way']:
             raise StartError('route_driver needs site_map and site_right_of_way')
-        self._site, self._said = site, None
+        self._site = site
+        self._published_status = None
         simulated = self.get_parameter('use_sim_time').value
         self._now_ns = SimulatedClock(self.get_clock()).now_ns if simulated else time.monotonic_ns
-        group, own = MutuallyExclusiveCallbackGroup(), self._entities.append
+        group = MutuallyExclusiveCallbackGroup()
+        self._create_driver(group, values)
+        self._create_publishers()
+        self._create_inputs(group)
+        self._create_timers(group, simulated)
+
+    def _create_driver(self, group: CallbackGroup, values: Mapping[str, Any]) -> None:
+        """Create the driver, its sources of poses and goals, and its client of Nav2."""
         self._locator = RobotLocator(self, group, values)
-        own(self._locator.destroy)
+        self._entities.append(self._locator.destroy)
         self._follower = PathFollower(self, group, self._now_ns, values)
-        own(self._follower.destroy)
+        self._entities.append(self._follower.destroy)
         nav2 = self._follower.driver
-        own(DriverHealth(self, group, values['robot'], site.floor, lambda: nav2.available).destroy)
-        # A random first number tells this boot's goals from those that the runtime still has.
+        health = DriverHealth(
+            self, group, values['robot'], floor=self._site.floor, available=lambda: nav2.available
+        )
+        self._entities.append(health.destroy)
+        # A random first number distinguishes this boot's goals from those that the runtime has.
         first = random.getrandbits(62) + 1
-        self._driver = RouteDriver(self._put, self._follower, values['speed'], first)
+        self._driver = RouteDriver(self._put, self._follower, values['speed'], number=first)
         self._follower.ended = self._driver.controller.ended
         self._goals = ClientGoals(self._driver, values['stay'], values['has_worker'])
         self._server = RouteActionServer(self, group, self._begin)
-        own(self._server.destroy)
+        self._entities.append(self._server.destroy)
+
+    def _create_publishers(self) -> None:
         self._poses = self.create_publisher(msg.RoutePose, 'route_pose', wire.QOS)
         self._requests = self.create_publisher(msg.RouteGoal, 'route_goal', wire.QOS)
         self._status = self.create_publisher(DiagnosticStatus, 'drive_status', LATCHED)
         for publisher in (self._poses, self._requests, self._status):
-            own(partial(self.destroy_publisher, publisher))
-        localization = PoseWithCovarianceStamped, 'amcl_pose', self._on_covariance, NEWEST
-        own(StateSubscriptions(self, *localization, group).destroy)
-        for topic in (
-            localization,
-            (msg.HeldPath, 'held_path', self._on_path, wire.QOS),
-            (msg.StopState, 'stop_state', self._on_stop, LATCHED),
-            (Float64, 'keep_place', self._on_keep, LATCHED),
-        ):
-            subscription = self.create_subscription(*topic, callback_group=group)
-            own(partial(self.destroy_subscription, subscription))
+            self._entities.append(partial(self.destroy_publisher, publisher))
+
+    def _create_inputs(self, group: CallbackGroup) -> None:
+        """Create the subscriptions and the service `park`."""
+
+        def subscribe(kind: type, topic: str, callback: Callable[[Any], None], qos: Any) -> None:
+            subscription = self.create_subscription(
+                kind, topic, callback, qos, callback_group=group
+            )
+            self._entities.append(partial(self.destroy_subscription, subscription))
+
+        # The localization may publish with any QoS, and may have latched its last pose.
+        further = StateSubscriptions(
+            self,
+            kind=PoseWithCovarianceStamped,
+            topic='amcl_pose',
+            callback=self._on_covariance,
+            permanent=NEWEST,
+            group=group,
+        )
+        self._entities.append(further.destroy)
+        subscribe(PoseWithCovarianceStamped, 'amcl_pose', self._on_covariance, NEWEST)
+        subscribe(msg.HeldPath, 'held_path', self._on_path, wire.QOS)
+        subscribe(msg.StopState, 'stop_state', self._on_stop, LATCHED)
+        subscribe(Float64, 'keep_place', self._on_keep, LATCHED)
         park = self.create_service(Trigger, 'park', self._on_park, callback_group=group)
-        own(partial(self.destroy_service, park))
+        self._entities.append(partial(self.destroy_service, park))
+
+    def _create_timers(self, group: CallbackGroup, simulated: bool) -> None:
         # A timer on simulated time can stop for minutes: EventsExecutor calls it once for each
         # queued /clock message, and each call postpones the next by a period.
-        steady, self._stepped = Clock(clock_type=ClockType.STEADY_TIME), (0, 0.0)
-        step = (STEP_S / 4, self._step_if_due) if simulated else (STEP_S, self._step)
-        for timer in (
-            self.create_timer(*step, group, steady),
-            self.create_timer(LOOK_S, self._follower.look, group, steady),
-        ):
-            own(partial(self.destroy_timer, timer))
+        steady = Clock(clock_type=ClockType.STEADY_TIME)
+        # The last step on simulated time: the number of its period, and its steady time.
+        self._stepped_period = 0
+        self._stepped_s = 0.0
+        if simulated:
+            step_timer = self.create_timer(STEP_S / 4, self._step_if_due, group, steady)
+        else:
+            step_timer = self.create_timer(STEP_S, self._step, group, steady)
+        poll_timer = self.create_timer(POLL_S, self._follower.look, group, steady)
+        for timer in (step_timer, poll_timer):
+            self._entities.append(partial(self.destroy_timer, timer))
 
     def activate(self) -> None:
         self._server.active = True
@@ -128,7 +171,13 @@ class RouteDriverNode(ManagedNode):
             return lambda: True
         self.deactivate()
         end_s = time.monotonic() + LEAVE_S
-        return lambda: not (self._server.open or self._follower.stop()) or time.monotonic() > end_s
+
+        def has_left() -> bool:
+            # The clients get their results first; then the controller's goals are cancelled.
+            busy = self._server.open or self._follower.stop()
+            return not busy or time.monotonic() > end_s
+
+        return has_left
 
     def deactivate(self) -> None:
         self._goals.abort()
@@ -142,6 +191,7 @@ class RouteDriverNode(ManagedNode):
             self._entities.pop()()
 
     def _on_covariance(self, message: PoseWithCovarianceStamped) -> None:
+        # The covariance is a 6 x 6 matrix in rows, which begins with x and y.
         xx, xy, yy = (float(message.pose.covariance[index]) for index in (0, 1, 7))
         # The standard deviation along the longer axis of the ellipse.
         variance = (xx + yy) / 2 + math.hypot((xx - yy) / 2, xy)
@@ -157,7 +207,13 @@ class RouteDriverNode(ManagedNode):
         self._goals.gate_held = message.held
 
     def _on_keep(self, message: Float64) -> None:
-        self._goals.work_s = message.data if math.isfinite(message.data) else 0.0
+        if not math.isfinite(message.data):
+            # An invalid value keeps the robot in place.
+            self._goals.work_s = 0.0
+        elif message.data < 0:
+            self._goals.work_s = None
+        else:
+            self._goals.work_s = message.data
 
     def _on_park(self, request: Trigger.Request, response: Trigger.Response) -> Trigger.Response:
         response.success = self._goals.park()
@@ -169,14 +225,15 @@ class RouteDriverNode(ManagedNode):
         try:
             x, y, yaw = self._locator.on_map(goal.pose)
         except PerceptionError as error:
-            ended(CallEnd.ABORTED, TF_ERROR, str(error))
+            ended(CallEnd.ABORTED, Nav2Code.NAVIGATE_TF_ERROR, str(error))
             return False
         if not self._site.floor.contains((x, y)):
-            ended(CallEnd.ABORTED, GOAL_OUTSIDE_MAP, f'the goal {x:g}, {y:g} is outside the map')
+            text = f'the goal {x:g}, {y:g} is outside the map'
+            ended(CallEnd.ABORTED, Nav2Code.PLAN_GOAL_OUTSIDE_MAP, text)
             return False
         self._begun_ns = self._now_ns()
         stays = goal.behavior_tree != WORKER_GOAL
-        self._goals.begin(self._begun_ns, (x, y, 0.0), yaw, stays, ended)
+        self._goals.begin(self._begun_ns, (x, y, 0.0), yaw, stays=stays, on_end=ended)
         return True
 
     def _put(self, request: RoutePose | RouteGoal) -> None:
@@ -187,17 +244,21 @@ class RouteDriverNode(ManagedNode):
 
     def _step_if_due(self) -> None:
         """Step on simulated time, and also while the simulation is slow or paused."""
-        period, now_s = self._now_ns() // round(STEP_S * SECOND), time.monotonic()
-        if period != self._stepped[0] or now_s - self._stepped[1] >= LOOK_S:
-            self._stepped = period, now_s
+        period = self._now_ns() // round(STEP_S * SECOND)
+        now_s = time.monotonic()
+        if period != self._stepped_period or now_s - self._stepped_s >= STEP_MAX_S:
+            self._stepped_period = period
+            self._stepped_s = now_s
             self._step()
 
     def _step(self) -> None:
         if not self._server.active:
             return
-        now_ns, located, controller = self._now_ns(), self._locator.find(), self._driver.controller
+        now_ns = self._now_ns()
+        located = self._locator.find()
         if self._uncertainty_m == math.inf:
             located = 'the covariance on amcl_pose is not finite'
+        controller = self._driver.controller
         controller.available = self._follower.ready()
         controller.taken_over = controller.available and self._follower.driver.taken_over
         if (handle := self._server.handle) is not None:
@@ -206,9 +267,10 @@ class RouteDriverNode(ManagedNode):
             elif not isinstance(located, str):
                 handle.publish_feedback(self._feedback(now_ns, located))
         self._goals.step(now_ns, located, self._uncertainty_m, self._locator.age_ns / SECOND)
-        if (status := self._goals.status(now_ns)) != self._said:
-            self._said = code, text = status
-            self._status.publish(DiagnosticStatus(name=code, message=text))
+        status = self._goals.status(now_ns)
+        if status != self._published_status:
+            self._published_status = status
+            self._status.publish(DiagnosticStatus(name=status.code, message=status.text))
 
     def _feedback(self, now_ns: int, at: RobotLocation) -> NavigateToPose.Feedback:
         values: Any = self._settings.values
@@ -219,7 +281,7 @@ class RouteDriverNode(ManagedNode):
             current_pose=pose,
             navigation_time=Duration(nanoseconds=now_ns - self._begun_ns).to_msg(),
             estimated_time_remaining=Duration(seconds=left_m / values['speed']).to_msg(),
-            number_of_recoveries=min(self._driver.recoveries, 2**15 - 1),
+            number_of_recoveries=min(self._driver.recoveries, RECOVERIES_MAX),
             distance_remaining=left_m,
         )
 

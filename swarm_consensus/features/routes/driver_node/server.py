@@ -25,6 +25,7 @@ class RouteActionServer:
     Accepts every goal while it is active, as Nav2 does.
 
     :param begin: takes a goal and the function that ends it; returns whether the goal has started.
+    :ivar active: whether goals are accepted; set by the caller.
     :ivar handle: the goal that has started and not yet ended, or None.
     :ivar open: number of goals whose result has not been set.
     """
@@ -32,14 +33,16 @@ class RouteActionServer:
     def __init__(
         self, node: Node, group: CallbackGroup, begin: Callable[[Any, GoalEnded], bool]
     ) -> None:
-        self.active, self.open = False, 0
+        self.active = False
+        self.open = 0
         self.handle: Any = None
-        self._node, self._begin = node, begin
+        self._node = node
+        self._begin = begin
         self._server = ActionServer(
             node,
             NavigateToPose,
             ROUTE_ACTION,
-            lambda handle: NavigateToPose.Result(),
+            lambda handle: NavigateToPose.Result(),  # `_accepted` replaces it
             callback_group=group,
             goal_callback=lambda _: GoalResponse.ACCEPT if self.active else GoalResponse.REJECT,
             handle_accepted_callback=self._accepted,
@@ -67,10 +70,11 @@ class RouteActionServer:
             self.handle = None
         if text:
             self._node.get_logger().warning(f'the goal has failed: {error_text(code, text)}')
-        future.set_result((end, code, text))
+        result = NavigateToPose.Result(error_code=int(code), error_msg=text)
+        future.set_result((end, result))
 
     async def _conclude(self, future: Any, handle: Any) -> NavigateToPose.Result:
-        end, code, text = await future
+        end, result = await future
         if end is CallEnd.SUCCEEDED:
             handle.succeed()
         elif handle.is_cancel_requested:
@@ -78,7 +82,7 @@ class RouteActionServer:
         else:
             handle.abort()
         self.open -= 1
-        return NavigateToPose.Result(error_code=code, error_msg=text)
+        return result
 
     def destroy(self) -> None:
         """Destroy the ROS entities."""

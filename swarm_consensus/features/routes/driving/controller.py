@@ -1,25 +1,46 @@
-"""Turns a held path into goals of Nav2's `follow_path`, and tracks their results."""
+"""
+Turns a held path into goals of Nav2's `follow_path`, and tracks their results.
+
+The path is driven one leg at a time (legs.py). A goal either follows a leg or turns on the spot.
+Each call of `PathController.steer` does one of these things:
+
+    a goal is active               keep it, replace it with a longer one, or cancel it
+    the leg's end is not reached   send a goal that turns towards the leg, or follows it
+    the last leg's end is reached  send a goal that turns to the heading, or report the arrival
+"""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
+from enum import Enum, auto
 import math
 from typing import Protocol
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.routes.driving import legs
 from swarm_consensus.features.routes.driving.legs import angle, bearing
 
-# A robot has reached a point within NEAR_M. After TRIES approaches to the last one, CLOSE_M does.
-NEAR_M, CLOSE_M, TRIES = 0.045, 0.3, 3
+# A robot has reached a point within this distance.
+NEAR_M = 0.045
+# After APPROACHES_MAX goals for the last point, this distance is enough.
+CLOSE_M = 0.3
+APPROACHES_MAX = 3
 # A robot at rest turns on the spot if it faces further off its path.
-TURN_RAD, HEADING_RAD = 0.5, 0.1
+TURN_RAD = 0.5
+# The tolerance of the final heading.
+HEADING_RAD = 0.1
+# The limit of the distance that is added to a path because the controller stops short.
 EXTENSION_MAX_M = 0.5
-# The delays after a stop and after an error. A goal that moves nothing is sent again, since a
-# controller that has restarted gives no result.
-SETTLE_NS, RETRY_NS, RESEND_NS = 2 * SECOND // 5, SECOND, 3 * SECOND
+# The time that a robot needs to come to rest, before it gets the next goal.
+SETTLE_NS = 2 * SECOND // 5
+# The delay of the next goal after an error.
+RETRY_NS = SECOND
+# A goal that moves nothing for this long is sent again: a restarted controller gives no result.
+RESEND_NS = 3 * SECOND
 
 
 class ControllerPort(Protocol):
@@ -32,6 +53,52 @@ class ControllerPort(Protocol):
         """Cancel a goal; it may have ended."""
 
 
+@value
+class ControllerFailure:
+    """How a goal of `follow_path` has failed, with the `error_code` and `error_msg`."""
+
+    end: CallEnd
+    code: int
+    text: str
+
+
+class _GoalState(Enum):
+    """A goal starts as ACTIVE, and changes its state once."""
+
+    ACTIVE = auto()
+    SUCCEEDED = auto()
+    FAILED = auto()
+    CANCELLED = auto()
+
+
+@dataclass(slots=True)
+class _Goal:
+    """A goal that was sent to `follow_path`."""
+
+    number: int
+    # The end of its leg, without the extension.
+    end: Point
+    # The direction of its last pose.
+    yaw: float
+    only_turns: bool
+    # The number of goals in a row that drove to `end`, up to this one. Turns do not count.
+    approaches: int
+    # When it was sent; after its result, when that arrived.
+    changed_ns: int
+    state: _GoalState = _GoalState.ACTIVE
+
+
+@value
+class _Leg:
+    """The part of the present leg that is not driven yet."""
+
+    points: list[Point]
+    # The last of the points.
+    end: Point
+    # The direction in which the robot must set off.
+    yaw: float
+
+
 class PathController:
     """
     Drives one leg at a time, and turns on the spot between legs.
@@ -41,121 +108,225 @@ class PathController:
 
     :ivar available: whether the action has a server; set by the caller.
     :ivar taken_over: whether it has a goal of another client; set by the caller.
-    :ivar error: the end, code and text of the last failed goal since the robot moved.
+    :ivar failure: of the last goal with a result; None after a success, a movement or `stop`.
     :ivar moved_ns: when the robot last moved or turned, or was not meant to.
     """
 
     def __init__(self, port: ControllerPort) -> None:
-        self.available, self.taken_over = True, False
-        self.error: tuple[CallEnd, int, str] | None = None
-        self.moved_ns = self._sent_ns = self._due_ns = self._goal = self._tries = 0
-        self._port, self._active, self._extension_m = port, False, 0.0
-        self._moved: Pose | None = None
-        # The last goal: the end of its leg, the direction there, and whether it only turns.
-        self._end: Point | None = None
-        self._yaw, self._turns, self._succeeded = 0.0, False, False
-        # The first point of the held path, and the index of the present leg in it.
-        self._first: tuple[Point, int] | None = None
+        self.available = True
+        self.taken_over = False
+        self.failure: ControllerFailure | None = None
+        self.moved_ns = 0
+        self._port = port
+        # The pose at the last movement.
+        self._moved_to: Pose | None = None
+        # The newest goal since `stop`. No other goal is active.
+        self._goal: _Goal | None = None
+        self._goals_sent = 0
+        # After a result or a cancellation, the next goal waits until this time.
+        self._due_ns = 0
+        # How far each path continues beyond its leg; from 0 to EXTENSION_MAX_M.
+        self._extension_m = 0.0
+        # The index at which the present leg starts in a held path that begins with `_path_start`.
+        self._leg_start = 0
+        self._path_start: Point | None = None
 
     def ended(self, now_ns: int, goal: int, end: CallEnd, code: int = 0, text: str = '') -> None:
         """Record the result of a goal. A replaced one is aborted without a code."""
-        if goal == self._goal and self._active:
-            self._active, self._succeeded = False, end is CallEnd.SUCCEEDED
-            self._sent_ns, self.error = now_ns, None if self._succeeded else (end, code, text)
-            self._due_ns = now_ns if self._succeeded else now_ns + RETRY_NS
+        active = self._goal_in(_GoalState.ACTIVE)
+        if active is None or active.number != goal:
+            return
+        active.changed_ns = now_ns
+        if end is CallEnd.SUCCEEDED:
+            active.state = _GoalState.SUCCEEDED
+            self.failure = None
+            self._due_ns = now_ns
+        else:
+            active.state = _GoalState.FAILED
+            self.failure = ControllerFailure(end, code, text)
+            self._due_ns = now_ns + RETRY_NS
 
     def approaches(self, point: Point) -> bool:
         """Return whether the last goal was for this point."""
-        return point == self._end
+        return self._goal is not None and self._goal.end == point
 
     def stop(self, now_ns: int) -> None:
         """Stand still."""
         self._cancel(now_ns)
-        self._end = self._first = self.error = None
-        self._succeeded, self._tries, self.moved_ns = False, 0, now_ns
+        self._goal = None
+        self._path_start = None
+        self.failure = None
+        self.moved_ns = now_ns
 
     def steer(self, now_ns: int, pose: Pose, line: Sequence[Point], heading: float | None) -> bool:
         """Follow a path, and return whether the robot is at its end, with `heading` if given."""
-        here, seen = pose[:2], self._moved
-        if not seen or math.dist(here, seen[:2]) > NEAR_M or angle(pose[2], seen[2]) > TURN_RAD:
-            self._moved, self.moved_ns, self.error = pose, now_ns, None
-        if self._active and now_ns - max(self.moved_ns, self._sent_ns) > RESEND_NS:
-            self._cancel(now_ns)
-        leg = legs.ahead(self._leg(line, here), here)
-        end, left_m = leg[-1], math.dist(here, leg[-1])
-        yaw = bearing(here, legs.point_at(leg, legs.BEND_M / 2))
-        if self._active:
-            if not self._keeps(now_ns, pose, line, end, yaw):
-                self._start(now_ns, pose, leg, yaw, legs.SHARP_RAD)
+        x_m, y_m, _ = pose
+        here = x_m, y_m
+        self._note_movement(now_ns, pose)
+        self._cancel_if_ignored(now_ns)
+        leg = self._present_leg(line, here)
+
+        active = self._goal_in(_GoalState.ACTIVE)
+        if active is not None:
+            self._supervise(now_ns, active, pose, leg, line=line)
             return False
-        last = end == line[-1] and (len(line) == 1 or heading is not None)
-        done = self._succeeded and end == self._end
-        if done and self._turns and self._yaw == heading and last and left_m < CLOSE_M:
-            return True
-        # A robot that only waits here does not turn for a correction that is this small.
-        near_m = 2 * NEAR_M if last and heading is None else NEAR_M
-        if left_m <= near_m or (last and self._tries >= TRIES and left_m < CLOSE_M):
-            if heading is None or not last or angle(heading, pose[2]) < HEADING_RAD:
-                return last
-            if now_ns >= self._due_ns:
-                self._send(now_ns, [(*here, heading)], end)
-        else:
-            self._resume(now_ns, pose, leg, yaw, stopped_short=done and not self._turns)
+
+        # A path without a heading may still grow, unless it is a single point.
+        is_last = leg.end == line[-1] and (len(line) == 1 or heading is not None)
+        if is_last:
+            return self._finish(now_ns, pose, leg, heading)
+        if math.dist(here, leg.end) > NEAR_M:
+            self._resume(now_ns, pose, leg)
         return False
 
-    def _resume(
-        self, now_ns: int, pose: Pose, leg: list[Point], yaw: float, stopped_short: bool
-    ) -> None:
-        """Send the next goal when it is due; extend later paths if the last one ended early."""
-        if now_ns < (self._sent_ns + SETTLE_NS if stopped_short else self._due_ns):
-            return
-        if stopped_short:
-            here, end = pose[:2], leg[-1]
-            short_m = math.dist(here, end) * math.cos(bearing(here, end) - self._yaw)
-            self._extension_m = min(EXTENSION_MAX_M, max(0.0, self._extension_m + short_m))
-        # The controller's yaw tolerance may be larger than TURN_RAD.
-        turned = self._succeeded and self._turns and angle(yaw, self._yaw) < TURN_RAD
-        self._start(now_ns, pose, leg, yaw, math.inf if turned else TURN_RAD)
+    def _goal_in(self, state: _GoalState) -> _Goal | None:
+        """Return the newest goal if it is in this state."""
+        goal = self._goal
+        return goal if goal is not None and goal.state is state else None
 
-    def _leg(self, line: Sequence[Point], here: Point) -> Sequence[Point]:
+    def _note_movement(self, now_ns: int, pose: Pose) -> None:
+        if self._moved_to is None or _differ(pose, self._moved_to):
+            self._moved_to = pose
+            self.moved_ns = now_ns
+            self.failure = None
+
+    def _cancel_if_ignored(self, now_ns: int) -> None:
+        """Cancel a goal that moves nothing, so that it is sent again."""
+        active = self._goal_in(_GoalState.ACTIVE)
+        if active is not None and now_ns - max(self.moved_ns, active.changed_ns) > RESEND_NS:
+            self._cancel(now_ns)
+
+    def _present_leg(self, line: Sequence[Point], here: Point) -> _Leg:
         """Return the present leg, although the held path may still begin before it."""
-        start = self._first[1] if self._first and self._first[0] == line[0] else 0
-        start = min(start, len(line) - 1)
+        last = len(line) - 1
+        start = min(self._leg_start, last) if line[0] == self._path_start else 0
         end = start + legs.leg_end(line[start:])
-        if end < len(line) - 1 and math.dist(here, line[end]) < legs.TINY_M:
-            start, end = end, end + legs.leg_end(line[end:])
-        self._first = line[0], start
-        return line[start : end + 1]
+        if end < last and math.dist(here, line[end]) < legs.TINY_M:
+            start = end
+            end = start + legs.leg_end(line[start:])
+        self._path_start = line[0]
+        self._leg_start = start
+        points = legs.ahead(line[start : end + 1], here)
+        yaw = bearing(here, legs.point_at(points, legs.BEND_M / 2))
+        return _Leg(points, points[-1], yaw)
 
-    def _keeps(self, now_ns: int, at: Pose, line: Sequence[Point], end: Point, yaw: float) -> bool:
-        """Return whether the active goal needs no replacement; cancel it beyond its end."""
-        if self._turns or self._end is None:
+    def _supervise(
+        self, now_ns: int, goal: _Goal, pose: Pose, leg: _Leg, *, line: Sequence[Point]
+    ) -> None:
+        """Cancel the active goal if the robot overshoots; replace it if the leg has a new end."""
+        if goal.only_turns:
+            return
+        x_m, y_m, yaw = pose
+        here = x_m, y_m
+        away_m = math.dist(here, goal.end)
+        near_end = away_m < legs.BEND_M
+        overshot = near_end and away_m * math.cos(bearing(goal.end, here) - goal.yaw) > NEAR_M
+        same_end = leg.end == goal.end
+        sharp_turn = angle(leg.yaw, yaw) > legs.SHARP_RAD
+        if overshot and (same_end or sharp_turn):
+            self._extension_m = max(0.0, self._extension_m - NEAR_M)
+            self._cancel(now_ns)
+            return
+        # The robot completes its goal at a corner before it turns to the next leg.
+        at_corner = near_end and sharp_turn and goal.end in line
+        if not (same_end or at_corner):
+            self._start(now_ns, pose, leg, off_max_rad=legs.SHARP_RAD)
+
+    def _finish(self, now_ns: int, pose: Pose, leg: _Leg, heading: float | None) -> bool:
+        """Drive to the end of the last leg and turn to `heading`; return whether both are done."""
+        x_m, y_m, yaw = pose
+        left_m = math.dist((x_m, y_m), leg.end)
+        if left_m < CLOSE_M and self._has_turned_at(leg.end, heading):
             return True
-        away_m = math.dist(at[:2], self._end)
-        if away_m < legs.BEND_M and away_m * math.cos(bearing(self._end, at) - self._yaw) > NEAR_M:
-            if end == self._end or angle(yaw, at[2]) > legs.SHARP_RAD:
-                self._extension_m = max(0.0, self._extension_m - NEAR_M)
-                self._cancel(now_ns)
-                return True
-        corner = away_m < legs.BEND_M and self._end in line and angle(yaw, at[2]) > legs.SHARP_RAD
-        return end == self._end or corner
+        if not self._is_near_enough(left_m, only_waits=heading is None):
+            self._resume(now_ns, pose, leg)
+            return False
+        if heading is None or angle(heading, yaw) < HEADING_RAD:
+            return True
+        if now_ns >= self._due_ns:
+            self._send(now_ns, [(x_m, y_m, heading)], leg.end)
+        return False
 
-    def _start(self, now_ns: int, pose: Pose, leg: list[Point], yaw: float, limit: float) -> None:
-        (x, y), poses = leg[-1], [(*pose[:2], yaw)]
-        if angle(yaw, pose[2]) <= limit:
-            yaw = bearing(legs.point_at(leg[::-1], CLOSE_M), leg[-1])
-            beyond = x + self._extension_m * math.cos(yaw), y + self._extension_m * math.sin(yaw)
-            poses = legs.dense([*leg, beyond], yaw)
-        self._send(now_ns, poses, leg[-1])
+    def _has_turned_at(self, end: Point, heading: float | None) -> bool:
+        """Return whether the final turn has succeeded, within the controller's own tolerance."""
+        goal = self._goal_in(_GoalState.SUCCEEDED)
+        return goal is not None and goal.only_turns and goal.end == end and goal.yaw == heading
+
+    def _is_near_enough(self, left_m: float, only_waits: bool) -> bool:
+        """Return whether a robot at this distance from the last point needs no further approach."""
+        # A robot that only waits here does not turn for a correction that is this small.
+        near_m = 2 * NEAR_M if only_waits else NEAR_M
+        if left_m <= near_m:
+            return True
+        goal = self._goal
+        return goal is not None and goal.approaches >= APPROACHES_MAX and left_m < CLOSE_M
+
+    def _resume(self, now_ns: int, pose: Pose, leg: _Leg) -> None:
+        """Send the next goal when it is due; extend later paths if the last one ended early."""
+        done = self._goal_in(_GoalState.SUCCEEDED)
+        if done is not None and not done.only_turns and done.end == leg.end:
+            # The controller has stopped short. Measure by how much once the robot is at rest.
+            if now_ns < done.changed_ns + SETTLE_NS:
+                return
+            self._adapt_extension(pose, done)
+        elif now_ns < self._due_ns:
+            return
+        # The controller's yaw tolerance may be larger than TURN_RAD, so a turn is not repeated.
+        has_turned = done is not None and done.only_turns and angle(leg.yaw, done.yaw) < TURN_RAD
+        self._start(now_ns, pose, leg, off_max_rad=math.inf if has_turned else TURN_RAD)
+
+    def _adapt_extension(self, pose: Pose, goal: _Goal) -> None:
+        """Add the distance by which the robot has stopped before the end; negative if beyond."""
+        x_m, y_m, _ = pose
+        here = x_m, y_m
+        short_m = math.dist(here, goal.end) * math.cos(bearing(here, goal.end) - goal.yaw)
+        self._extension_m = min(EXTENSION_MAX_M, max(0.0, self._extension_m + short_m))
+
+    def _start(self, now_ns: int, pose: Pose, leg: _Leg, off_max_rad: float) -> None:
+        """Follow a leg if the robot faces it within `off_max_rad`; else turn towards it."""
+        x_m, y_m, yaw = pose
+        if angle(leg.yaw, yaw) <= off_max_rad:
+            self._send(now_ns, self._extended_path(leg), leg.end)
+        else:
+            self._send(now_ns, [(x_m, y_m, leg.yaw)], leg.end)
+
+    def _extended_path(self, leg: _Leg) -> list[Pose]:
+        """Return the poses of a leg, continued in the direction of its last CLOSE_M."""
+        yaw = bearing(legs.point_at(leg.points[::-1], CLOSE_M), leg.end)
+        x_m, y_m = leg.end
+        beyond = x_m + self._extension_m * math.cos(yaw), y_m + self._extension_m * math.sin(yaw)
+        return legs.dense([*leg.points, beyond], yaw)
 
     def _send(self, now_ns: int, poses: list[Pose], end: Point) -> None:
-        self._turns = len(poses) == 1
-        self._tries = self._tries * (end == self._end) + (not self._turns)
-        self._end, self._yaw, self._sent_ns = end, poses[-1][2], now_ns
-        self._goal, self._active, self._succeeded = self._goal + 1, True, False
-        self._port.follow(self._goal, poses)
+        previous = self._goal
+        approaches = previous.approaches if previous is not None and previous.end == end else 0
+        only_turns = len(poses) == 1
+        if not only_turns:
+            approaches += 1
+        _, _, yaw = poses[-1]
+        self._goals_sent += 1
+        self._goal = _Goal(
+            number=self._goals_sent,
+            end=end,
+            yaw=yaw,
+            only_turns=only_turns,
+            approaches=approaches,
+            changed_ns=now_ns,
+        )
+        # The port may call `ended` before it returns.
+        self._port.follow(self._goals_sent, poses)
 
     def _cancel(self, now_ns: int) -> None:
-        if self._active:
-            self._active, self._due_ns = False, now_ns + SETTLE_NS
-            self._port.cancel(self._goal)
+        active = self._goal_in(_GoalState.ACTIVE)
+        if active is not None:
+            active.state = _GoalState.CANCELLED
+            self._due_ns = now_ns + SETTLE_NS
+            self._port.cancel(active.number)
+
+
+def _differ(pose: Pose, other: Pose) -> bool:
+    """Return whether the change between two poses counts as a movement."""
+    x_m, y_m, yaw = pose
+    other_x_m, other_y_m, other_yaw = other
+    way_m = math.dist((x_m, y_m), (other_x_m, other_y_m))
+    return way_m > NEAR_M or angle(yaw, other_yaw) > TURN_RAD

@@ -1,30 +1,87 @@
-"""Drives a robot to its goals through the routes in the log."""
+"""
+Drives a robot to its goals through the routes in the log.
+
+The driver sends the goal and the pose to the runtime, which answers with the path that the robot
+holds. The robot drives only on that path, and only while its pose is known and `_may_drive` holds.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
+from enum import Enum, auto
 import math
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point, Point3
 from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
+from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
-from swarm_consensus.features.routes.driving.controller import ControllerPort, PathController
+from swarm_consensus.features.routes.driving.controller import (
+    ControllerFailure,
+    ControllerPort,
+    PathController,
+)
+from swarm_consensus.features.routes.driving.requests import GoalSender, PoseSender
 from swarm_consensus.features.routes.messages import HeldPath, RouteGoal, RoutePose
 from swarm_consensus.features.routes.protocol.agent import RoutePhase
 
 # The robot stands this long after a drive or a task, since the next step of a transport follows.
 LINGER_NS = 2 * SECOND
-# A robot that gets nowhere for this long reports the passage as blocked. If its controller saw
-# no obstacle for STALLS_MAX reports in a row, the robot is at fault.
-BLOCKED_NS, STALLS_MAX = 8 * SECOND, 3
-# The pose is sent when it has changed by this much, and at least at this interval.
-POSE_M, POSE_NS = 0.01, SECOND
-# Error codes of Nav2.
-OBSTACLE, NO_PROGRESS, NO_PATH = 104, 105, 208
+# A robot that does not move for this long reports the passage as blocked.
+BLOCKED_NS = 8 * SECOND
+# After this many stalls in a row at one place, without an obstacle, the robot is at fault.
+STALLS_MAX = 3
+SAME_PLACE_M = 0.1
+# A held path ends at the goal if its last point is this near.
+AT_GOAL_M = 0.01
+# A blocked passage can cause these codes of `follow_path`. Any other is a fault of the robot.
+BLOCKED_CODES = (
+    Nav2Code.NONE,
+    Nav2Code.FOLLOW_PATIENCE_EXCEEDED,
+    Nav2Code.FOLLOW_FAILED_TO_MAKE_PROGRESS,
+)
 MISSING = "no server for the action 'follow_path': is Nav2 running, in this namespace?"
 TAKEN_OVER = "another client has sent a goal to Nav2's controller"
+
+
+class _Activity(Enum):
+    """What the robot is used for."""
+
+    # A drive is active.
+    DRIVING = auto()
+    # The robot is occupied, or was less than LINGER_NS ago. It stands, even if it holds a path.
+    WORKING = auto()
+    # The robot follows the paths on which the runtime lets it park or make way.
+    IDLE = auto()
+
+
+@value
+class _Drive:
+    """A drive that has not ended: the heading at its goal, and the callback for its end."""
+
+    yaw: float
+    on_end: EndCallback
+
+
+class _StallCounter:
+    """Counts how often in a row a robot has stalled at one place."""
+
+    def __init__(self) -> None:
+        self.count = 0
+        self._place: Point | None = None
+
+    def add(self, place: Point) -> None:
+        """Count a stall; one at a new place is the first."""
+        if self._place is None or math.dist(place, self._place) >= SAME_PLACE_M:
+            self.count = 0
+        self.count += 1
+        self._place = place
+
+    def reset(self) -> None:
+        """Forget the stalls."""
+        self.count = 0
 
 
 class RouteDriver:
@@ -32,6 +89,7 @@ class RouteDriver:
     Implements `RobotDriver`. It also drives without a goal, to park and to make way.
 
     :param put: passes a request to the robot's runtime.
+    :param speed: the robot's speed in m/s.
     :param number: of the first goal; it must differ from those of an earlier driver.
     :param pose_ns: the longest interval between two poses.
     :ivar held: the runtime's newest output; set by the caller.
@@ -49,132 +107,212 @@ class RouteDriver:
         number: int = 1,
         pose_ns: int = 0,
     ) -> None:
-        self.controller, self.held = PathController(port), HeldPath()
-        self.recovered_ns = self.waited_ns = self.error_code = self.recoveries = 0
-        self.taken_over = self.stopped = self.waiting = False
+        self.controller = PathController(port)
+        self.held = HeldPath()
+        self.stopped = False
+        self.waiting = False
+        self.error_code = 0
+        self.recoveries = 0
+        # The attributes of `RobotDriver`. Each step copies the last two from the controller.
+        self.recovered_ns = 0
+        self.waited_ns = 0
+        self.taken_over = False
         self.available = True
-        self._put, self._pose_ns = put, pose_ns
-        self._goal = RouteGoal(number, None, 0.0, speed)
-        self._told: EndCallback | None = None
-        self._yaw = self._work_s = 0.0
-        self._busy = self._cancelled = False
+
+        self._goals = GoalSender(put, speed, number)
+        self._poses = PoseSender(put, pose_ns)
+        self._stalls = _StallCounter()
+        # While a drive is active, the newest goal is its place.
+        self._drive: _Drive | None = None
+        # The next step ends the drive, unless a new drive begins first.
+        self._cancel_requested = False
+        # The arguments of the last `occupy`.
+        self._busy = False
+        self._work_s = 0.0
+        # The last step at which the robot was occupied or had a drive.
         self._busy_ns = -LINGER_NS
-        self._sent_ns = self._asked_ns = self._stalls = 0
-        self._sent = self._stalled = (math.inf, math.inf)
 
     @property
     def has_goal(self) -> bool:
         """Whether a drive is active."""
-        return self._told is not None
+        return self._drive is not None
 
     def refusal(self, now_ns: int, busy: bool) -> TaskRefusal | None:
-        held, error = self.held, self.controller.error
         if not self.controller.available:
             return TaskRefusal('nav2_missing', MISSING)
-        if error and error[0] is CallEnd.REJECTED:
+        failure = self.controller.failure
+        if failure is not None and failure.end is CallEnd.REJECTED:
             return TaskRefusal('nav2_inactive', 'Nav2 is inactive: it rejects goals')
-        text = {
-            None: held.reason or 'it is starting',
-            RoutePhase.CONFLICT: f'it holds the same floor as {", ".join(held.waits_for)}',
-            RoutePhase.MANUAL: 'it is driven by hand',
-        }.get(held.phase)
-        return TaskRefusal('no_right_of_way', f'it has no right of way: {text}') if text else None
+        held = self.held
+        if held.phase is None:
+            reason = held.reason or 'it is starting'
+        elif held.phase is RoutePhase.CONFLICT:
+            reason = f'it holds the same floor as {", ".join(held.waits_for)}'
+        elif held.phase is RoutePhase.MANUAL:
+            reason = 'it is driven by hand'
+        else:
+            return None
+        return TaskRefusal('no_right_of_way', f'it has no right of way: {reason}')
 
     def occupy(self, busy: bool, work_s: float) -> None:
-        self._busy, self._work_s = busy, work_s
+        self._busy = busy
+        self._work_s = work_s
 
-    def drive(self, now_ns: int, place: Point3, yaw: float, told: EndCallback) -> None:
-        self._told, self._yaw, self._cancelled = told, yaw, False
-        self.error_code = self.recoveries = self._stalls = 0
-        self._send(place[:2])
+    def drive(self, now_ns: int, place: Point3, yaw: float, on_end: EndCallback) -> None:
+        self._drive = _Drive(yaw, on_end)
+        self._cancel_requested = False
+        self.error_code = 0
+        self.recoveries = 0
+        self._stalls.reset()
+        x_m, y_m, _ = place
+        self._goals.send((x_m, y_m), self._work_s)
 
     def cancel(self) -> None:
-        self._cancelled = True
+        self._cancel_requested = True
 
     def step(
         self, now_ns: int, at: RobotLocation | str, uncertainty_m: float = 0.0, age_s: float = 0.0
     ) -> None:
         """Advance; `at` is the pose, or why it is unknown. Call this at least at 10 Hz."""
-        held, controller = self.held, self.controller
-        self.available, self.taken_over = controller.available, controller.taken_over
-        if self._cancelled:
-            self._cancelled = False
-            self._end(CallEnd.CANCELLED)
-        elif self.taken_over:
-            self._end(CallEnd.ABORTED, TAKEN_OVER)
-        elif held.goal == self._goal.number and held.phase is RoutePhase.UNREACHABLE:
-            self._end(CallEnd.ABORTED, held.reason, NO_PATH)
-        if self._busy or self._told:
-            self._busy_ns = now_ns
-        elif self._goal.point is not None and now_ns - self._busy_ns >= LINGER_NS:
-            self._send(None)
-        if held.goal != self._goal.number and now_ns - self._asked_ns >= POSE_NS:
-            # The request was lost, or the runtime has restarted.
-            self._asked_ns = now_ns
-            self._put(self._goal)
+        held = self.held
+        self.available = self.controller.available
+        self.taken_over = self.controller.taken_over
+        self._end_if_interrupted()
+        self._park_if_idle(now_ns)
+        self._goals.repeat(now_ns, confirmed=held.goal)
         if isinstance(at, str):
-            controller.stop(now_ns)
+            self.controller.stop(now_ns)
             self.waiting = False
             return
         here = at.x_m, at.y_m
-        blocked = self._drive(now_ns, here, at.yaw)
+        blocked = self._follow_held_path(now_ns, here, at.yaw)
         if self.waiting:
             self.waited_ns = now_ns
-        if (
-            blocked
-            or now_ns - self._sent_ns >= self._pose_ns
-            or math.dist(here, self._sent) > POSE_M
-        ):
-            self._sent, self._sent_ns = here, now_ns
-            self._put(RoutePose(here, blocked, at.yaw, uncertainty_m, age_s))
+        pose = RoutePose(here, blocked=blocked, yaw=at.yaw, uncertainty=uncertainty_m, age=age_s)
+        self._poses.update(now_ns, pose)
 
-    def _drive(self, now_ns: int, here: Point, yaw: float) -> bool:
-        """Steer, and return whether the path is blocked."""
-        held, controller, goal = self.held, self.controller, self._goal.point
-        ours = self._told is not None and held.goal == self._goal.number
-        arrived, line = ours and held.phase is RoutePhase.ARRIVED, held.points
-        # The runtime counts a point as reached a little early.
-        if arrived or (len(held.floor) == 1 and controller.approaches(held.floor[0])):
-            line = line or held.floor[-1:]
-        self.waiting = self.stopped or held.stopped or not (line and (held.points or arrived))
-        working = self._told is None and now_ns - self._busy_ns < LINGER_NS
-        unable = self.stopped or held.stopped or self.taken_over or not self.available
-        if not line or working or unable:
-            controller.stop(now_ns)
-            return False
-        final = arrived or (ours and goal is not None and math.dist(line[-1], goal) < POSE_M)
-        if controller.steer(now_ns, (*here, yaw), line, self._yaw if final else None):
-            controller.stop(now_ns)
-            if final:
-                self._end(CallEnd.SUCCEEDED)
-        end, code, text = controller.error or (None, 0, '')
-        self.waiting |= code == OBSTACLE
-        if end is CallEnd.REJECTED or now_ns - controller.moved_ns <= BLOCKED_NS:
-            return False
-        controller.stop(now_ns)
-        # Only a blocked step can be closed; a turn at the goal that fails ends the drive.
-        if code != OBSTACLE or not held.points:
-            self._stalls = 1 + self._stalls * (math.dist(here, self._stalled) < 10 * POSE_M)
-            self._stalled = here
-        else:
-            self._stalls = 0
-        if code not in (0, OBSTACLE, NO_PROGRESS):
-            self._end(CallEnd.ROBOT_FAULT, f'follow_path fails: {text} (error_code {code})', code)
-        elif self._stalls >= STALLS_MAX:
-            self._end(CallEnd.ROBOT_FAULT, 'the robot does not move', code or NO_PROGRESS)
-        elif held.points and end is not CallEnd.LOST:
-            self.recoveries, self.recovered_ns = self.recoveries + 1, now_ns
-            return True
-        return False
+    # -- the goal ----------------------------------------------------------------------------------
+
+    def _activity(self, now_ns: int) -> _Activity:
+        if self._drive is not None:
+            return _Activity.DRIVING
+        if now_ns - self._busy_ns < LINGER_NS:
+            return _Activity.WORKING
+        return _Activity.IDLE
+
+    def _confirmed_drive(self) -> _Drive | None:
+        """Return the active drive, if the held path is for its goal and not for an earlier one."""
+        return self._drive if self.held.goal == self._goals.goal.number else None
+
+    def _end_if_interrupted(self) -> None:
+        """End a drive that is cancelled, has lost the controller, or has an unreachable goal."""
+        if self._cancel_requested:
+            self._cancel_requested = False
+            self._end(CallEnd.CANCELLED)
+        elif self.taken_over:
+            self._end(CallEnd.ABORTED, TAKEN_OVER)
+        elif self._confirmed_drive() is not None and self.held.phase is RoutePhase.UNREACHABLE:
+            self._end(CallEnd.ABORTED, self.held.reason, Nav2Code.PLAN_NO_VALID_PATH)
+
+    def _park_if_idle(self, now_ns: int) -> None:
+        """Withdraw the goal of a robot that is no longer used, so that the runtime parks it."""
+        if self._busy or self._drive is not None:
+            self._busy_ns = now_ns
+        elif self._goals.goal.point is not None and self._activity(now_ns) is _Activity.IDLE:
+            self._goals.send(None, self._work_s)
 
     def _end(self, end: CallEnd, reason: str = '', code: int = 0) -> None:
-        told, self._told = self._told, None
-        if told is not None:
-            self.error_code = code
-            if end is not CallEnd.SUCCEEDED:
-                self._send(None)
-            told(end, reason)
+        """End the drive, if there is one. After a success the goal stays, so the robot does."""
+        drive = self._drive
+        if drive is None:
+            return
+        self._drive = None
+        self.error_code = int(code)
+        if end is not CallEnd.SUCCEEDED:
+            self._goals.send(None, self._work_s)
+        # The callback may begin the next drive.
+        drive.on_end(end, reason)
 
-    def _send(self, point: Point | None) -> None:
-        self._goal = RouteGoal(self._goal.number + 1, point, self._work_s, self._goal.speed)
-        self._put(self._goal)
+    # -- the motion --------------------------------------------------------------------------------
+
+    def _follow_held_path(self, now_ns: int, here: Point, yaw: float) -> bool:
+        """Steer or stop the robot, set `waiting`, and return whether the path is blocked."""
+        held = self.held
+        drive = self._confirmed_drive()
+        arrived = drive is not None and held.phase is RoutePhase.ARRIVED
+        line = self._line_to_follow(arrived)
+        has_way = bool(held.points) or (arrived and bool(line))
+        self.waiting = self.stopped or held.stopped or not has_way
+        if not line or not self._may_drive(now_ns):
+            self.controller.stop(now_ns)
+            return False
+
+        heading = None
+        if drive is not None and (arrived or self._ends_at_goal(line)):
+            heading = drive.yaw
+        if self.controller.steer(now_ns, (*here, yaw), line, heading):
+            self.controller.stop(now_ns)
+            if heading is not None:
+                self._end(CallEnd.SUCCEEDED)
+            return False
+        return self._check_progress(now_ns, here)
+
+    def _may_drive(self, now_ns: int) -> bool:
+        """Return whether a robot that holds a path may follow it."""
+        if self.stopped or self.held.stopped:
+            return False
+        if self.taken_over or not self.available:
+            return False
+        return self._activity(now_ns) is not _Activity.WORKING
+
+    def _line_to_follow(self, arrived: bool) -> Sequence[Point]:
+        """Return the points to drive along; none if the robot must stand."""
+        held = self.held
+        if held.points:
+            return held.points
+        # The runtime counts a point as reached a little early, so the robot completes its approach.
+        if arrived or (len(held.floor) == 1 and self.controller.approaches(held.floor[0])):
+            return held.floor[-1:]
+        return ()
+
+    def _ends_at_goal(self, line: Sequence[Point]) -> bool:
+        goal = self._goals.goal.point
+        return goal is not None and math.dist(line[-1], goal) < AT_GOAL_M
+
+    def _check_progress(self, now_ns: int, here: Point) -> bool:
+        """Stop a robot that has not moved for BLOCKED_NS; return whether its path is blocked."""
+        failure = self.controller.failure
+        if failure is not None and failure.code == Nav2Code.FOLLOW_PATIENCE_EXCEEDED:
+            self.waiting = True
+        if failure is not None and failure.end is CallEnd.REJECTED:
+            # Nav2 is inactive, which says nothing about the path.
+            return False
+        if now_ns - self.controller.moved_ns <= BLOCKED_NS:
+            return False
+        self.controller.stop(now_ns)
+        return self._judge_stall(now_ns, here, failure)
+
+    def _judge_stall(self, now_ns: int, here: Point, failure: ControllerFailure | None) -> bool:
+        """End the drive if the robot is at fault; else return whether the path is blocked."""
+        code = Nav2Code.NONE if failure is None else failure.code
+        # Only a blocked step can be closed; a turn at the goal that fails ends the drive.
+        has_step = bool(self.held.points)
+        if code == Nav2Code.FOLLOW_PATIENCE_EXCEEDED and has_step:
+            self._stalls.reset()
+        else:
+            self._stalls.add(here)
+
+        if failure is not None and code not in BLOCKED_CODES:
+            reason = f'follow_path fails: {failure.text} (error_code {code})'
+            self._end(CallEnd.ROBOT_FAULT, reason, code)
+            return False
+        if self._stalls.count >= STALLS_MAX:
+            code = code or Nav2Code.FOLLOW_FAILED_TO_MAKE_PROGRESS
+            self._end(CallEnd.ROBOT_FAULT, 'the robot does not move', code)
+            return False
+        controller_lost = failure is not None and failure.end is CallEnd.LOST
+        if controller_lost or not has_step:
+            return False
+        self.recoveries += 1
+        self.recovered_ns = now_ns
+        return True

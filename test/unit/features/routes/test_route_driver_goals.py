@@ -11,7 +11,7 @@ from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
-from swarm_consensus.features.driving.protocol.nav2_driver import RouteActionDriver
+from swarm_consensus.features.driving.protocol.nav2_driver import DriveStatus, RouteActionDriver
 from swarm_consensus.features.routes.checks import SCHEMA
 from swarm_consensus.features.routes.driver_node.goals import ClientGoals
 from swarm_consensus.features.routes.driving.driver import RouteDriver
@@ -84,7 +84,7 @@ def test_working_robot_does_not_park_even_after_a_restart_of_the_driver():
     robot.begin(HERE, stays=False)
     robot.run(60, RoutePhase.ARRIVED)
     assert robot.goal.point == HERE
-    robot.goals.work_s = -1.0
+    robot.goals.work_s = None
     robot.run(3, RoutePhase.ARRIVED)
     assert robot.goal.point is None
 
@@ -128,9 +128,9 @@ def test_worker_uses_no_attempt_for_a_wait_or_a_fault_of_its_robot(status, code,
     driver.cleared()
     core, results = WorkerCore(0, Duty(DutySettings(reserve=0.0)), driver), []
     core.locate(0, RobotLocation(0, *HERE, 0.0, (*HERE, 0.0)))
-    driver.status = 'no_right_of_way', 'it is driven by hand'
+    driver.status = DriveStatus('no_right_of_way', 'it is driven by hand')
     assert core.refusal(0).code == 'no_right_of_way'
-    driver.status = status, ''
+    driver.status = DriveStatus(status, '')
     assert core.begin(0, (*THERE, 0.0), ExecutionPlan(), Mock()) is None
     for now_ns in range(0, 300 * SECOND, SECOND // 10):
         if code and now_ns == 200 * SECOND:

@@ -35,9 +35,9 @@ class Robot:
         self.box, self.wheels, self.controller_id = None, True, ''
         self.goal, self.blocked, self.off_m, self.ended, self.codes = None, 0, 0.0, [], []
         self.nav2, self.driver = Nav2Model(self, **tolerances), RouteDriver(self.put, self, 0.5)
-        self.driver.drive(self.now_ns, (*route[-1], 0.0), heading, self.told)
+        self.driver.drive(self.now_ns, (*route[-1], 0.0), heading, self.on_end)
 
-    def told(self, end, reason):
+    def on_end(self, end, reason):
         self.ended.append(end)
 
     def put(self, request):
@@ -247,5 +247,5 @@ def test_a_cancel_stops_the_robot_and_a_new_goal_replaces_the_old_one():
     assert robot.ended == [CallEnd.CANCELLED] and robot.velocity == (0, 0) and not robot.goal.point
     robot.ended.clear()
     robot.driver.drive(robot.now_ns, (1.0, 1.0, 0.0), 0.0, lambda *_: pytest.fail('replaced'))
-    robot.driver.drive(robot.now_ns, (*LINE[-1], 0.0), 0.0, robot.told)
+    robot.driver.drive(robot.now_ns, (*LINE[-1], 0.0), 0.0, robot.on_end)
     robot.arrive()

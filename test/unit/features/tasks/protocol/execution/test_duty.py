@@ -1,4 +1,4 @@
-"""Tests of when a robot accepts tasks and when it counts as moving."""
+"""Tests of when a robot accepts tasks."""
 
 from __future__ import annotations
 
@@ -7,7 +7,6 @@ import math
 import pytest
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.features.driving.protocol.motion import MotionHistory
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
 
 
@@ -55,32 +54,6 @@ def test_repeated_failures_pause_duty_with_backoff() -> None:
     duty.went_well()
     duty.went_wrong(now_ns, 'a wall')
     assert why(duty, now_ns + 5 * SECOND) == ''
-
-
-def test_rest_requires_observed_standstill() -> None:
-    motion = MotionHistory(0)
-    now_ns = 0
-
-    def seen(speed: float, seconds: float, turn: float = 0.0) -> bool:
-        nonlocal now_ns
-        x_m = yaw = 0.0
-        for _ in range(round(seconds * 20)):
-            now_ns += SECOND // 20
-            x_m, yaw = x_m + speed / 20, yaw + turn / 20
-            motion.see(now_ns, now_ns, x_m, 0.0, yaw)
-        return motion.resting(now_ns)
-
-    assert not seen(0.0, 0.2)
-    assert seen(0.0, 0.5)
-    assert not seen(0.1, 1.0) and not seen(0.0, 1.0, turn=0.5)
-    assert now_ns - motion.turned_ns < SECOND
-    assert seen(0.0, 0.5)
-    # A repeated or missing transform is no evidence that the robot is at rest.
-    motion.see(now_ns + SECOND, now_ns, 0.0, 0.0, 0.0)
-    assert not motion.resting(now_ns + SECOND)
-    before_ns = motion.moved_ns
-    seen(0.5, 1.0)
-    assert motion.moved_ns > before_ns
 
 
 @pytest.mark.parametrize('odd', [[1.004] * 100, [95.0], [255.0] * 5, [math.inf] * 5, [0.0], [-1.0]])
