@@ -20,18 +20,24 @@ from swarm_consensus.core.geometry.occupancy import grid_of_walls
 from swarm_consensus.core.geometry.types import Point, Pose
 
 LABELS = ('crate', 'barrel', 'ball', 'cone')
-WIDTH_M, HEIGHT_M = 10.0, 8.0
+WIDTH_M = 10.0
+HEIGHT_M = 8.0
 WALL_M = 0.1
 # Minimum distance between objects and from walls, so that robots can pass.
-APART_M, FROM_WALL_M = 1.3, 0.7
-START_APART_M, START_FROM_WALL_M = 0.7, 0.5
+APART_M = 1.3
+FROM_WALL_M = 0.7
+# Minimum distance between the starts of robots, and of a start from a wall.
+START_APART_M = 0.7
+START_FROM_WALL_M = 0.5
 # Radius in which a robot turns, plus a margin.
 ROBOT_M = 0.2
 # The length of a screen, and its distance from the centre of the object that it hides.
-SCREEN_M, SCREEN_AWAY_M = 0.7, 0.4
+SCREEN_M = 0.7
+SCREEN_AWAY_M = 0.4
 TRIES_MAX = 10_000
 
-OBJECTS_MAX, ROBOTS_MAX = 12, 20
+OBJECTS_MAX = 12
+ROBOTS_MAX = 20
 
 
 @value
@@ -119,8 +125,12 @@ class Arena:
 
 def rooms() -> tuple[Wall, ...]:
     """Return the outer walls and the walls between the four rooms, with doorways."""
-    w, h, t = WIDTH_M, HEIGHT_M, WALL_M
-    outer = (Wall(0, 0, w, t), Wall(0, h - t, w, h), Wall(0, 0, t, h), Wall(w - t, 0, w, h))
+    outer = (
+        Wall(0, 0, WIDTH_M, WALL_M),
+        Wall(0, HEIGHT_M - WALL_M, WIDTH_M, HEIGHT_M),
+        Wall(0, 0, WALL_M, HEIGHT_M),
+        Wall(WIDTH_M - WALL_M, 0, WIDTH_M, HEIGHT_M),
+    )
     return (
         *outer,
         Wall(4.4, 0.0, 4.5, 2.2),
@@ -183,8 +193,12 @@ def draw(
 
 def _screen(thing: Thing) -> Wall:
     """Return a short wall on the side of an object that faces the middle of the arena."""
-    x_m, y_m, across, along = thing.x_m, thing.y_m, WALL_M / 2, SCREEN_M / 2
-    right_m, up_m = WIDTH_M / 2 - x_m, HEIGHT_M / 2 - y_m
+    x_m = thing.x_m
+    y_m = thing.y_m
+    across = WALL_M / 2
+    along = SCREEN_M / 2
+    right_m = WIDTH_M / 2 - x_m
+    up_m = HEIGHT_M / 2 - y_m
     if abs(right_m) > abs(up_m):
         x_m += math.copysign(SCREEN_AWAY_M, right_m)
         return Wall(x_m - across, y_m - along, x_m + across, y_m + along)
@@ -241,7 +255,9 @@ def _place(
 
 def _crosses(a: Point, b: Point, wall: Wall) -> bool:
     """Return whether a line segment intersects a rectangle (Liang and Barsky, 1984)."""
-    first, last = 0.0, 1.0
+    # The part of the segment that is within the bounds so far, as shares of its length.
+    first = 0.0
+    last = 1.0
     for start, way, low, high in (
         (a[0], b[0] - a[0], wall.left_m, wall.right_m),
         (a[1], b[1] - a[1], wall.bottom_m, wall.top_m),
@@ -251,5 +267,6 @@ def _crosses(a: Point, b: Point, wall: Wall) -> bool:
                 return False
             continue
         enters, leaves = sorted(((low - start) / way, (high - start) / way))
-        first, last = max(first, enters), min(last, leaves)
+        first = max(first, enters)
+        last = min(last, leaves)
     return first <= last

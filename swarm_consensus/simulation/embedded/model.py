@@ -12,19 +12,30 @@ import math
 
 from swarm_consensus.simulation.embedded.arena import AREA, HEIGHT_M, LABELS, WIDTH_M, Arena, Thing
 
-WHEEL_M, TRACK_M = 0.05, 0.3
-MAST_M, BODY_M = 0.11, 0.16
-CAMERA_HEIGHT_M, LIDAR_HEIGHT_M = 0.34, 0.22
+# The radius of a wheel, and the distance between the two.
+WHEEL_M = 0.05
+TRACK_M = 0.3
+# The radii of the mast and of the body.
+MAST_M = 0.11
+BODY_M = 0.16
+CAMERA_HEIGHT_M = 0.34
+LIDAR_HEIGHT_M = 0.22
 # Forward offset of the camera from the robot's centre, and its downward slope per metre.
-CAMERA_AHEAD_M, CAMERA_DOWN = MAST_M + 0.02, 0.12
+CAMERA_AHEAD_M = MAST_M + 0.02
+CAMERA_DOWN = 0.12
 # Vertical field of view of the cameras, in degrees.
 CAMERA_FOV_DEG = 55.0
 # Height and vertical field of view of the overhead camera.
-TOP_HEIGHT_M, TOP_FOV_DEG = 11.0, 42.0
+TOP_HEIGHT_M = 11.0
+TOP_FOV_DEG = 42.0
 STEP_S = 0.005
 WALL_HEIGHT_M = 0.8
-FLOOR_RGB, WALL_RGB, WHEEL_RGB = (0.36, 0.38, 0.4), (0.75, 0.73, 0.68), (0.1, 0.1, 0.1)
-CASTER_M, CASTER_AHEAD_M = 0.03, 0.12
+FLOOR_RGB = (0.36, 0.38, 0.4)
+WALL_RGB = (0.75, 0.73, 0.68)
+WHEEL_RGB = (0.1, 0.1, 0.1)
+# The radius of a caster, and its distance from the robot's centre.
+CASTER_M = 0.03
+CASTER_AHEAD_M = 0.12
 # The cylinders of a robot: radius, height and centre height in m, mass in kg, colour.
 BODY = (
     (BODY_M - 0.02, 0.07, 0.1, 2.0, (0.15, 0.3, 0.6)),
@@ -56,9 +67,11 @@ def mjcf(arena: Arena, picture_width: int, picture_height: int) -> str:
         for name in arena.starts
         for side in ('left', 'right')
     )
-    floor, statistic = 'size="20 20 0.1"', ''
+    floor = 'size="20 20 0.1"'
+    statistic = ''
     if arena.area != AREA:
-        (x_m, y_m), side_m = arena.area.centre, arena.area.side_m
+        x_m, y_m = arena.area.centre
+        side_m = arena.area.side_m
         floor = f'size="{side_m} {side_m} 0.1" pos="{x_m} {y_m} 0"'
         # The cameras' clipping planes are multiples of the extent, which would grow with the map.
         statistic = f'<statistic extent="{WIDTH_M}"/>'

@@ -27,9 +27,15 @@ class WheelOdometry:
     __slots__ = ('_at_s', '_left', '_right', 'speed_mps', 'turn_radps', 'x_m', 'y_m', 'yaw')
 
     def __init__(self, left_rad: float = 0.0, right_rad: float = 0.0, at_s: float = 0.0) -> None:
-        self._left, self._right, self._at_s = left_rad, right_rad, at_s
-        self.x_m = self.y_m = self.yaw = 0.0
-        self.speed_mps = self.turn_radps = 0.0
+        # The wheel angles at the last update, and its time.
+        self._left = left_rad
+        self._right = right_rad
+        self._at_s = at_s
+        self.x_m = 0.0
+        self.y_m = 0.0
+        self.yaw = 0.0
+        self.speed_mps = 0.0
+        self.turn_radps = 0.0
 
     @property
     def pose(self) -> tuple[float, float, float]:
@@ -42,18 +48,22 @@ class WheelOdometry:
 
         :param at_s: current time; must be later than the previous update.
         """
-        seconds, self._at_s = at_s - self._at_s, at_s
+        seconds = at_s - self._at_s
+        self._at_s = at_s
         left_m = (left_rad - self._left) * WHEEL_M
         right_m = (right_rad - self._right) * WHEEL_M
-        self._left, self._right = left_rad, right_rad
-        ahead, turned = (left_m + right_m) / 2.0, (right_m - left_m) / TRACK_M
+        self._left = left_rad
+        self._right = right_rad
+        ahead = (left_m + right_m) / 2.0
+        turned = (right_m - left_m) / TRACK_M
         # The chord of an arc points halfway between the old and the new heading.
         middle = self.yaw + turned / 2.0
         chord = ahead * _sinc(turned / 2.0)
         self.x_m += chord * math.cos(middle)
         self.y_m += chord * math.sin(middle)
         self.yaw = math.remainder(self.yaw + turned, math.tau)
-        self.speed_mps, self.turn_radps = ahead / seconds, turned / seconds
+        self.speed_mps = ahead / seconds
+        self.turn_radps = turned / seconds
 
 
 def _sinc(angle: float) -> float:

@@ -27,7 +27,8 @@ from swarm_consensus.simulation.embedded.model import (
 RAYS = 360
 LIDAR_RANGE_M = 5.0
 DEPTH_RANGE_M = 10.0
-SPEED_MPS_MAX, TURN_RADPS_MAX = 0.6, 2.5
+SPEED_MPS_MAX = 0.6
+TURN_RADPS_MAX = 2.5
 
 
 def _load(*, render: bool = True) -> Any:
@@ -86,7 +87,8 @@ class Physics:
         top: tuple[int, int] = (800, 640),
         model: str = '',
     ) -> None:
-        self._mujoco = mujoco = _load()
+        mujoco = _load()
+        self._mujoco = mujoco
         self.arena = arena
         self.picture_size = picture
         self._top_size = top
@@ -136,7 +138,8 @@ class Physics:
     def drive(self, robot: str, speed_mps: float, turn_radps: float) -> None:
         """Set a robot's forward and counter-clockwise velocity, clamped to its limits."""
         if robot in self._unpowered:
-            speed_mps = turn_radps = 0.0
+            speed_mps = 0.0
+            turn_radps = 0.0
         speed = max(-SPEED_MPS_MAX, min(SPEED_MPS_MAX, speed_mps))
         turn = max(-TURN_RADPS_MAX, min(TURN_RADPS_MAX, turn_radps))
         left, right = self._motors[robot]
@@ -201,7 +204,8 @@ class Physics:
         The shape is (RAYS,); rays without a hit are LIDAR_RANGE_M.
         """
         x_m, y_m, yaw = self.pose(robot)
-        cos, sin = math.cos(yaw), math.sin(yaw)
+        cos = math.cos(yaw)
+        sin = math.sin(yaw)
         turned = self._rays @ np.asarray([[cos, sin, 0.0], [-sin, cos, 0.0], [0.0, 0.0, 1.0]])
         ranges = np.empty(RAYS)
         self._mujoco.mj_multiRay(

@@ -26,7 +26,9 @@ if TYPE_CHECKING:
     from swarm_consensus.features.site.site import Site
 
 # MuJoCo renders up to 10,000 shapes.
-BOXES_MAX, CELLS_MAX = 9000, 20_000_000
+BOXES_MAX = 9000
+# The limit of the cells of a map.
+CELLS_MAX = 20_000_000
 CELL_MAX_M = 0.05
 # An object leaves a passage of about 1 m to the nearest wall.
 FROM_WALL_M = 1.2
@@ -83,8 +85,10 @@ def arena_of_site(
     """
     if not 1 <= len(robots) <= plain.ROBOTS_MAX:
         raise ValueError(f'the world takes 1 to {plain.ROBOTS_MAX} robots, not {len(robots)}')
-    arena, random = _empty_arena(site), Random(f'{seed}/arena')
-    roadmap, named = site.roadmap, [(each.x, each.y) for each in site.locations]
+    arena = _empty_arena(site)
+    random = Random(f'{seed}/arena')
+    roadmap = site.roadmap
+    named = [(each.x, each.y) for each in site.locations]
     plain.checked_starts(arena, robots, starts)
     if not starts:
         spots = [(x, y) for x, y in site.graph.points[list(roadmap.parking_spots(named))].tolist()]
@@ -150,11 +154,14 @@ def _aligned(
 ) -> tuple[NDArray[np.bool_], Point]:
     """Return a mask along the axes of the map frame, with a border, and its lower left corner."""
     x_m, y_m, yaw = floor.origin
-    cos, sin = math.cos(yaw), math.sin(yaw)
+    cos = math.cos(yaw)
+    sin = math.sin(yaw)
     corners = [(x, y) for x in (0, mask.shape[1]) for y in (0, mask.shape[0])]
     turned = np.round(np.asarray(corners) @ ((cos, sin), (-sin, cos)), 3)
-    low, high = np.floor(turned.min(axis=0)) - 1, np.ceil(turned.max(axis=0)) + 1
-    xs, ys = np.arange(low[0], high[0]), np.arange(low[1], high[1])[:, None]
+    low = np.floor(turned.min(axis=0)) - 1
+    high = np.ceil(turned.max(axis=0)) + 1
+    xs = np.arange(low[0], high[0])
+    ys = np.arange(low[1], high[1])[:, None]
     padded = np.pad(mask, 1, constant_values=outside)
     found = np.zeros((len(ys), len(xs)), np.bool_)
     # Four samples per cell keep a rotated wall of one cell closed.
@@ -179,7 +186,8 @@ def _cover(mask: NDArray[np.bool_]) -> Iterator[tuple[int, int, int, int]]:
     for row, cells in enumerate(left_over):
         while cells.any():
             column = int(cells.argmax())
-            width, height = _run(mask[row, column:]), _run(mask[row:, column])
+            width = _run(mask[row, column:])
+            height = _run(mask[row:, column])
             wide = _run(mask[row:, column : column + width].all(axis=1)), width
             tall = height, _run(mask[row : row + height, column:].all(axis=0))
             height, width = max(wide, tall, key=math.prod)

@@ -7,12 +7,18 @@ from itertools import pairwise
 import math
 from typing import Protocol
 
+from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point, Pose
 
-# In m/s and rad/s.
+# Forwards in m/s, and the turn rate in rad/s.
 Velocity = tuple[float, float]
 # A waypoint counts as passed within this distance.
 PASSED_M = 0.2
+# A robot turns on the spot while it faces further off its direction.
+SPOT_TURN_RAD = math.pi / 4
+# The turn rate is proportional to the heading error, in rad/s per rad, up to a limit.
+TURN_GAIN = 2.5
+TURN_MAX_RADPS = 1.5
 
 
 class PlannedPath(Protocol):
@@ -44,43 +50,63 @@ class Chassis(Protocol):
         """Return a path, or None if there is none or the robot is in a wall."""
 
 
+@value
+class _Waypoint:
+    """A point of a path, and the length of the path after it."""
+
+    point: Point
+    beyond_m: float
+
+
 class Polyline:
     """A `PlannedPath` through waypoints, of which the first is the start."""
 
     def __init__(self, points: Sequence[Point], speed_mps: float = 0.5) -> None:
         self.end = points[-1]
         self._speed_mps = speed_mps
-        # The waypoints in reverse order, each with its distance from the end.
-        self._ahead = [(self.end, 0.0)]
+        # The waypoints that are not passed yet, the next one last. It is never empty.
+        self._ahead = [_Waypoint(self.end, 0.0)]
         for later, point in pairwise(reversed(points)):
-            self._ahead.append((point, self._ahead[-1][1] + math.dist(point, later)))
-        self.left_m = self._ahead.pop()[1] if len(points) > 1 else 0.0
+            beyond_m = self._ahead[-1].beyond_m + math.dist(point, later)
+            self._ahead.append(_Waypoint(point, beyond_m))
+        self.left_m = self._ahead[-1].beyond_m
+        if len(points) > 1:
+            # The robot is at the first point already.
+            self._ahead.pop()
 
     def steer(self, pose: Pose, now_s: float) -> Velocity:
         """Drive to the next waypoint; turn on the spot while it is over 45 degrees off."""
-        while len(self._ahead) > 1 and math.dist(pose[:2], self._ahead[-1][0]) < PASSED_M:
+        x_m, y_m, _ = pose
+        here = x_m, y_m
+        while len(self._ahead) > 1 and math.dist(here, self._ahead[-1].point) < PASSED_M:
             self._ahead.pop()
-        (x_m, y_m), beyond_m = self._ahead[-1]
-        self.left_m = beyond_m + math.dist(pose[:2], (x_m, y_m))
-        return self.toward(math.atan2(y_m - pose[1], x_m - pose[0]), pose)
+        waypoint = self._ahead[-1]
+        self.left_m = waypoint.beyond_m + math.dist(here, waypoint.point)
+        to_x_m, to_y_m = waypoint.point
+        return self.toward(math.atan2(to_y_m - y_m, to_x_m - x_m), pose)
 
     @property
     def waypoints(self) -> tuple[Point, ...]:
         """The waypoints that are not passed yet."""
-        return tuple(point for point, _ in reversed(self._ahead))
+        return tuple(waypoint.point for waypoint in reversed(self._ahead))
 
     def toward(self, yaw: float, pose: Pose) -> Velocity:
         """Return the velocity for driving in a direction."""
-        off = math.remainder(yaw - pose[2], math.tau)
-        return (self._speed_mps if abs(off) < math.pi / 4 else 0.0), turn_rate(off)
+        _, _, facing = pose
+        off_rad = math.remainder(yaw - facing, math.tau)
+        speed_mps = self._speed_mps if abs(off_rad) < SPOT_TURN_RAD else 0.0
+        return speed_mps, turn_rate(off_rad)
 
 
 def turn_rate(off_rad: float) -> float:
     """Return the angular velocity that reduces a heading error."""
-    return max(-1.5, min(1.5, 2.5 * off_rad))
+    return max(-TURN_MAX_RADPS, min(TURN_MAX_RADPS, TURN_GAIN * off_rad))
 
 
 def advance(pose: Pose, velocity: Velocity, duration_s: float) -> Pose:
     """Return the pose of a differential drive after a short time."""
-    way_m, yaw = velocity[0] * duration_s, pose[2] + velocity[1] * duration_s
-    return pose[0] + way_m * math.cos(yaw), pose[1] + way_m * math.sin(yaw), yaw
+    x_m, y_m, yaw = pose
+    speed_mps, turn_radps = velocity
+    way_m = speed_mps * duration_s
+    yaw += turn_radps * duration_s
+    return x_m + way_m * math.cos(yaw), y_m + way_m * math.sin(yaw), yaw

@@ -6,66 +6,114 @@ The nodes of the tree are generators: each yields one velocity per step and retu
 
 from __future__ import annotations
 
-from collections.abc import Generator, Hashable, Sequence
-from enum import Enum, IntEnum
+from collections.abc import Generator, Hashable, Iterator, Sequence
+from enum import Enum, IntEnum, auto
 from itertools import cycle
 import math
 from typing import Literal
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Pose
+from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.simulation.nav2.course import Chassis, PlannedPath, Velocity, turn_rate
 from swarm_consensus.simulation.nav2.pursuit import PurePursuit
 
-UNKNOWN_CHECKER, UNKNOWN_CONTROLLER, INVALID_PATH = 100, 101, 103
-TF_ERROR, BLOCKED, NO_PROGRESS, CONTROLLER_TIMEOUT = 102, 104, 105, 107
-START_OUTSIDE, GOAL_OUTSIDE, PLANNER_TIMEOUT, NO_PATH = 203, 204, 207, 208
-TEXTS = {
-    UNKNOWN_CHECKER: 'Failed to find checker name',
-    UNKNOWN_CONTROLLER: 'Failed to find controller name',
-    INVALID_PATH: 'Resulting plan has 0 poses in it.',
-    TF_ERROR: "Unable to transform robot pose into global plan's frame",
-    BLOCKED: 'Controller patience exceeded',
-    NO_PROGRESS: 'Failed to make progress',
-    CONTROLLER_TIMEOUT: 'Behavior Tree action client timed out waiting.',
-    START_OUTSIDE: 'Start Coordinates was outside bounds',
-    GOAL_OUTSIDE: 'Goal Coordinates was outside bounds',
-    PLANNER_TIMEOUT: 'Behavior Tree action client timed out waiting.',
-    NO_PATH: 'Failed to create plan with tolerance of: 0.500000',
+# Nav2's `error_msg` for each code.
+TEXTS: dict[int, str] = {
+    Nav2Code.FOLLOW_UNKNOWN: 'Failed to find checker name',
+    Nav2Code.FOLLOW_INVALID_CONTROLLER: 'Failed to find controller name',
+    Nav2Code.FOLLOW_INVALID_PATH: 'Resulting plan has 0 poses in it.',
+    Nav2Code.FOLLOW_TF_ERROR: "Unable to transform robot pose into global plan's frame",
+    Nav2Code.FOLLOW_PATIENCE_EXCEEDED: 'Controller patience exceeded',
+    Nav2Code.FOLLOW_FAILED_TO_MAKE_PROGRESS: 'Failed to make progress',
+    Nav2Code.FOLLOW_CONTROLLER_TIMED_OUT: 'Behavior Tree action client timed out waiting.',
+    Nav2Code.PLAN_START_OUTSIDE_MAP: 'Start Coordinates was outside bounds',
+    Nav2Code.PLAN_GOAL_OUTSIDE_MAP: 'Goal Coordinates was outside bounds',
+    Nav2Code.PLAN_TIMEOUT: 'Behavior Tree action client timed out waiting.',
+    Nav2Code.PLAN_NO_VALID_PATH: 'Failed to create plan with tolerance of: 0.500000',
 }
-RECOVERABLE, RETRIES = (BLOCKED, NO_PROGRESS, NO_PATH), 6
+# The tree tries to recover from these errors, in up to RETRIES rounds.
+RECOVERABLE = (
+    Nav2Code.FOLLOW_PATIENCE_EXCEEDED,
+    Nav2Code.FOLLOW_FAILED_TO_MAKE_PROGRESS,
+    Nav2Code.PLAN_NO_VALID_PATH,
+)
+RETRIES = 6
+# The names of the plugins in the stock parameters.
+CONTROLLER = 'FollowPath'
+GOAL_CHECKER = 'general_goal_checker'
+PROGRESS_CHECKER = 'progress_checker'
 REST: Velocity = (0.0, 0.0)
-# Clear both costmaps, spin, wait, back up: the counted recoveries, velocity and duration of each.
-RECOVERIES = ((2, REST, 0.0), (1, (0.0, 1.0), 1.57), (1, REST, 5.0), (1, (-0.15, 0.0), 2.0))
-PLAN_S, FAILED_PLAN_S = 1.0, 0.6
-# The robot must move this far in this time; a recovery motion has the same time.
-PROGRESS_M, ALLOWANCE_S = 0.5, 10.0
-# The localization is stamped 1 s ahead. Zeros follow the end of a goal for 1 s.
-TF_TIMEOUT_S, ZEROS_S = 1.2, 1.0
+# The period of the planner, and the time that it needs to find no path.
+PLAN_S = 1.0
+FAILED_PLAN_S = 0.6
+# The robot must move PROGRESS_M in ALLOWANCE_S; a recovery motion has the same time.
+PROGRESS_M = 0.5
+ALLOWANCE_S = 10.0
+# A recovery motion that changes the pose by less, in m and rad, has not moved the robot.
+STUCK_CHANGE = 0.05
+# A goal fails after this time without a pose. The localization is stamped 1 s ahead.
+TF_TIMEOUT_S = 1.2
+# Zero velocities follow the end of a goal for this long.
+ZEROS_S = 1.0
 # `follow_path` tolerates an obstacle for this long.
 TOLERATED_S = 0.3
-# For each killed server: the time until the goal ends, its code, and the time until the action
-# vanishes.
+
 Server = Literal['controller_server', 'planner_server', 'bt_navigator', 'all']
-KILLED = {
-    'controller_server': (1.6, CONTROLLER_TIMEOUT, 4.0),
-    'planner_server': (4.5, PLANNER_TIMEOUT, 4.5),
-    'bt_navigator': (math.inf, 0, 20.0),
-    'all': (math.inf, 0, 20.0),
+_Behaviour = Generator[Velocity | None, None, Nav2Code]
+
+
+@value
+class _Recovery:
+    """A recovery behaviour of the tree; `count` is what it adds to `number_of_recoveries`."""
+
+    count: int
+    velocity: Velocity
+    duration_s: float
+
+
+_RECOVERIES = (
+    _Recovery(count=2, velocity=REST, duration_s=0.0),  # clear both costmaps
+    _Recovery(count=1, velocity=(0.0, 1.0), duration_s=1.57),  # spin
+    _Recovery(count=1, velocity=REST, duration_s=5.0),  # wait
+    _Recovery(count=1, velocity=(-0.15, 0.0), duration_s=2.0),  # back up
+)
+
+
+@value
+class _Outage:
+    """What follows the death of a server; the times count from the kill."""
+
+    # When the goal is aborted, and with which code. It is inf if the goal gets no result.
+    abort_s: float
+    code: Nav2Code
+    # When the action vanishes.
+    down_s: float
+
+
+_OUTAGES: dict[Server, _Outage] = {
+    'controller_server': _Outage(1.6, Nav2Code.FOLLOW_CONTROLLER_TIMED_OUT, down_s=4.0),
+    'planner_server': _Outage(4.5, Nav2Code.PLAN_TIMEOUT, down_s=4.5),
+    'bt_navigator': _Outage(math.inf, Nav2Code.NONE, down_s=20.0),
+    'all': _Outage(math.inf, Nav2Code.NONE, down_s=20.0),
 }
-_Behaviour = Generator[Velocity | None, None, int]
 
 
 class Nav2State(Enum):
     """An INACTIVE action rejects goals. A DEAD one is still visible, but does not respond."""
 
-    DOWN, INACTIVE, ACTIVE, DEAD = range(4)
+    DOWN = auto()
+    INACTIVE = auto()
+    ACTIVE = auto()
+    DEAD = auto()
 
 
 class GoalEnd(IntEnum):
     """The terminal values of `action_msgs/GoalStatus`."""
 
-    SUCCEEDED, CANCELED, ABORTED = 4, 5, 6
+    SUCCEEDED = 4
+    CANCELED = 5
+    ABORTED = 6
 
 
 @value
@@ -76,6 +124,22 @@ class Nav2Result:
     status: GoalEnd
     code: int = 0
     text: str = ''
+
+
+class _ProgressChecker:
+    """Nav2's SimpleProgressChecker, for one run of the controller."""
+
+    def __init__(self) -> None:
+        # Where and when the robot last made progress.
+        self._place: Point | None = None
+        self._moved_s = 0.0
+
+    def is_stuck(self, place: Point, now_s: float) -> bool:
+        """Record a position, and return whether the robot has used up its allowance."""
+        if self._place is None or math.dist(place, self._place) > PROGRESS_M:
+            self._place = place
+            self._moved_s = now_s
+        return now_s - self._moved_s >= ALLOWANCE_S
 
 
 class Nav2Model:
@@ -100,14 +164,22 @@ class Nav2Model:
         self.course: PlannedPath | None = None
         self.recoveries = 0
         self._chassis = chassis
-        self._reached_m, self._reached_rad = reached_m, reached_rad
+        self._reached_m = reached_m
+        self._reached_rad = reached_rad
         self._speed_mps = speed_mps
+        self._now_s = -math.inf
+        # The pose of the newest `navigate_to_pose` goal.
         self._target: Pose = (0.0, 0.0, 0.0)
+        # The running behaviour, and when it last ran. It may outlive its goal; see `kill`.
         self._tree: _Behaviour | None = None
+        self._driven_s = -math.inf
+        # The last error from which the tree has recovered.
+        self._survived = Nav2Code.NONE
         self._results: list[Nav2Result] = []
-        self._survived = 0
+        # The server that was killed since the last start, and when.
         self._killed: Server | None = None
-        self._now_s = self._killed_s = self._driven_s = -math.inf
+        self._killed_s = -math.inf
+        # When a starting Nav2 becomes active; inf while it is paused.
         self._active_s = math.inf
 
     @property
@@ -135,17 +207,16 @@ class Nav2Model:
         # A replacement does not reset the progress check.
         tree = self._tree if self.following else self._follow()
         self.end(GoalEnd.ABORTED)
-        self.goal, self._now_s, self._survived, self.recoveries = goal, now_s, 0, 0
-        checkers = (
-            goal_checker_id or 'general_goal_checker',
-            progress_checker_id or 'progress_checker',
-        )
-        if controller_id not in ('', 'FollowPath'):
-            self.end(GoalEnd.ABORTED, UNKNOWN_CONTROLLER)
-        elif checkers != ('general_goal_checker', 'progress_checker'):
-            self.end(GoalEnd.ABORTED, UNKNOWN_CHECKER)
+        self._begin(goal, now_s)
+        self._survived = Nav2Code.NONE
+        knows_goal_checker = goal_checker_id in ('', GOAL_CHECKER)
+        knows_progress_checker = progress_checker_id in ('', PROGRESS_CHECKER)
+        if controller_id not in ('', CONTROLLER):
+            self.end(GoalEnd.ABORTED, Nav2Code.FOLLOW_INVALID_CONTROLLER)
+        elif not (knows_goal_checker and knows_progress_checker):
+            self.end(GoalEnd.ABORTED, Nav2Code.FOLLOW_UNKNOWN)
         elif not poses:
-            self.end(GoalEnd.ABORTED, INVALID_PATH, 'Path is empty.')
+            self.end(GoalEnd.ABORTED, Nav2Code.FOLLOW_INVALID_PATH, 'Path is empty.')
         else:
             self._tree = tree
             self.course = PurePursuit(poses, self._chassis.is_free, self._speed_mps)
@@ -159,17 +230,25 @@ class Nav2Model:
             self.end(GoalEnd.ABORTED)
         if self.goal is not None:
             self._results.append(Nav2Result(self.goal, GoalEnd.ABORTED))
-        self.goal, self._target, self._now_s, self.recoveries = goal, target, now_s, 0
+        self._begin(goal, now_s)
+        self._target = target
         if self.course is None:
-            self._tree, self._survived = self._navigate(), 0
+            self._tree = self._navigate()
+            self._survived = Nav2Code.NONE
         return True
+
+    def _begin(self, goal: Hashable, now_s: float) -> None:
+        self.goal = goal
+        self.recoveries = 0
+        self._now_s = now_s
 
     def restart_goal(self) -> None:
         """Restart the active goal, after the clock was reset."""
         if self.following:
             self._tree = self._follow()
         elif self.goal is not None:
-            self._tree, self.course = self._navigate(), None
+            self._tree = self._navigate()
+            self.course = None
 
     def cancel(self, goal: Hashable) -> None:
         """Cancel a goal. Its result has the code of the last error that it recovered from."""
@@ -179,18 +258,23 @@ class Nav2Model:
     def end(self, status: GoalEnd, code: int = 0, text: str = '') -> None:
         """End the active goal, if there is one."""
         if self.goal is not None:
-            self._results.append(Nav2Result(self.goal, status, code, text or TEXTS.get(code, '')))
-        self.goal = self._tree = self.course = None
+            text = text or TEXTS.get(code, '')
+            self._results.append(Nav2Result(self.goal, status, int(code), text))
+        self.goal = None
+        self.course = None
+        self._tree = None
 
     def take_results(self) -> list[Nav2Result]:
         """Return the results since the last call."""
-        results, self._results = self._results, []
+        results = self._results
+        self._results = []
         return results
 
     def pause(self) -> None:
         """Deactivate the servers, which aborts the goal without a code."""
         self.end(GoalEnd.ABORTED)
-        self.state, self._active_s = Nav2State.INACTIVE, math.inf
+        self.state = Nav2State.INACTIVE
+        self._active_s = math.inf
 
     def resume(self) -> None:
         """Activate paused servers."""
@@ -205,13 +289,16 @@ class Nav2Model:
     def start(self, now_s: float, inactive_s: float = 3.0) -> None:
         """Start or restart Nav2; the action rejects goals at first."""
         self.pause()
-        self._killed, self._active_s = None, now_s + inactive_s
+        self._killed = None
+        self._active_s = now_s + inactive_s
 
     def kill(self, server: Server, now_s: float) -> None:
         """Kill a process. Without bt_navigator, the controller drives the rest of its path."""
-        self._killed, self._killed_s = server, now_s
+        self._killed = server
+        self._killed_s = now_s
         # A goal gets no result if the server of its action dies.
-        if server in ('all', 'controller_server' if self.following else 'bt_navigator'):
+        goal_server = 'controller_server' if self.following else 'bt_navigator'
+        if server in (goal_server, 'all'):
             self.goal = None
         if server in ('bt_navigator', 'all'):
             self.state = Nav2State.DEAD
@@ -224,11 +311,7 @@ class Nav2Model:
         if now_s >= self._active_s:
             self.resume()
         if self._killed is not None:
-            end_s, code, down_s = KILLED[self._killed]
-            if now_s >= self._killed_s + end_s:
-                self.end(GoalEnd.ABORTED, 0 if self.following else code)
-            if now_s >= self._killed_s + down_s:
-                self.state = Nav2State.DOWN
+            self._apply_outage(_OUTAGES[self._killed])
             if self._killed in ('controller_server', 'all'):
                 return None
         if self._tree is not None:
@@ -236,66 +319,100 @@ class Nav2Model:
             try:
                 return next(self._tree)
             except StopIteration as ended:
-                self.end(GoalEnd.ABORTED if ended.value else GoalEnd.SUCCEEDED, ended.value)
+                code = ended.value
+                self.end(GoalEnd.SUCCEEDED if code is Nav2Code.NONE else GoalEnd.ABORTED, code)
         return REST if 0.0 <= now_s - self._driven_s < ZEROS_S else None
+
+    def _apply_outage(self, outage: _Outage) -> None:
+        if self._now_s >= self._killed_s + outage.abort_s:
+            self.end(GoalEnd.ABORTED, Nav2Code.NONE if self.following else outage.code)
+        if self._now_s >= self._killed_s + outage.down_s:
+            self.state = Nav2State.DOWN
+
+    # -- follow_path -------------------------------------------------------------------------------
 
     def _follow(self) -> _Behaviour:
         """Follow the newest path, without recoveries."""
-        located_s = moved_s = free_s = self._now_s
-        moved_to, reached = (math.inf, math.inf), None
+        progress = _ProgressChecker()
+        # When the robot last had a pose, and when its way was last free.
+        located_s = self._now_s
+        free_s = self._now_s
+        # The path whose end the robot has reached; from then on it only turns.
+        reached: PurePursuit | None = None
         while isinstance(path := self.course, PurePursuit):
             now_s = self._now_s
-            if (pose := self._chassis.pose(now_s)) is None:
+            pose = self._chassis.pose(now_s)
+            if pose is None:
                 if now_s - located_s > TF_TIMEOUT_S:
-                    return TF_ERROR
+                    return Nav2Code.FOLLOW_TF_ERROR
                 yield REST
                 continue
-            here, located_s = pose[:2], now_s
-            if math.dist(here, moved_to) > PROGRESS_M:
-                moved_to, moved_s = here, now_s
-            elif now_s - moved_s >= ALLOWANCE_S:
-                return NO_PROGRESS
+            located_s = now_s
+            x_m, y_m, yaw = pose
+            here = x_m, y_m
+            if progress.is_stuck(here, now_s):
+                return Nav2Code.FOLLOW_FAILED_TO_MAKE_PROGRESS
             if not path.locate(here):
-                return INVALID_PATH
+                return Nav2Code.FOLLOW_INVALID_PATH
             # Only the last pose counts, not the path before it.
             if math.dist(here, path.end) <= self._reached_m:
                 reached = path
-            off = math.remainder(path.yaw - pose[2], math.tau)
-            if reached is path and abs(off) <= self._reached_rad:
-                break
-            velocity = (0.0, turn_rate(off)) if reached is path else path.steer(pose, now_s)
+            velocity: Velocity | None
+            if reached is path:
+                off_rad = math.remainder(path.yaw - yaw, math.tau)
+                if abs(off_rad) <= self._reached_rad:
+                    break
+                velocity = 0.0, turn_rate(off_rad)
+            else:
+                velocity = path.steer(pose, now_s)
             if velocity is not None:
                 free_s = now_s
+                yield velocity if self._chassis.has_scan(now_s) else REST
             elif now_s - free_s > TOLERATED_S:
-                return BLOCKED
-            yield velocity if velocity and self._chassis.has_scan(now_s) else REST
-        return 0
+                return Nav2Code.FOLLOW_PATIENCE_EXCEEDED
+            else:
+                yield REST
+        return Nav2Code.NONE
+
+    # -- navigate_to_pose --------------------------------------------------------------------------
 
     def _navigate(self) -> _Behaviour:
-        """Drive, and recover from errors: each try clears one costmap and drives again."""
-        recoveries = cycle(RECOVERIES)
-        for attempt in range(2 * RETRIES + 2):
+        """
+        Drive, and recover from errors.
+
+        A round has two attempts. After the first, the tree clears one costmap; after the second,
+        it runs the next recovery behaviour. The last round has no such behaviour.
+        """
+        recoveries = cycle(_RECOVERIES)
+        attempts = 2 * (RETRIES + 1)
+        for attempt in range(1, attempts + 1):
             code = yield from self._drive()
             self.course = None
-            if code not in RECOVERABLE or attempt > 2 * RETRIES or self.goal is None:
+            if code not in RECOVERABLE or attempt == attempts or self.goal is None:
                 break
             self._survived = code
-            if code == NO_PATH:
+            if code is Nav2Code.PLAN_NO_VALID_PATH:
                 yield from self._command(REST, FAILED_PLAN_S)
-            if attempt % 2 == 0:
+            if attempt % 2 == 1:
                 self.recoveries += 1
-                continue
-            for count, velocity, duration_s in recoveries:
-                self.recoveries += count
-                before = self._chassis.pose(self._now_s)
-                yield from self._command(velocity, duration_s)
-                after = self._chassis.pose(self._now_s)
-                stuck = before is None or after is None or math.dist(before, after) < 0.05
-                if velocity == REST or code == NO_PATH or not stuck:
-                    break
-                # The motion times out, and the next recovery follows at once.
-                yield from self._command(velocity, ALLOWANCE_S - duration_s)
+            else:
+                yield from self._recover(recoveries, code)
         return code
+
+    def _recover(
+        self, recoveries: Iterator[_Recovery], code: Nav2Code
+    ) -> Generator[Velocity, None, None]:
+        """Run the next recovery behaviours until one succeeds."""
+        for recovery in recoveries:
+            self.recoveries += recovery.count
+            before = self._chassis.pose(self._now_s)
+            yield from self._command(recovery.velocity, recovery.duration_s)
+            after = self._chassis.pose(self._now_s)
+            stuck = before is None or after is None or math.dist(before, after) < STUCK_CHANGE
+            if recovery.velocity == REST or code is Nav2Code.PLAN_NO_VALID_PATH or not stuck:
+                return
+            # The motion times out, and the next recovery follows at once.
+            yield from self._command(recovery.velocity, ALLOWANCE_S - recovery.duration_s)
 
     def _command(self, velocity: Velocity, duration_s: float) -> Generator[Velocity, None, None]:
         until_s = self._now_s + duration_s
@@ -304,44 +421,62 @@ class Nav2Model:
 
     def _drive(self) -> _Behaviour:
         """Plan once a second and follow the newest path."""
-        plan_s = located_s = moved_s = self._now_s
-        moved_to, yaw, there = (math.inf, math.inf), 0.0, False
+        progress = _ProgressChecker()
+        located_s = self._now_s
+        plan_due_s = self._now_s
+        # The heading of the goal for which the path was planned.
+        heading = 0.0
+        # Whether the robot has reached the end of the path; from then on it only turns.
+        reached = False
         while True:
             now_s = self._now_s
             pose = self._chassis.pose(now_s)
             if pose is None:
                 if now_s - located_s > TF_TIMEOUT_S:
-                    return TF_ERROR
+                    return Nav2Code.FOLLOW_TF_ERROR
                 yield REST
                 continue
-            here, located_s = pose[:2], now_s
-            if now_s >= plan_s and self._killed is None:
-                if not self._chassis.on_map(here):
-                    return START_OUTSIDE
-                if not self._chassis.on_map(self._target[:2]):
-                    return GOAL_OUTSIDE
-                old, self.course = self.course, self._chassis.plan(pose, self._target, now_s)
-                if self.course is None:
-                    return NO_PATH
-                there = there and old is not None and old.end == self.course.end
-                plan_s, yaw = now_s + PLAN_S, self._target[2]
+            located_s = now_s
+            if now_s >= plan_due_s and self._killed is None:
+                previous = self.course
+                code = self._plan(pose)
+                if code is not Nav2Code.NONE:
+                    return code
+                reached = reached and _same_end(previous, self.course)
+                plan_due_s = now_s + PLAN_S
+                _, _, heading = self._target
             if self.course is None:
                 yield None
                 continue
-            if math.dist(here, moved_to) > PROGRESS_M:
-                moved_to, moved_s = here, now_s
-            elif now_s - moved_s >= ALLOWANCE_S:
-                return NO_PROGRESS
+            x_m, y_m, yaw = pose
+            here = x_m, y_m
+            if progress.is_stuck(here, now_s):
+                return Nav2Code.FOLLOW_FAILED_TO_MAKE_PROGRESS
             # The end of the path counts, even if it belongs to a preempted goal.
-            there = there or math.dist(here, self.course.end) <= self._reached_m
-            off = math.remainder(yaw - pose[2], math.tau)
-            if there and abs(off) <= self._reached_rad:
-                return 0
+            reached = reached or math.dist(here, self.course.end) <= self._reached_m
+            off_rad = math.remainder(heading - yaw, math.tau)
+            if reached and abs(off_rad) <= self._reached_rad:
+                return Nav2Code.NONE
             if not self._chassis.has_scan(now_s):
                 yield REST
-            elif there:
-                yield 0.0, turn_rate(off)
+            elif reached:
+                yield 0.0, turn_rate(off_rad)
             elif (velocity := self.course.steer(pose, now_s)) is not None:
                 yield velocity
             else:
-                return BLOCKED
+                return Nav2Code.FOLLOW_PATIENCE_EXCEEDED
+
+    def _plan(self, pose: Pose) -> Nav2Code:
+        """Replace `course` with a path to the target, and return the planner's code."""
+        x_m, y_m, _ = pose
+        if not self._chassis.on_map((x_m, y_m)):
+            return Nav2Code.PLAN_START_OUTSIDE_MAP
+        target_x_m, target_y_m, _ = self._target
+        if not self._chassis.on_map((target_x_m, target_y_m)):
+            return Nav2Code.PLAN_GOAL_OUTSIDE_MAP
+        self.course = self._chassis.plan(pose, self._target, self._now_s)
+        return Nav2Code.PLAN_NO_VALID_PATH if self.course is None else Nav2Code.NONE
+
+
+def _same_end(path: PlannedPath | None, other: PlannedPath | None) -> bool:
+    return path is not None and other is not None and path.end == other.end

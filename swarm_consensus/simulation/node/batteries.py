@@ -9,12 +9,14 @@ from typing import Any
 from sensor_msgs.msg import BatteryState
 
 from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.simulation.embedded.battery import Battery
 from swarm_consensus.simulation.node import messages
 from swarm_consensus.simulation.node.parameters import SimulationSettings
 from swarm_consensus.simulation.node.trip import Bodies
 from swarm_consensus.simulation.node.world import Timer
 
-UPDATE_HZ, PUBLISH_HZ = 10.0, 1.0
+UPDATE_HZ = 10.0
+PUBLISH_HZ = 1.0
 _UNMEASURED = ('voltage', 'temperature', 'current', 'charge', 'capacity', 'design_capacity')
 
 
@@ -28,35 +30,44 @@ class SimulatedBatteries:
 
     def __init__(
         self,
-        given: SimulationSettings,
+        settings: SimulationSettings,
         chargers: tuple[Point, ...],
         namespaces: Mapping[str, str],
         publisher: Callable[[type, str, int], Any],
         power: Callable[[str, bool], None],
     ) -> None:
-        self._chargers, self._power = chargers, power
-        self._robots = {
-            robot: (given.battery(), publisher(BatteryState, f'{namespace}/battery_state', 1))
+        self._chargers = chargers
+        self._power = power
+        self._batteries = {robot: settings.battery() for robot in namespaces}
+        self._publishers = {
+            robot: publisher(BatteryState, f'{namespace}/battery_state', 1)
             for robot, namespace in namespaces.items()
         }
-        self._updating, self._publishing = Timer(UPDATE_HZ), Timer(PUBLISH_HZ)
+        self._updating = Timer(UPDATE_HZ)
+        self._publishing = Timer(PUBLISH_HZ)
 
     def step(self, bodies: Bodies, now_s: float) -> None:
         """Drain or charge the batteries, and publish their state when it is due."""
         if not self._updating.due(now_s):
             return
         due = self._publishing.due(now_s)
-        for robot, (battery, publisher) in self._robots.items():
+        for robot, battery in self._batteries.items():
             if bodies.has_pose(robot, now_s):
-                battery.update(bodies.pose(robot)[:2], now_s, self._chargers)
+                x_m, y_m, _ = bodies.pose(robot)
+                battery.update((x_m, y_m), now_s, self._chargers)
             self._power(robot, not battery.empty)
             if due:
-                state = BatteryState(present=True, **dict.fromkeys(_UNMEASURED, math.nan))
-                state.header.stamp, state.percentage = messages.stamp(now_s), battery.level
-                if not battery.charging:
-                    state.power_supply_status = BatteryState.POWER_SUPPLY_STATUS_DISCHARGING
-                elif battery.level < 1.0:
-                    state.power_supply_status = BatteryState.POWER_SUPPLY_STATUS_CHARGING
-                else:
-                    state.power_supply_status = BatteryState.POWER_SUPPLY_STATUS_FULL
-                publisher.publish(state)
+                self._publishers[robot].publish(_state_message(battery, now_s))
+
+
+def _state_message(battery: Battery, now_s: float) -> BatteryState:
+    state = BatteryState(present=True, **dict.fromkeys(_UNMEASURED, math.nan))
+    state.header.stamp = messages.stamp(now_s)
+    state.percentage = battery.level
+    if not battery.charging:
+        state.power_supply_status = BatteryState.POWER_SUPPLY_STATUS_DISCHARGING
+    elif battery.level < 1.0:
+        state.power_supply_status = BatteryState.POWER_SUPPLY_STATUS_CHARGING
+    else:
+        state.power_supply_status = BatteryState.POWER_SUPPLY_STATUS_FULL
+    return state

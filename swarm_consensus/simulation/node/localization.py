@@ -18,7 +18,8 @@ from swarm_consensus.simulation.node.trip import Bodies
 from swarm_consensus.simulation.node.world import Timer
 
 # These names leave `map` and `amcl_pose` to the user's own nodes.
-FLOOR_TOPIC, POSE_TOPIC = '/floor_plan', 'pose'
+FLOOR_TOPIC = '/floor_plan'
+POSE_TOPIC = 'pose'
 RATE_HZ = 4.0
 # As with AMCL, a robot at rest causes no traffic. The unit is m or rad.
 CHANGE_MIN = 0.02
@@ -39,6 +40,7 @@ class TrueLocalization:
         namespaces: Mapping[str, str],
         publisher: Callable[[type, str, QoSProfile], Any],
     ) -> None:
+        # None once the floor plan is published.
         self._arena: Arena | None = arena
         self._frame = frame
         self._floor = publisher(OccupancyGrid, FLOOR_TOPIC, latched_qos(1))
@@ -60,7 +62,8 @@ class TrueLocalization:
         for robot, publisher in self._publishers.items():
             if not bodies.has_pose(robot, now_s):
                 continue
-            pose, before = bodies.pose(robot), self._published.get(robot)
+            pose = bodies.pose(robot)
+            before = self._published.get(robot)
             if before is None or math.dist(pose, before) >= CHANGE_MIN:
                 self._published[robot] = pose
                 publisher.publish(messages.pose(at, self._frame, pose))

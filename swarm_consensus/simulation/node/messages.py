@@ -19,6 +19,7 @@ import numpy as np
 from numpy.typing import NDArray
 from sensor_msgs.msg import CameraInfo, Image, LaserScan
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.core.ros.convert import stamp_from_ns
 from swarm_consensus.msg import RadioLinks, RadioReach
@@ -33,12 +34,17 @@ from swarm_consensus.simulation.embedded.model import (
 from swarm_consensus.simulation.embedded.odometry import WheelOdometry
 from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M, RAYS
 
-ODOM, BASE, LIDAR, CAMERA, PICTURE = 'odom', 'base_link', 'lidar', 'camera', 'camera_optical'
+# The frames of a robot, without its prefix.
+ODOM = 'odom'
+BASE = 'base_link'
+LIDAR = 'lidar'
+CAMERA = 'camera'
+OPTICAL = 'camera_optical'
 
 
 def stamp(seconds: float) -> Time:
     """Convert simulated seconds to a Time message."""
-    return stamp_from_ns(round(seconds * 1e9))
+    return stamp_from_ns(round(seconds * SECOND))
 
 
 def frame(robot: str, name: str) -> str:
@@ -80,9 +86,11 @@ def localization(
     :param pose: true pose of the robot in the world frame: x and y in m, yaw in rad.
     :param wheels: pose of the robot according to its odometry.
     """
-    (x_m, y_m, yaw), (wheels_x_m, wheels_y_m, wheels_yaw) = pose, wheels
+    x_m, y_m, yaw = pose
+    wheels_x_m, wheels_y_m, wheels_yaw = wheels
     turned = math.remainder(yaw - wheels_yaw, math.tau)
-    cos, sin = math.cos(turned), math.sin(turned)
+    cos = math.cos(turned)
+    sin = math.sin(turned)
     message = TransformStamped(child_frame_id=frame(robot, ODOM))
     message.header.stamp = at
     message.header.frame_id = map_frame
@@ -95,7 +103,8 @@ def localization(
 def pose(at: Time, map_frame: str, true_pose: Pose) -> PoseWithCovarianceStamped:
     """Return the pose of an error-free localization."""
     message = PoseWithCovarianceStamped()
-    message.header.stamp, message.header.frame_id = at, map_frame
+    message.header.stamp = at
+    message.header.frame_id = map_frame
     message.pose.pose.position.x, message.pose.pose.position.y, yaw = true_pose
     message.pose.pose.orientation = _turned(yaw)
     return message
@@ -105,17 +114,21 @@ def floor_plan(at: Time, map_frame: str, arena: Arena) -> OccupancyGrid:
     """Return the walls of an arena as a grid."""
     cells, cell_m = arena.grid()
     message = OccupancyGrid(data=array('b', cells.tobytes()))
-    message.header.stamp, message.header.frame_id = at, map_frame
+    message.header.stamp = at
+    message.header.frame_id = map_frame
     info = message.info
-    info.resolution, (info.height, info.width) = cell_m, cells.shape
-    info.origin.position.x, info.origin.position.y = arena.area.left_m, arena.area.bottom_m
+    info.resolution = cell_m
+    info.height, info.width = cells.shape
+    info.origin.position.x = arena.area.left_m
+    info.origin.position.y = arena.area.bottom_m
     return message
 
 
 def plan(at: Time, map_frame: str, places: Sequence[Point]) -> Path:
     """Return a route as Nav2 publishes it, but without orientations."""
     message = Path()
-    message.header.stamp, message.header.frame_id = at, map_frame
+    message.header.stamp = at
+    message.header.frame_id = map_frame
     for place in places:
         step = PoseStamped()
         step.pose.position.x, step.pose.position.y = place
@@ -125,21 +138,24 @@ def plan(at: Time, map_frame: str, places: Sequence[Point]) -> Path:
 
 def mounts(robot: str, at: Time) -> list[TransformStamped]:
     """Return the sensor transforms for /tf_static; x points forward, or z for images."""
-    optical = Quaternion(x=-0.5, y=0.5, z=-0.5, w=0.5)
-    found = []
-    for parent, name, ahead_m, up_m, turned in (
-        (BASE, LIDAR, 0.0, LIDAR_HEIGHT_M, Quaternion()),
-        (BASE, CAMERA, CAMERA_AHEAD_M, CAMERA_HEIGHT_M, _pitched(math.atan(CAMERA_DOWN))),
-        (CAMERA, PICTURE, 0.0, 0.0, optical),
-    ):
+
+    def mount(
+        parent: str, name: str, rotation: Quaternion, *, ahead_m: float = 0.0, up_m: float = 0.0
+    ) -> TransformStamped:
         message = TransformStamped(child_frame_id=frame(robot, name))
         message.header.stamp = at
         message.header.frame_id = frame(robot, parent)
         message.transform.translation.x = ahead_m
         message.transform.translation.z = up_m
-        message.transform.rotation = turned
-        found.append(message)
-    return found
+        message.transform.rotation = rotation
+        return message
+
+    tilt = _pitched(math.atan(CAMERA_DOWN))
+    return [
+        mount(BASE, LIDAR, Quaternion(), up_m=LIDAR_HEIGHT_M),
+        mount(BASE, CAMERA, tilt, ahead_m=CAMERA_AHEAD_M, up_m=CAMERA_HEIGHT_M),
+        mount(CAMERA, OPTICAL, Quaternion(x=-0.5, y=0.5, z=-0.5, w=0.5)),
+    ]
 
 
 def scan(robot: str, at: Time, ranges: NDArray[np.float64], period_s: float) -> LaserScan:
@@ -164,22 +180,22 @@ def scan(robot: str, at: Time, ranges: NDArray[np.float64], period_s: float) -> 
     return message
 
 
-def image(robot: str, at: Time, picture: NDArray[np.uint8]) -> Image:
+def image(robot: str, at: Time, pixels: NDArray[np.uint8]) -> Image:
     """
     Return the Image message for a camera image.
 
-    :param picture: shape (height, width, 3), RGB.
+    :param pixels: shape (height, width, 3), RGB.
     """
-    height, width, channels = picture.shape
+    height, width, channels = pixels.shape
     message = Image(
         height=height,
         width=width,
         encoding='rgb8',
         step=width * channels,
-        data=array('B', picture.tobytes()),
+        data=array('B', pixels.tobytes()),
     )
     message.header.stamp = at
-    message.header.frame_id = frame(robot, PICTURE)
+    message.header.frame_id = frame(robot, OPTICAL)
     return message
 
 
@@ -199,7 +215,7 @@ def depth_image(robot: str, at: Time, ahead_m: NDArray[np.float32]) -> Image:
         data=array('B', ahead_m.astype(np.float32).tobytes()),
     )
     message.header.stamp = at
-    message.header.frame_id = frame(robot, PICTURE)
+    message.header.frame_id = frame(robot, OPTICAL)
     return message
 
 
@@ -211,7 +227,8 @@ def camera_info(robot: str, at: Time, size: tuple[int, int], focal_px: float) ->
     """
     width, height = size
     # The centre of the first pixel is at (0, 0).
-    x, y = (width - 1) / 2.0, (height - 1) / 2.0
+    x = (width - 1) / 2.0
+    y = (height - 1) / 2.0
     message = CameraInfo(
         width=width,
         height=height,
@@ -222,13 +239,13 @@ def camera_info(robot: str, at: Time, size: tuple[int, int], focal_px: float) ->
         p=[focal_px, 0.0, x, 0.0, 0.0, focal_px, y, 0.0, 0.0, 0.0, 1.0, 0.0],
     )
     message.header.stamp = at
-    message.header.frame_id = frame(robot, PICTURE)
+    message.header.frame_id = frame(robot, OPTICAL)
     return message
 
 
 def radio_links(at: Time, robots: Sequence[str], links: Collection[tuple[str, str]]) -> RadioLinks:
     """
-    Return the RadioLinks message, which lists the robots that each robot hears.
+    Return the RadioLinks message, which lists the robots in radio range of each robot.
 
     :param robots: names of all robots.
     :param links: (sender, receiver) pairs.

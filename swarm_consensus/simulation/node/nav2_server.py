@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Iterable
+from collections.abc import Callable, Hashable, Iterable
 import math
 import threading
 from typing import Any
@@ -15,18 +15,11 @@ from rclpy.action import ActionServer, CancelResponse, GoalResponse
 from rclpy.node import Node
 
 from swarm_consensus.core.geometry.types import Pose
+from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.simulation.nav2.course import Velocity
-from swarm_consensus.simulation.nav2.model import (
-    TF_ERROR,
-    GoalEnd,
-    Nav2Model,
-    Nav2Result,
-    Nav2State,
-)
+from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model, Nav2Result, Nav2State
 
 FEEDBACK_HZ = 100.0
-# NavigateToPose.Result.UNKNOWN, which Jazzy does not define.
-UNKNOWN = 9000
 # After a shutdown the action remains for this long, so that it can deliver its last result.
 LINGER_S = 0.3
 _STATES = {
@@ -45,12 +38,17 @@ class Nav2Server:
 
     def __init__(self, node: Node, prefix: str, model: Nav2Model, frame: str = '') -> None:
         self.model = model
-        self._node, self._prefix, self._frame = node, prefix, frame
+        self._node = node
+        self._prefix = prefix
+        self._frame = frame
         self._lock = threading.RLock()
         self._handles: dict[Hashable, Any] = {}
         self._feedback = NavigateToPose.Feedback()
         self._feedback.current_pose.header.frame_id = frame
-        self._now_s = self._up_s = 0.0
+        self._now_s = 0.0
+        # The last step at which the model was not DOWN.
+        self._up_s = 0.0
+        # The state that the ROS entities show; `sync` takes it from the model.
         self._state = Nav2State.DOWN
         self._actions: list[ActionServer] = []
         self.sync()
@@ -66,11 +64,7 @@ class Nav2Server:
             if results := self.model.take_results():
                 self._later(self._finish, results)
             elif handle is not None and velocity is not None and self.model.following:
-                # Lyrical has moved these fields into `tracking_feedback`, which stays empty.
-                if hasattr(report := FollowPath.Feedback(), 'speed'):
-                    report.distance_to_goal = float(self.model.left_m)
-                    report.speed = float(velocity[0])
-                handle.publish_feedback(report)
+                handle.publish_feedback(self._path_feedback(velocity))
             up = self.model.state is not Nav2State.DOWN
             if up:
                 self._up_s = now_s
@@ -78,13 +72,22 @@ class Nav2Server:
                 self._later(self.sync)
             return velocity
 
+    def _path_feedback(self, velocity: Velocity) -> FollowPath.Feedback:
+        feedback = FollowPath.Feedback()
+        # Lyrical has moved these fields into `tracking_feedback`, which stays empty.
+        if hasattr(feedback, 'speed'):
+            speed_mps, _ = velocity
+            feedback.distance_to_goal = float(self.model.left_m)
+            feedback.speed = float(speed_mps)
+        return feedback
+
     def publish_feedback(self, pose: Pose) -> None:
         """Publish the feedback of the active `navigate_to_pose` goal, if there is one."""
         with self._lock:
             handle = self._handles.get(self.model.goal)
             if handle is not None and not self.model.following:
-                at = self._feedback.current_pose.pose.position
-                at.x, at.y = float(pose[0]), float(pose[1])
+                position = self._feedback.current_pose.pose.position
+                position.x, position.y, _ = map(float, pose)
                 self._feedback.distance_remaining = float(self.model.left_m)
                 self._feedback.number_of_recoveries = self.model.recoveries
                 handle.publish_feedback(self._feedback)
@@ -97,24 +100,31 @@ class Nav2Server:
     def sync(self) -> None:
         """Adopt the model's state: create or destroy the entities, and publish the transition."""
         with self._lock:
-            before, self._state = self._state, self.model.state
+            before = self._state
+            self._state = self.model.state
             if self._state is not Nav2State.DOWN and not self._actions:
-                self._create()
+                self._create_entities()
             elif self._state is Nav2State.DOWN and self._actions:
-                self._handles.clear()
-                while self._actions:
-                    self._actions.pop().destroy()
-                self._node.destroy_publisher(self._events)
-                for service in self._services:
-                    # The executor may have taken a request that it has not answered yet.
-                    service.send_response = lambda *_: None
-                    self._node.destroy_service(service)
+                self._destroy_entities()
             if self._state is not before and self._state in _STATES:
-                start, goal = _STATES.get(before, State()), _STATES[self._state]
-                self._events.publish(TransitionEvent(start_state=start, goal_state=goal))
+                event = TransitionEvent(
+                    start_state=_STATES.get(before, State()), goal_state=_STATES[self._state]
+                )
+                self._events.publish(event)
 
-    def _create(self) -> None:
-        node, name = self._node, f'{self._prefix}bt_navigator'
+    def _destroy_entities(self) -> None:
+        self._handles.clear()
+        while self._actions:
+            self._actions.pop().destroy()
+        self._node.destroy_publisher(self._events)
+        for service in self._services:
+            # The executor may have taken a request that it has not answered yet.
+            service.send_response = lambda *_: None
+            self._node.destroy_service(service)
+
+    def _create_entities(self) -> None:
+        node = self._node
+        name = f'{self._prefix}bt_navigator'
         self._events = node.create_publisher(TransitionEvent, f'{name}/transition_event', 10)
         self._services = (
             node.create_service(GetState, f'{name}/get_state', self._get_state),
@@ -124,22 +134,29 @@ class Nav2Server:
             ),
         )
         self._actions = [
-            ActionServer(
-                node,
-                kind,
-                self._prefix + action,
-                lambda handle: None,  # `_finish` replaces it
-                goal_callback=admit,
-                handle_accepted_callback=accepted,
-                cancel_callback=lambda handle: CancelResponse.ACCEPT,
-            )
-            for kind, action, admit, accepted in (
-                (NavigateToPose, 'navigate_to_pose', self._admit, self._accepted),
-                (FollowPath, 'follow_path', self._admit_path, self._accepted_path),
-            )
+            self._action_server(NavigateToPose, 'navigate_to_pose', self._admit, self._accepted),
+            self._action_server(FollowPath, 'follow_path', self._admit_path, self._accepted_path),
         ]
 
+    def _action_server(
+        self,
+        kind: Any,
+        name: str,
+        admit: Callable[[Any], GoalResponse],
+        accepted: Callable[[Any], None],
+    ) -> ActionServer:
+        return ActionServer(
+            self._node,
+            kind,
+            self._prefix + name,
+            lambda handle: None,  # `_finish` replaces it
+            goal_callback=admit,
+            handle_accepted_callback=accepted,
+            cancel_callback=lambda handle: CancelResponse.ACCEPT,
+        )
+
     def _later(self, *call: Any) -> None:
+        """Run a function with its arguments in the executor's thread."""
         if self._node.executor is not None:
             self._node.executor.create_task(*call)
 
@@ -148,14 +165,16 @@ class Nav2Server:
         return response
 
     def _change_state(self, request: Any, response: Any) -> Any:
+        transition = request.transition.id
+        response.success = True
         with self._lock:
-            change = {
-                (Nav2State.ACTIVE, Transition.TRANSITION_DEACTIVATE): self.model.pause,
-                (Nav2State.INACTIVE, Transition.TRANSITION_ACTIVATE): self.model.resume,
-            }.get((self.model.state, request.transition.id))
-            if change is not None:
-                change()
-        response.success = change is not None
+            state = self.model.state
+            if state is Nav2State.ACTIVE and transition == Transition.TRANSITION_DEACTIVATE:
+                self.model.pause()
+            elif state is Nav2State.INACTIVE and transition == Transition.TRANSITION_ACTIVATE:
+                self.model.resume()
+            else:
+                response.success = False
         return response
 
     def _admit(self, request: NavigateToPose.Goal) -> GoalResponse:
@@ -170,26 +189,35 @@ class Nav2Server:
         return GoalResponse.ACCEPT if valid else GoalResponse.REJECT
 
     def _accepted(self, handle: Any) -> None:
-        goal, frame = bytes(handle.goal_id.uuid), handle.request.pose.header.frame_id.lstrip('/')
+        goal = bytes(handle.goal_id.uuid)
+        frame = handle.request.pose.header.frame_id.lstrip('/')
         with self._lock:
             self._handles[goal] = handle
             if not self.model.send(goal, _pose(handle.request.pose), self._now_s):
                 self._finish([Nav2Result(goal, GoalEnd.ABORTED)])
             elif self._frame and frame != self._frame:
                 problem = f"the goal is in the frame '{frame}', not in '{self._frame}'"
-                self.model.end(GoalEnd.ABORTED, UNKNOWN, problem)
+                self.model.end(GoalEnd.ABORTED, Nav2Code.NAVIGATE_UNKNOWN, problem)
             self._finish(self.model.take_results())
 
     def _accepted_path(self, handle: Any) -> None:
-        goal, request = bytes(handle.goal_id.uuid), handle.request
+        goal = bytes(handle.goal_id.uuid)
+        request = handle.request
         poses = [_pose(each) for each in request.path.poses]
-        ids = request.controller_id, request.goal_checker_id, request.progress_checker_id
         with self._lock:
             self._handles[goal] = handle
-            if not self.model.follow(goal, poses, self._now_s, *ids):
+            accepted = self.model.follow(
+                goal,
+                poses,
+                self._now_s,
+                controller_id=request.controller_id,
+                goal_checker_id=request.goal_checker_id,
+                progress_checker_id=request.progress_checker_id,
+            )
+            if not accepted:
                 self._finish([Nav2Result(goal, GoalEnd.ABORTED)])
             elif self._frame and request.path.header.frame_id.lstrip('/') != self._frame:
-                self.model.end(GoalEnd.ABORTED, TF_ERROR)
+                self.model.end(GoalEnd.ABORTED, Nav2Code.FOLLOW_TF_ERROR)
             self._finish(self.model.take_results())
 
     def _finish(self, results: list[Nav2Result]) -> None:
@@ -200,12 +228,17 @@ class Nav2Server:
 
 
 def _pose(stamped: PoseStamped) -> Pose:
-    at, turned = stamped.pose.position, stamped.pose.orientation
-    return at.x, at.y, 2.0 * math.atan2(turned.z, turned.w)
+    position = stamped.pose.position
+    orientation = stamped.pose.orientation
+    return position.x, position.y, 2.0 * math.atan2(orientation.z, orientation.w)
 
 
 def _conclude(handle: Any, result: Nav2Result) -> Any:
-    ends = {GoalEnd.SUCCEEDED: handle.succeed, GoalEnd.CANCELED: handle.canceled}
-    ends.get(result.status, handle.abort)()
+    if result.status is GoalEnd.SUCCEEDED:
+        handle.succeed()
+    elif result.status is GoalEnd.CANCELED:
+        handle.canceled()
+    else:
+        handle.abort()
     kind = FollowPath if isinstance(handle.request, FollowPath.Goal) else NavigateToPose
     return kind.Result(error_code=result.code, error_msg=result.text)

@@ -23,7 +23,10 @@ from swarm_consensus.simulation.node.pilot import Map
 from swarm_consensus.simulation.node.trip import ArenaChassis, Bodies
 from swarm_consensus.simulation.node.world import Timer
 
-DRIVE_HZ, PLAN_HZ = 10.0, 1.0
+# The rates at which velocities and plans are published.
+DRIVE_HZ = 10.0
+PLAN_HZ = 1.0
+# The goal tolerance.
 REACHED_M = 0.2
 DEPTH = 10
 
@@ -42,13 +45,15 @@ class Navigation:
         self,
         node: Node,
         ways: Map,
+        *,
         frame: str,
         robot: str,
         namespace: str,
         topic: str,
         publisher: Callable[[type, str, int], Any],
     ) -> None:
-        self._frame, self._robot = frame, robot
+        self._frame = frame
+        self._robot = robot
         self._stamped = topic == 'cmd_vel_in'
         kind = TwistStamped if self._stamped else Twist
         self._wheels = publisher(kind, f'{namespace}/{topic}', DEPTH)
@@ -56,9 +61,11 @@ class Navigation:
         self._chassis = ArenaChassis(ways, robot)
         self._model = Nav2Model(self._chassis, REACHED_M)
         self._server = Nav2Server(node, f'{namespace}/', self._model, frame)
-        self._driving, self._planning = Timer(DRIVE_HZ), Timer(PLAN_HZ)
+        self._driving = Timer(DRIVE_HZ)
+        self._planning = Timer(PLAN_HZ)
         self._feedback = Timer(FEEDBACK_HZ)
         self._now_s = 0.0
+        # Whether the robot's sensors have started.
         self._ready = False
 
     def destroy(self) -> None:
@@ -67,7 +74,8 @@ class Navigation:
 
     def replan(self) -> None:
         """Restart the trip, after time and poses have jumped."""
-        self._chassis.trip, self._ready = None, False
+        self._chassis.trip = None
+        self._ready = False
         self._model.restart_goal()
 
     def brake(self) -> bool:
@@ -82,21 +90,30 @@ class Navigation:
         self._ready = self._ready or bodies.is_current(self._robot, now_s)
         if not self._ready:
             return
-        self._chassis.bodies, self._now_s = bodies, now_s
+        self._chassis.bodies = bodies
+        self._now_s = now_s
         if self._driving.due(now_s):
             if (velocity := self._server.step(now_s)) is not None:
                 self._command(velocity)
-            trip = self._chassis.trip
-            if trip is not None and (self._model.goal is None or self._model.following):
-                self._chassis.trip = None
-                self._plans.publish(messages.plan(messages.stamp(now_s), self._frame, []))
-            elif trip is not None and self._planning.due(now_s):
-                if self._plans.get_subscription_count():
-                    route = trip.route(bodies.pose(self._robot)[:2])
-                    self._plans.publish(messages.plan(messages.stamp(now_s), self._frame, route))
+            self._publish_plan(bodies, now_s)
         # Nav2 ticks its tree in wall-clock time.
         if self._model.goal is not None and self._feedback.due(time.monotonic()):
             self._server.publish_feedback(bodies.pose(self._robot))
+
+    def _publish_plan(self, bodies: Bodies, now_s: float) -> None:
+        """Publish the route of the trip when it is due, and an empty one when the trip ends."""
+        trip = self._chassis.trip
+        if trip is None:
+            return
+        if self._model.goal is None or self._model.following:
+            self._chassis.trip = None
+            route = []
+        elif self._planning.due(now_s) and self._plans.get_subscription_count():
+            x_m, y_m, _ = bodies.pose(self._robot)
+            route = trip.route((x_m, y_m))
+        else:
+            return
+        self._plans.publish(messages.plan(messages.stamp(now_s), self._frame, route))
 
     def _command(self, velocity: Velocity) -> None:
         command = TwistStamped()

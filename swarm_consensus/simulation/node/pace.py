@@ -5,8 +5,18 @@ from __future__ import annotations
 from collections.abc import Callable
 import time
 
+from swarm_consensus.core.base.values import value
+
 # A simulation that lags by more than this does not try to catch up.
 BEHIND_S_MAX = 0.1
+
+
+@value
+class _Instant:
+    """The readings of the wall clock and of simulated time at one moment."""
+
+    wall_s: float
+    world_s: float
 
 
 class Pace:
@@ -20,8 +30,10 @@ class Pace:
     def __init__(self, factor: float, now_s: Callable[[], float] = time.monotonic) -> None:
         self._now_s = now_s
         self._factor = factor
-        self._origin: tuple[float, float] | None = None
-        self._measured: tuple[float, float] | None = None
+        # The moment from which the pace is kept; None until the next `wait_s`.
+        self._origin: _Instant | None = None
+        # The moment of the last `reached`.
+        self._measured: _Instant | None = None
 
     @property
     def factor(self) -> float:
@@ -37,19 +49,21 @@ class Pace:
         """Return the wall clock seconds to wait at simulated time `world_s`."""
         if self._factor == 0.0:
             return 0.0
-        now_s = self._now_s()
+        now = _Instant(self._now_s(), world_s)
         if self._origin is None:
-            self._origin = now_s, world_s
-        ahead_s = (world_s - self._origin[1]) / self._factor - (now_s - self._origin[0])
+            self._origin = now
+        due_s = (world_s - self._origin.world_s) / self._factor
+        ahead_s = due_s - (now.wall_s - self._origin.wall_s)
         if ahead_s < -BEHIND_S_MAX:
             # Drop the lost time: catching up in a burst would not match the requested pace either.
-            self._origin = now_s, world_s
+            self._origin = now
         return max(0.0, ahead_s)
 
     def reached(self, world_s: float) -> float:
         """Return the measured factor since the last call; initially the requested one."""
-        now_s = self._now_s()
-        before, self._measured = self._measured, (now_s, world_s)
-        if before is None or now_s <= before[0]:
+        now = _Instant(self._now_s(), world_s)
+        before = self._measured
+        self._measured = now
+        if before is None or now.wall_s <= before.wall_s:
             return self._factor
-        return (world_s - before[1]) / (now_s - before[0])
+        return (now.world_s - before.world_s) / (now.wall_s - before.wall_s)

@@ -29,20 +29,25 @@ def with_search(swarm: Swarm, arena: Arena, directory: Path) -> Swarm:
         site = {'map': str(_write_map(arena, directory)), 'robot_radius': ROBOT_M, 'margin': 0.3}
         swarm = swarm.with_sections(site=site)
 
-    def looking(robot: Robot) -> Robot:
+    def with_second_look(robot: Robot) -> Robot:
         return replace(robot, consensus={'second_look': True, **robot.consensus})
 
-    robots, guests = (tuple(map(looking, each)) for each in (swarm.robots, swarm.guests))
+    robots, guests = (tuple(map(with_second_look, each)) for each in (swarm.robots, swarm.guests))
     return replace(swarm, robots=robots, guests=guests)
 
 
 def _write_map(arena: Arena, directory: Path) -> Path:
     """Write a Nav2 map, on which only the floor that is connected to a start is free."""
-    left, bottom, *_ = area = astuple(arena.area)
-    parts = label(grid_of_walls(map(astuple, arena.walls), area, CELL_M)[0] == FREE)[0]
+    left = arena.area.left_m
+    bottom = arena.area.bottom_m
+    cells, _ = grid_of_walls(map(astuple, arena.walls), astuple(arena.area), CELL_M)
+    # Each connected part of the floor gets a number.
+    parts, _ = label(cells == FREE)
     starts = np.array([(y - bottom, x - left) for x, y, _ in arena.starts.values()])
-    free = np.isin(parts, parts[tuple((starts // CELL_M).astype(int).T)])
-    header = f'P5 {free.shape[1]} {free.shape[0]} 255\n'.encode()
+    start_rows, start_columns = (starts // CELL_M).astype(int).T
+    free = np.isin(parts, parts[start_rows, start_columns])
+    height, width = free.shape
+    header = f'P5 {width} {height} 255\n'.encode()
     (directory / 'arena-map.pgm').write_bytes(header + (free[::-1] * np.uint8(255)).tobytes())
     file = directory / 'arena-map.yaml'
     file.write_text(

@@ -41,9 +41,11 @@ def starts_from(values: Mapping[str, Value]) -> list[Pose]:
 
     :raises ValueError: the poses do not match the robots, or a value is valid only with a site.
     """
-    given = SimulationSettings.from_values(values)
-    robots, starts, has_site = given.robots, given.starts, SiteSettings.from_values(values).map
-    if not (has_site or given.objects):
+    settings = SimulationSettings.from_values(values)
+    robots = settings.robots
+    starts = settings.starts
+    has_site = bool(SiteSettings.from_values(values).map)
+    if not (has_site or settings.objects):
         raise ValueError('objects must be at least 1 without a site')
     if not has_site and any(abs(each) > 10 for each in starts):
         raise ValueError('starts must be between -10 and 10 without a site')
@@ -60,8 +62,8 @@ def arena_from(values: Mapping[str, Value]) -> Arena:
 
     :raises ValueError: the parameters are invalid; the message says what to change.
     """
-    given = SimulationSettings.from_values(values)
-    robots = given.robots
+    settings = SimulationSettings.from_values(values)
+    robots = settings.robots
     for robot in robots:
         problem = name_problem(NameKind.ROBOT, robot, 'robots')
         if problem:
@@ -69,7 +71,8 @@ def arena_from(values: Mapping[str, Value]) -> Arena:
     if len(set(robots)) != len(robots):
         raise ValueError('robots: duplicate name')
     starts = starts_from(values)
-    range_m, wall_m = given.radio_range, given.radio_wall
+    range_m = settings.radio_range
+    wall_m = settings.radio_wall
 
     def close_by(arena: Arena, here: Point, there: Point) -> bool:
         return ShadowedRadio(arena, range_m, wall_m).path_m(here, there) <= CLOSE_BY * range_m
@@ -78,15 +81,15 @@ def arena_from(values: Mapping[str, Value]) -> Arena:
         # Imported late, because reading swarm.yaml must not load scipy.
         from swarm_consensus.simulation.embedded.site_arena import arena_of_site
 
-        return arena_of_site(site, given.seed, robots, given.objects, starts, close_by)
+        return arena_of_site(site, settings.seed, robots, settings.objects, starts, close_by)
     in_reach = partial(close_by, Arena(rooms(), (), {}))
     try:
         return draw(
-            given.seed,
+            settings.seed,
             robots,
-            given.objects,
+            settings.objects,
             starts,
-            hidden=given.hidden,
+            hidden=settings.hidden,
             # If the radio range is within the spacing of the robots, no position is in reach.
             in_reach=in_reach if CLOSE_BY * range_m > 2 * START_APART_M else None,
         )
@@ -102,13 +105,13 @@ def namespaces_from(values: Mapping[str, Value]) -> dict[str, str]:
     """
     settings = SimulationSettings.from_values(values)
     robots = settings.robots
-    given = settings.namespaces or [f'/{robot}' for robot in robots]
-    if len(given) != len(robots):
-        raise ValueError(f'namespaces has {len(given)} entries for {len(robots)} robots')
-    for namespace in given:
+    namespaces = settings.namespaces or [f'/{robot}' for robot in robots]
+    if len(namespaces) != len(robots):
+        raise ValueError(f'namespaces has {len(namespaces)} entries for {len(robots)} robots')
+    for namespace in namespaces:
         problem = name_problem(NameKind.PATH, namespace, 'namespaces')
         if problem or not namespace.startswith('/'):
             raise ValueError(problem or f'namespaces: "{namespace}" must begin with /')
-    if len(set(given)) != len(given):
+    if len(set(namespaces)) != len(namespaces):
         raise ValueError('namespaces: two robots cannot share one')
-    return dict(zip(robots, given, strict=True))
+    return dict(zip(robots, namespaces, strict=True))

@@ -62,13 +62,14 @@ class SimNode(WorldNode):
     def __init__(self) -> None:
         super().__init__('sim_node')
         self._settings = NodeParameters(
-            self, changed=self._tuned, frozen=lambda: self._world is not None
+            self, changed=self._on_parameters, frozen=lambda: self._world is not None
         )
         self._physics: Physics | None = None
         self._world: WorldThread | None = None
         self._bodies: dict[str, Body] = {}
         self._schedule: dict[str, Timer] = {}
-        self._said: set[str] = set()
+        # The robots whose invalid velocity has been logged.
+        self._warned_robots: set[str] = set()
         self._report_due_s = 0.0
         values = self._settings.declare(p for p in SIMULATION_PARAMETERS if p.name == 'autostart')
         self.autostart = bool(values['autostart'])
@@ -79,8 +80,8 @@ class SimNode(WorldNode):
         """Read the parameters, and create the world and the ROS entities."""
         values = self._settings.declare(p for p in PARAMETERS if p.name != 'autostart')
         self._settings.warn_of_unknown()
-        given = SimulationSettings.from_values(values)
-        problem = missing(render=given.camera_rate > 0.0)
+        settings = SimulationSettings.from_values(values)
+        problem = missing(render=settings.camera_rate > 0.0)
         if problem:
             raise StartError(f'nothing can be simulated here: {problem}')
         try:
@@ -88,27 +89,31 @@ class SimNode(WorldNode):
             namespaces = namespaces_from(values)
         except ValueError as error:
             raise StartError(str(error)) from None
-        size = given.image_width, given.image_height
+        size = settings.image_width, settings.image_height
         self._physics = Physics(arena, size)
-        self._create_services(given, arena, namespaces)
+        self._create_services(settings, arena, namespaces)
         self._schedule = {
-            name: Timer(getattr(given, f'{name}_rate')) for name in ('odom', 'scan', 'camera')
+            name: Timer(getattr(settings, f'{name}_rate')) for name in ('odom', 'scan', 'camera')
         }
         self._create_entities(namespaces)
         self._world = WorldThread(
-            self._physics, self._pace, given.clock_rate, self._passed, self._failed
+            self._physics,
+            self._pace,
+            settings.clock_rate,
+            passed=self._on_step,
+            failed=self._on_failure,
         )
 
     def _create_entities(self, namespaces: Mapping[str, str]) -> None:
         assert self._physics is not None
         for robot, namespace in namespaces.items():
             self._bodies[robot] = Body(
-                WheelOdometry(*self._physics.wheels(robot)),
-                self._publisher(Odometry, f'{namespace}/odom', DEPTH),
-                self._publisher(LaserScan, f'{namespace}/scan', DEPTH),
-                self._publisher(Image, f'{namespace}/camera/image_raw', DEPTH),
-                self._publisher(Image, f'{namespace}/camera/depth/image_raw', DEPTH),
-                (
+                wheels=WheelOdometry(*self._physics.wheels(robot)),
+                odom=self._publisher(Odometry, f'{namespace}/odom', DEPTH),
+                scan=self._publisher(LaserScan, f'{namespace}/scan', DEPTH),
+                image=self._publisher(Image, f'{namespace}/camera/image_raw', DEPTH),
+                depth=self._publisher(Image, f'{namespace}/camera/depth/image_raw', DEPTH),
+                camera_infos=(
                     self._publisher(CameraInfo, f'{namespace}/camera/camera_info', DEPTH),
                     self._publisher(CameraInfo, f'{namespace}/camera/depth/camera_info', DEPTH),
                 ),
@@ -141,7 +146,7 @@ class SimNode(WorldNode):
         self._bodies.clear()
         super().release()
 
-    def _tuned(self, changed: Mapping[str, Value]) -> None:
+    def _on_parameters(self, changed: Mapping[str, Value]) -> None:
         if 'real_time_factor' in changed:
             self._pace.factor = cast(float, changed['real_time_factor'])
 
@@ -149,43 +154,32 @@ class SimNode(WorldNode):
 
     def _on_command(self, robot: str, message: Twist | TwistStamped) -> None:
         command = twist_of(message)
-        speed, turn = command.linear.x, command.angular.z
-        if not (math.isfinite(speed) and math.isfinite(turn)):
-            if robot not in self._said:
-                self._said.add(robot)
+        speed_mps = command.linear.x
+        turn_radps = command.angular.z
+        if not (math.isfinite(speed_mps) and math.isfinite(turn_radps)):
+            if robot not in self._warned_robots:
+                self._warned_robots.add(robot)
                 self.get_logger().warning(
                     f'cmd_vel of {robot} is not finite and is ignored (logged once)'
                 )
             return
         if self._world is not None:
-            self._world.drive(robot, speed, turn)
+            self._world.drive(robot, speed_mps, turn_radps)
 
     # -- from the world to ROS (world thread) ------------------------------------------------------
 
-    def _passed(self) -> None:
+    def _on_step(self) -> None:
         """Publish the clock, then the sensor data that is due."""
         assert self._physics is not None
-        physics, now_s = self._physics, self._physics.time_s
-        at = messages.stamp(now_s)
+        physics = self._physics
+        now_s = physics.time_s
         self._advance(physics, lambda robot: physics.pose(robot)[:2], now_s)
         if self._schedule['odom'].due(now_s):
-            self._tell_odometry(physics, now_s)
+            self._publish_odometry(physics, now_s)
         if self._schedule['scan'].due(now_s):
-            period_s = 1.0 / cast(float, self._settings.values['scan_rate'])
-            for robot, body in self._bodies.items():
-                # Skip sensors without subscribers.
-                if body.scan.get_subscription_count():
-                    body.scan.publish(messages.scan(robot, at, physics.scan(robot), period_s))
+            self._publish_scans(physics, now_s)
         if self._schedule['camera'].due(now_s):
-            for robot, body in self._bodies.items():
-                # The colour and depth images share one camera pose and lens.
-                info = messages.camera_info(robot, at, physics.picture_size, physics.focal_px)
-                for publisher in body.camera_infos:
-                    publisher.publish(info)
-                if body.image.get_subscription_count():
-                    body.image.publish(messages.image(robot, at, physics.look(robot)))
-                if body.depth.get_subscription_count():
-                    body.depth.publish(messages.depth_image(robot, at, physics.depth(robot)))
+            self._publish_images(physics, now_s)
         if time.monotonic() >= self._report_due_s:
             self._report_due_s = time.monotonic() + REPORT_S
             self._report(now_s)
@@ -194,7 +188,7 @@ class SimNode(WorldNode):
         assert self._physics is not None
         self._physics.power(robot, on)
 
-    def _tell_odometry(self, physics: Physics, now_s: float) -> None:
+    def _publish_odometry(self, physics: Physics, now_s: float) -> None:
         at = messages.stamp(now_s)
         transforms = []
         for robot, body in self._bodies.items():
@@ -202,11 +196,34 @@ class SimNode(WorldNode):
             body.odom.publish(messages.odometry(robot, at, body.wheels))
             transforms.append(messages.transform(robot, at, body.wheels))
             if self._map_frame:
-                poses = physics.pose(robot), body.wheels.pose
-                transforms.append(messages.localization(robot, at, self._map_frame, *poses))
+                correction = messages.localization(
+                    robot, at, self._map_frame, pose=physics.pose(robot), wheels=body.wheels.pose
+                )
+                transforms.append(correction)
         self._transforms.publish(TFMessage(transforms=transforms))
 
-    def _failed(self, error: Exception) -> None:
+    def _publish_scans(self, physics: Physics, now_s: float) -> None:
+        """Compute and publish the scans that have a subscriber."""
+        at = messages.stamp(now_s)
+        period_s = 1.0 / cast(float, self._settings.values['scan_rate'])
+        for robot, body in self._bodies.items():
+            if body.scan.get_subscription_count():
+                body.scan.publish(messages.scan(robot, at, physics.scan(robot), period_s))
+
+    def _publish_images(self, physics: Physics, now_s: float) -> None:
+        """Publish each camera's info, and render the images that have a subscriber."""
+        at = messages.stamp(now_s)
+        for robot, body in self._bodies.items():
+            # The colour and depth images share one camera pose and lens.
+            info = messages.camera_info(robot, at, physics.picture_size, physics.focal_px)
+            for publisher in body.camera_infos:
+                publisher.publish(info)
+            if body.image.get_subscription_count():
+                body.image.publish(messages.image(robot, at, physics.look(robot)))
+            if body.depth.get_subscription_count():
+                body.depth.publish(messages.depth_image(robot, at, physics.depth(robot)))
+
+    def _on_failure(self, error: Exception) -> None:
         self.get_logger().fatal(''.join(traceback.format_exception(error)))
         if self.executor is not None:
             self.executor.create_task(self.give_up, f'the world has ended: {error}')

@@ -59,10 +59,10 @@ def simulated(
     :param changes: sim_node parameters that override those in the file.
     :param twist: whether the simulated wheels are known to accept `Twist`.
     """
-    everybody = (*swarm.robots, *swarm.guests)
+    all_robots = (*swarm.robots, *swarm.guests)
     specs = compose(swarm, use_sim_time=True)
     # Robots with a worker or a route driver need localisation in a map frame.
-    drivers = [robot.worker for robot in everybody if robot.worker is not None]
+    drivers = [robot.worker for robot in all_robots if robot.worker is not None]
     frames = [
         str(each.get('map_frame', 'map'))
         for each in (*drivers, *(x.parameters for x in specs if x.executable == ROUTE_DRIVER))
@@ -70,12 +70,12 @@ def simulated(
     driven: dict[str, Value] = {}
     if frames:
         # The navigator must not bypass a velocity gate.
-        gated = any(robot.gate is not None for robot in everybody)
+        gated = any(robot.gate is not None for robot in all_robots)
         driven = {'map_frame': frames[0], 'navigator': 'cmd_vel_in' if gated else 'cmd_vel'}
     site = site_parameters(swarm)
     parameters = {
-        'robots': [robot.name for robot in everybody],
-        'namespaces': [robot.namespace for robot in everybody],
+        'robots': [robot.name for robot in all_robots],
+        'namespaces': [robot.namespace for robot in all_robots],
         **driven,
         **({**site, **ON_SITE} if site else {}),
         **swarm.simulation,

@@ -14,12 +14,16 @@ from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M
 from swarm_consensus.simulation.nav2.course import Velocity
 from swarm_consensus.simulation.node.pilot import Map, Pilot
 
-# An occupied goal is reached at this distance, at which a robot stands clear of an object.
-BESIDE_M, BESIDE_S = 0.9, 3.0
+# An occupied goal counts as reached after BESIDE_S without progress within BESIDE_M of it. At that
+# distance, a robot stands clear of an object.
+BESIDE_M = 0.9
+BESIDE_S = 3.0
+# A robot makes progress if it shortens its way by this much.
 PROGRESS_M = 0.1
-# The path counts as blocked once the robot has moved for this long without getting closer, and
-# again after each retry.
-PATIENCE_S, RETRY_S = 20.0, 1.0
+# The path counts as blocked once the robot has moved for PATIENCE_S without progress, and again
+# after each RETRY_S.
+PATIENCE_S = 20.0
+RETRY_S = 1.0
 # A longer time between two steps is a pause.
 STEP_MAX_S = 0.5
 # A smaller change of the pose in one step, in m or rad, is no motion.
@@ -54,11 +58,15 @@ class Trip:
     def __init__(self, ways: Map, goal: Point, scan: Callable[[], NDArray[np.float64]]) -> None:
         self.end = goal
         self.left_m = 0.0
-        self._ways, self._scan = ways, scan
+        self._map = ways
+        self._scan = scan
         self._pilot = Pilot(ways)
+        # The way that was left at the last progress, and how long the robot has tried since.
         self._nearest_m = math.inf
         self._tried_s = 0.0
-        self._last: tuple[Pose, float] | None = None
+        # The pose and time of the last step; the pose is None before the first.
+        self._last_pose: Pose | None = None
+        self._last_s = 0.0
 
     def route(self, start: Point) -> list[Point]:
         """Return the remaining waypoints."""
@@ -66,22 +74,29 @@ class Trip:
 
     def steer(self, pose: Pose, now_s: float) -> Velocity | None:
         """Return the next velocity, or None if the path is blocked."""
-        apart_m = math.dist(pose[:2], self.end)
-        self.left_m = max(apart_m, self._ways.way_m(*pose[:2], *self.end))
-        before, before_s = self._last or (pose, now_s)
-        self._last = pose, now_s
-        if self.left_m < self._nearest_m - PROGRESS_M:
-            self._nearest_m, self._tried_s = self.left_m, 0.0
-        elif apart_m < BESIDE_M or math.dist(pose, before) > STILL:
-            # A robot that is held is left to the model's progress check.
-            self._tried_s += min(now_s - before_s, STEP_MAX_S)
-        if apart_m < BESIDE_M and self._tried_s > BESIDE_S:
-            self.end = pose[:2]
+        x_m, y_m, _ = pose
+        here = x_m, y_m
+        apart_m = math.dist(here, self.end)
+        self.left_m = max(apart_m, self._map.way_m(*here, *self.end))
+        beside = apart_m < BESIDE_M
+        self._track_progress(pose, now_s, beside)
+        if beside and self._tried_s > BESIDE_S:
+            self.end = here
             return 0.0, 0.0
         if self._tried_s > PATIENCE_S:
             self._tried_s -= RETRY_S
             return None
         return self._pilot.drive(pose, self.end, self._scan(), now_s)
+
+    def _track_progress(self, pose: Pose, now_s: float, beside: bool) -> None:
+        if self.left_m < self._nearest_m - PROGRESS_M:
+            self._nearest_m = self.left_m
+            self._tried_s = 0.0
+        elif self._last_pose is not None and (beside or math.dist(pose, self._last_pose) > STILL):
+            # The time of a robot that is held does not count; the model's progress check ends that.
+            self._tried_s += min(now_s - self._last_s, STEP_MAX_S)
+        self._last_pose = pose
+        self._last_s = now_s
 
 
 class ArenaChassis:
@@ -91,7 +106,9 @@ class ArenaChassis:
 
     def __init__(self, ways: Map, robot: str) -> None:
         self.trip: Trip | None = None
-        self._ways, self._robot = ways, robot
+        self._map = ways
+        self._robot = robot
+        # The goal of `trip`.
         self._goal: Pose | None = None
 
     def pose(self, now_s: float) -> Pose | None:
@@ -104,23 +121,26 @@ class ArenaChassis:
 
     def on_map(self, place: Point) -> bool:
         """Return whether a position is in the arena."""
-        return self._ways.area.contains(*place)
+        return self._map.area.contains(*place)
 
     def is_free(self, place: Point, now_s: float) -> bool:
         """Return whether no lidar point is within the robot's radius of a position."""
         x_m, y_m, yaw = self.bodies.pose(self._robot)
         scan = self.bodies.scan(self._robot)
         near = scan < min(LIDAR_RANGE_M, math.dist(place, (x_m, y_m)) + RADIUS_M)
+        # Points are complex numbers here, relative to the robot and along the axes of the map.
         points = scan[near] * np.exp(1j * (yaw + np.flatnonzero(near) * math.tau / len(scan)))
-        return not (np.abs(points - complex(place[0] - x_m, place[1] - y_m)) < RADIUS_M).any()
+        centre = complex(*place) - complex(x_m, y_m)
+        return not (np.abs(points - centre) < RADIUS_M).any()
 
     def plan(self, start: Pose, goal: Pose, now_s: float) -> Trip | None:
         """Return the trip to a goal, or None if the goal is deep in a wall or walled off."""
         x_m, y_m, _ = goal
         if self.trip is None or goal != self._goal:
-            way_m = self._ways.way_m(*start[:2], x_m, y_m)
-            if math.isinf(way_m) or self._ways.to_free_m(x_m, y_m) > BESIDE_M:
+            start_x_m, start_y_m, _ = start
+            way_m = self._map.way_m(start_x_m, start_y_m, x_m, y_m)
+            if math.isinf(way_m) or self._map.to_free_m(x_m, y_m) > BESIDE_M:
                 return None
-            self.trip = Trip(self._ways, (x_m, y_m), lambda: self.bodies.scan(self._robot))
+            self.trip = Trip(self._map, (x_m, y_m), lambda: self.bodies.scan(self._robot))
             self._goal = goal
         return self.trip

@@ -26,8 +26,12 @@ class VelocityInput:
         receive: Callable[[Any], None],
         qos: QoSProfile | int,
     ) -> None:
-        self._node, self._kind, self._topic = node, kind, topic
-        self._receive, self._qos = receive, qos
+        self._node = node
+        self._kind = kind
+        self._topic = topic
+        self._receive = receive
+        self._qos = qos
+        # None between a change of the type and the next successful `follow`.
         self._subscription: Any = self._subscribe()
 
     def _subscribe(self) -> Any:

@@ -23,18 +23,20 @@ class Timer:
     :param rate_hz: frequency; 0 disables the timer.
     """
 
-    __slots__ = ('_done', '_rate_hz')
+    __slots__ = ('_periods', '_rate_hz')
 
     def __init__(self, rate_hz: float) -> None:
         self._rate_hz = rate_hz
-        self._done = 0
+        # The number of whole periods at the last time that the timer was due.
+        self._periods = 0
 
     def due(self, world_s: float) -> bool:
         """Return whether the timer is due; several missed periods count as one."""
-        turns = int(world_s * self._rate_hz + 1e-6)
-        if turns == self._done:
+        # The margin keeps a rounding error from delaying a period.
+        periods = int(world_s * self._rate_hz + 1e-6)
+        if periods == self._periods:
             return False
-        self._done = turns
+        self._periods = periods
         return True
 
 
@@ -59,7 +61,8 @@ class WorldThread:
     ) -> None:
         self._physics = physics
         self._pace = pace
-        self._piece_s = max(1, round(1.0 / (clock_rate_hz * STEP_S))) * STEP_S
+        # The time between two calls of `passed`: a whole number of the engine's steps.
+        self._period_s = max(1, round(1.0 / (clock_rate_hz * STEP_S))) * STEP_S
         self._passed = passed
         self._failed = failed
         self._commands: deque[tuple[str, float, float]] = deque()
@@ -90,7 +93,7 @@ class WorldThread:
             while not self._stop.wait(self._pace.wait_s(self._physics.time_s)):
                 while self._commands:
                     self._physics.drive(*self._commands.popleft())
-                self._physics.run(self._piece_s)
+                self._physics.run(self._period_s)
                 self._passed()
         except Exception as error:  # noqa: BLE001 -- handed to the node, which gives up
             self._failed(error)

@@ -54,12 +54,12 @@ class WorldNode(ManagedNode):
         self._navigation = {}
 
     def _create_services(
-        self, given: SimulationSettings, arena: Arena, namespaces: Mapping[str, str]
+        self, settings: SimulationSettings, arena: Arena, namespaces: Mapping[str, str]
     ) -> None:
         self._robots = list(namespaces)
-        self._pace = Pace(given.real_time_factor)
-        self._map_frame = given.map_frame
-        self._radio = ShadowedRadio(arena, given.radio_range, given.radio_wall)
+        self._pace = Pace(settings.real_time_factor)
+        self._map_frame = settings.map_frame
+        self._radio = ShadowedRadio(arena, settings.radio_range, settings.radio_wall)
         self._radio_timer = Timer(RADIO_RATE_HZ)
         self._published_links: frozenset[tuple[str, str]] | None = None
         self._clock_publisher = self._publisher(Clock, '/clock', CLOCK_QOS)
@@ -73,15 +73,23 @@ class WorldNode(ManagedNode):
             else None
         )
         self._batteries = (
-            SimulatedBatteries(given, arena.chargers, namespaces, self._publisher, self._power)
+            SimulatedBatteries(
+                settings, arena.chargers, namespaces, publisher=self._publisher, power=self._power
+            )
             if isinstance(arena, SiteArena)
             else None
         )
-        if topic := given.navigator:
+        if topic := settings.navigator:
             ways = Map(arena)
             for robot, namespace in namespaces.items():
                 self._navigation[robot] = Navigation(
-                    self, ways, self._map_frame, robot, namespace, topic, self._publisher
+                    self,
+                    ways,
+                    frame=self._map_frame,
+                    robot=robot,
+                    namespace=namespace,
+                    topic=topic,
+                    publisher=self._publisher,
                 )
                 self._entities.callback(self._navigation[robot].destroy)
 
@@ -122,7 +130,8 @@ class WorldNode(ManagedNode):
             navigation.step(bodies, now_s)
 
     def _report(self, now_s: float, problem: str = '') -> None:
-        wanted, reached = self._pace.factor, max(0.0, self._pace.reached(now_s))
+        wanted = self._pace.factor
+        reached = max(0.0, self._pace.reached(now_s))
         text = f'{reached:.2f} times real time'
         if not problem and reached < SLOW * wanted:
             problem = f'{text}, {wanted:g} are asked for'

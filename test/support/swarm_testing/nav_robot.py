@@ -19,10 +19,11 @@ from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.geometry.types import Pose
+from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.msg import KeyValueItem, Task, TaskOrder, WorkerState
 from swarm_consensus.simulation.nav2.course import Polyline, advance
 from swarm_consensus.simulation.nav2.model import REST, GoalEnd, Nav2Model, Nav2State
-from swarm_consensus.simulation.node.nav2_server import FEEDBACK_HZ, UNKNOWN, Nav2Server
+from swarm_consensus.simulation.node.nav2_server import FEEDBACK_HZ, Nav2Server
 from swarm_consensus.srv import Range, ReportTask
 
 PERIOD_S = 0.03
@@ -174,7 +175,7 @@ class FaultyNavigator(Nav2Server):
             if fault == 'dead' and half:
                 self.die()
             elif fault == 'aborts' and half:
-                nav2.end(GoalEnd.ABORTED, UNKNOWN, 'no path was found')
+                nav2.end(GoalEnd.ABORTED, Nav2Code.NAVIGATE_UNKNOWN, 'no path was found')
             elif fault == 'blocked':
                 nav2.recoveries = max(1, nav2.recoveries)
                 if self.give_up:
