@@ -45,7 +45,8 @@ class _Domain(Generic[T]):
         self.executor = make_executor(context)
         stack.callback(self.executor.shutdown)
         self.executor.add_node(self._node)
-        self._stack, self._question = stack, question
+        self._stack = stack
+        self._question = question
         self._search_until = time.monotonic() + find_s
         self._requests: dict[str, PollingFuture[T]] = {}
 

@@ -148,7 +148,8 @@ def report(answers: list[FleetMotion], unheard: Iterable[str] = ()) -> tuple[lis
     lines = []
     at_rest = bool(robots)
     for robot in sorted(robots):
-        motion, reason = robots[robot].motion, robots[robot].reason
+        motion = robots[robot].motion
+        reason = robots[robot].reason
         word = 'NOT HEARD' if motion is None else motion.name.lower().replace('_', ' ')
         at_rest = at_rest and word == 'at rest'
         lines.append(f'{robot:<16} {word}{f": {reason}" if reason else ""}')

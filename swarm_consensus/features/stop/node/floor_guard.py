@@ -7,10 +7,14 @@ import math
 
 from geometry_msgs.msg import Twist
 
+from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.features.stop.protocol.floor_limit import STILL, FloorLimit
 from swarm_consensus.msg import HeldPath, RoutePose
 
+# Braking is logged at most once in this time.
 LOG_MS = 10_000
+# A pose with an invalid or greater age counts as this old, which is stale.
+AGE_MAX_S = 60
 _PROBLEMS = {
     HeldPath.CUT_OFF: 'the route state is too old, since there is no contact with a majority',
     HeldPath.INACTIVE: 'right of way is not in force',
@@ -27,8 +31,11 @@ class FloorGuard:
     def __init__(
         self, limit: FloorLimit, now_ms: Callable[[], int], warn: Callable[[str], object]
     ) -> None:
-        self._limit, self._now_ms, self._warn = limit, now_ms, warn
-        self._sent, self._warned_ms = STILL, -math.inf
+        self._limit = limit
+        self._now_ms = now_ms
+        self._warn = warn
+        self._sent = STILL
+        self._warned_ms = -math.inf
 
     def on_path(self, message: HeldPath) -> None:
         """Take a message of `held_path`."""
@@ -37,12 +44,17 @@ class FloorGuard:
             problem = 'the held path is invalid'
         points = list(zip(message.x, message.y, strict=False))
         manual = message.phase == HeldPath.MANUAL
-        self._limit.set_floor(points, message.leeway, self._now_ms(), manual, problem)
+        self._limit.set_floor(
+            points, message.leeway, self._now_ms(), manual=manual, problem=problem
+        )
 
     def on_pose(self, message: RoutePose) -> None:
         """Take a message of `route_pose`; one with an invalid age counts as stale."""
-        measured_ms = self._now_ms() - round(1000 * (message.age if 0 <= message.age < 60 else 60))
-        self._limit.set_pose(message.x, message.y, message.yaw, measured_ms, message.uncertainty)
+        age_s = message.age if 0 <= message.age < AGE_MAX_S else AGE_MAX_S
+        measured_ms = self._now_ms() - round(MS_PER_S * age_s)
+        self._limit.set_pose(
+            message.x, message.y, message.yaw, measured_ms, uncertainty_m=message.uncertainty
+        )
 
     def on_odometry(self, twist: Twist) -> None:
         """Take the measured velocity."""
@@ -63,7 +75,8 @@ class FloorGuard:
 
     def recheck(self) -> Twist | None:
         """Return a lower velocity if the last one is no longer safe; a controller may be slow."""
-        twist, before = Twist(), self._sent
+        before = self._sent
+        twist = Twist()
         twist.linear.x, twist.linear.y, twist.angular.z = before
         self.limit(twist)
         return None if self._sent == before else twist

@@ -38,7 +38,8 @@ BUTTON_DEPTH = 10
 # Interval for discovering buttons; well below the 1.5 s hold after a robot boots.
 BUTTON_SEARCH_S = 0.25
 # Number of button checks per timeout, and the minimum interval between them.
-BUTTON_CHECKS, BUTTON_CHECK_S_MIN = 10, 0.01
+BUTTON_CHECKS = 10
+BUTTON_CHECK_S_MIN = 0.01
 
 
 class StopServices(NodePart):
@@ -110,7 +111,8 @@ class StopServices(NodePart):
 
     def _on_button(self, message: Bool) -> None:
         """Stop when the button is pressed, and again if it is still pressed after a release."""
-        was_pressed, was_awaited = self._button.pressed, self._button.awaited
+        was_pressed = self._button.pressed
+        was_awaited = self._button.awaited
         self._button.receive(message.data)
         if message.data and not (was_pressed and self._stopped):
             self._call_stop(PRESSED)
@@ -187,14 +189,16 @@ class StopServices(NodePart):
         try:
             stops = tuple(parse_stop(name) for name in request.stops)
         except ValueError as error:
-            response.status, response.reason = int(Status.REFUSED), str(error)
+            response.status = int(Status.REFUSED)
+            response.reason = str(error)
             return response
         timeout_ns = duration_ns(request.timeout)
         answer = await self._requests.change(
             lambda key: ReleaseRequest(key, stops, request.request_id, timeout_ns, request.alone),
             partial(ReleaseResponse, NO_KEY),
         )
-        response.status, response.reason = int(answer.status), answer.reason
+        response.status = int(answer.status)
+        response.reason = answer.reason
         if answer.outcome is not None:
             response.stops = [stop.name for stop in answer.outcome.stops]
         return response

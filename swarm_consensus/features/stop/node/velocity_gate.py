@@ -24,6 +24,7 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 from rclpy.task import Future
 from std_msgs.msg import String
 
+from swarm_consensus.core.base.units import MILLISECOND, MS_PER_S
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
@@ -137,7 +138,8 @@ class VelocityGateNode(ManagedNode):
     def release(self) -> None:
         while self._entities:
             self._entities.pop()()
-        self._gate = self._floor = None
+        self._gate = None
+        self._floor = None
 
     # -- input -------------------------------------------------------------------------------------
 
@@ -153,9 +155,10 @@ class VelocityGateNode(ManagedNode):
 
     def _on_odometry(self, message: Odometry) -> None:
         assert self._gate is not None
-        at, turn = message.pose.pose.position, message.pose.pose.orientation
+        at = message.pose.pose.position
+        turn = message.pose.pose.orientation
         pose = at.x, at.y, at.z, turn.x, turn.y, turn.z, turn.w
-        stamp_ms = message.header.stamp.sec * 1000 + message.header.stamp.nanosec // 1_000_000
+        stamp_ms = message.header.stamp.sec * MS_PER_S + message.header.stamp.nanosec // MILLISECOND
         self._gate.measure(*_speeds(message.twist.twist), _now_ms(), pose, stamp_ms)
         if self._floor:
             self._floor.on_odometry(message.twist.twist)
@@ -249,7 +252,8 @@ class VelocityGateNode(ManagedNode):
 
 def _speeds(twist: Twist) -> tuple[float, float]:
     """Return the linear speed in m/s and the angular speed in rad/s."""
-    linear, angular = twist.linear, twist.angular
+    linear = twist.linear
+    angular = twist.angular
     return math.hypot(linear.x, linear.y, linear.z), math.hypot(angular.x, angular.y, angular.z)
 
 

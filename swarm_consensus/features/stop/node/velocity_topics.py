@@ -80,7 +80,8 @@ class VelocityTopics:
         in_kind = self._choose(controllers, self._input)
         out_kind = self._preferred if self._fixed else self._choose(bases, self._output)
         self._retype(in_kind, out_kind)
-        self.mismatches, self.broken = [], ''
+        self.mismatches = []
+        self.broken = ''
         for peers, verb, entity in (
             (controllers, 'publishes', self._input),
             (bases, 'subscribes to', self._output),

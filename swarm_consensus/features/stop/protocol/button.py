@@ -29,7 +29,9 @@ class StopButton:
 
     def receive(self, pressed: bool) -> None:
         """Process a message from the button."""
-        self.pressed, self._heard, self._silent_s = pressed, True, 0.0
+        self.pressed = pressed
+        self._heard = True
+        self._silent_s = 0.0
 
     def pass_time(self, seconds: float) -> None:
         """Add elapsed time during which a message could have been received."""

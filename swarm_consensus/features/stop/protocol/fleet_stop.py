@@ -265,7 +265,8 @@ class FleetStop:
         gone = tuple(s for s in self.stops if s.order <= ended.get(s.robot, _NONE))
         for stop in gone:
             del self._stops[stop.robot]
-            self.unkept = self._was_released = True
+            self.unkept = True
+            self._was_released = True
         self._look()
         return gone
 
@@ -334,7 +335,8 @@ class FleetStop:
         """Return the number of ticks, at least 1, until the next timer is due."""
         if self.unkept or self._speak or self.survey.has_new_reports:
             return 1
-        due, gated = _NEVER, self.gated
+        due = _NEVER
+        gated = self.gated
         if self.asking or self._needs_informants:
             due = self._ask_at
         if self._stops:

@@ -20,7 +20,8 @@ INVALID_MS = 1000
 INPUT_MS = 500
 # A requested hold ends once the controller has asked for no motion for this long: after a release,
 # and if the requester is silent. The latter exceeds the 5 s that Nav2 waits in a recovery.
-RELEASED_MS, ABANDONED_MS = 1000, 10_000
+RELEASED_MS = 1000
+ABANDONED_MS = 10_000
 
 
 @value
@@ -57,7 +58,8 @@ class VelocityGate:
         self._invalid_until_ms = 0
         self._moving_ms: int | None = None
         self._hold = ''
-        self._hold_ms = self._quiet_ms = 0
+        self._hold_ms = 0
+        self._quiet_ms = 0
 
     @property
     def order(self) -> GateOrder:
@@ -75,7 +77,9 @@ class VelocityGate:
     def hold(self, reason: str, now_ms: int) -> None:
         """Start or renew a hold that another node requests; an empty reason releases it."""
         if reason:
-            self._hold, self._hold_ms, self._quiet_ms = reason, now_ms, ABANDONED_MS
+            self._hold = reason
+            self._hold_ms = now_ms
+            self._quiet_ms = ABANDONED_MS
         else:
             self._quiet_ms = min(self._quiet_ms, RELEASED_MS)
 

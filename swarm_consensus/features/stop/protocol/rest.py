@@ -98,7 +98,8 @@ class RestDetector:
             self.restart()
         if not stamp_ms or stamp_ms != last.stamp_ms:
             self._fresh_ms = now_ms
-        self._last = sample = _Sample(now_ms, stamp_ms, pose)
+        sample = _Sample(now_ms, stamp_ms, pose)
+        self._last = sample
         if slow:
             self._slow.append(sample)
             while sample.since_ms(self._slow[0]) > WINDOW_MS_MAX:
@@ -115,9 +116,11 @@ class RestDetector:
             return Motion.STOPPING
         window_ms_min = POSE_ONLY_MS if self._has_pose and not self._has_twist else REST_MS
         newest = self._slow[-1]
-        low = high = newest.pose
+        low = newest.pose
+        high = newest.pose
         for sample in reversed(self._slow):
-            low, high = tuple(map(min, low, sample.pose)), tuple(map(max, high, sample.pose))
+            low = tuple(map(min, low, sample.pose))
+            high = tuple(map(max, high, sample.pose))
             window_ms = newest.since_ms(sample)
             if window_ms >= window_ms_min:
                 distance = math.dist(low[:3], high[:3])

@@ -88,7 +88,8 @@ class Survey:
             before = self._reports.get(robot)
             order = report.incarnation, report.number
             if before is None or order > (before.incarnation, before.number):
-                self._reports[robot] = self._new_reports[robot] = report
+                self._reports[robot] = report
+                self._new_reports[robot] = report
                 self.holds[robot] = holds.get(robot, '')
 
     def report(self, motion: Motion, now: int) -> MotionReport:
@@ -100,12 +101,14 @@ class Survey:
 
     def take_questions(self) -> tuple[MotionQuery, ...]:
         """Remove and return the questions to send or relay."""
-        taken, self._new_questions = self._new_questions, {}
+        taken = self._new_questions
+        self._new_questions = {}
         return tuple(taken.values())
 
     def take_reports(self) -> tuple[MotionReport, ...]:
         """Remove and return the peer reports to relay."""
-        taken, self._new_reports = self._new_reports, {}
+        taken = self._new_reports
+        self._new_reports = {}
         return tuple(taken.values())
 
     def answered(self, robot: str) -> int:

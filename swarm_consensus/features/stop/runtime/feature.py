@@ -60,7 +60,8 @@ REPEAT_NS_MAX = SECOND
 LISTEN_NS = 3 * SECOND
 GATE_NS = SECOND // 2
 # After PING_AFTER_NS without the leader, a robot in a large swarm pings the voters every PING_NS.
-PING_AFTER_NS, PING_NS = SECOND // 4, SECOND // 10
+PING_AFTER_NS = SECOND // 4
+PING_NS = SECOND // 10
 # Number of request ids kept for deduplication.
 REQUESTS_MAX = 256
 
@@ -95,7 +96,8 @@ class StopFeature(Feature):
     needs_disk = False
 
     def __init__(self, core: Core) -> None:
-        self._config = config = core.config
+        config = core.config
+        self._config = config
         self._incarnation = core.incarnation
         self._raft = core.raft
         self._state = core.state
@@ -117,7 +119,8 @@ class StopFeature(Feature):
             listen_ticks=ticks(LISTEN_NS),
             gate_ticks=ticks(GATE_NS),
         )
-        self._interlock = interlock = core.interlock
+        interlock = core.interlock
+        self._interlock = interlock
         self.fleet = FleetStop(settings, kept_stops(core.records), lambda: interlock.busy())
         interlock.may_start = self._step_may_start
         # Deadline and lowest accepted question number of each request; status queries use 0 and
@@ -266,7 +269,7 @@ class StopFeature(Feature):
         known = self.fleet.stops
         news = message.news if isinstance(message, HoldNews) else message
         members = self._members
-        self._routes.heard(receipt.sender, news, receipt.direct, members)
+        self._routes.record_paths(receipt.sender, news, receipt.direct, members)
         self.fleet.receive(message, members)
         for stop in self.fleet.stops if self.fleet.unkept else ():
             if stop not in known:
@@ -321,7 +324,8 @@ class StopFeature(Feature):
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Apply releases, send updates to the peers and persist the stops."""
         fleet = self.fleet
-        new_stop, self._new_stop = self._new_stop, False
+        new_stop = self._new_stop
+        self._new_stop = False
         releases = self._state.of(StopReleases)
         if releases.changes != self._released:
             self._released = releases.changes
@@ -367,7 +371,8 @@ class StopFeature(Feature):
                 outputs.append(Notice(text, warning=True))
             self._disk_full = True
             return
-        self._disk_full = self.fleet.unkept = False
+        self._disk_full = False
+        self.fleet.unkept = False
 
     def _tell(self, outputs: list[Output]) -> None:
         """Notify the gate whether the robot may move, on a change or on request."""

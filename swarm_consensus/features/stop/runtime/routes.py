@@ -17,6 +17,9 @@ from swarm_consensus.features.stop.protocol.messages import MotionQuery, MotionR
 # Every FLOOD_EVERY-th question to the voters is broadcast, in case links to the voters are missing.
 FLOOD_EVERY = 10
 
+# A message and its receivers; () means all robots.
+_Addressed = tuple[StopNews, tuple[str, ...]]
+
 
 class _Route(NamedTuple):
     """A robot's latest question, the peer that delivered it, and whether it is flooded."""
@@ -32,9 +35,12 @@ class StopRoutes:
     def __init__(self, robot: str) -> None:
         self._robot = robot
         self._routes: dict[str, _Route] = {}
+        # This robot's own stops at its last broadcast.
         self._announced: tuple[object, ...] = ()
 
-    def heard(self, sender: str, news: StopNews, direct: bool, members: Collection[str]) -> None:
+    def record_paths(
+        self, sender: str, news: StopNews, direct: bool, members: Collection[str]
+    ) -> None:
         """Record the paths by which new questions arrived."""
         for question in news.questions:
             known = self._routes.get(question.robot)
@@ -52,31 +58,44 @@ class StopRoutes:
         *,
         asking: bool,
         leader: str,
-    ) -> Iterator[tuple[StopNews, tuple[str, ...]]]:
+    ) -> Iterator[_Addressed]:
         """
         Yield (message, receivers) pairs; () means all robots.
 
         :param asking: whether a local caller is waiting for the reports of all robots.
         :param leader: the current leader; '' if none is reachable.
         """
-        stops, routes = news.stops, self._routes
-        own = tuple(each for each in news.questions if each.robot == self._robot)
-        own_stops = tuple(each for each in stops if each.robot == self._robot)
-        flood = bool(own) and (asking or bool(leader) and own[0].number % FLOOD_EVERY == 0)
-        if flood or (own_stops and own_stops != self._announced):
-            self._announced = own_stops
-            yield StopNews(stops, own, ()), ()
-        elif own and (others := tuple(each for each in voters if each != self._robot)):
-            yield StopNews(stops, own, ()), others
+        yield from self._own_news(news, voters, asking=asking, has_leader=bool(leader))
+        yield from self._relayed_news(news, neighbours)
+        for hop, reports in self._by_next_hop(news).items():
+            # Two learners have no direct link unless they are neighbours.
+            linked = hop in neighbours or hop in voters or self._robot in voters
+            receiver = hop if linked or not leader else leader
+            yield StopNews(news.stops, (), tuple(reports)), (receiver,)
+
+    def _own_news(
+        self, news: StopNews, voters: Collection[str], *, asking: bool, has_leader: bool
+    ) -> Iterator[_Addressed]:
+        """Broadcast this robot's new stops; send its question to all robots or to the voters."""
+        questions = tuple(each for each in news.questions if each.robot == self._robot)
+        stops = tuple(each for each in news.stops if each.robot == self._robot)
+        flood = False
+        if questions:
+            flood = asking or (has_leader and questions[0].number % FLOOD_EVERY == 0)
+        if flood or (stops and stops != self._announced):
+            self._announced = stops
+            yield StopNews(news.stops, questions, ()), ()
+        elif questions and (others := tuple(each for each in voters if each != self._robot)):
+            yield StopNews(news.stops, questions, ()), others
+
+    def _relayed_news(self, news: StopNews, neighbours: tuple[str, ...]) -> Iterator[_Addressed]:
+        """Pass the known stops and the flooded questions on to the neighbours."""
+        routes = self._routes
         relayed = tuple(q for q in news.questions if q.robot in routes and routes[q.robot].for_all)
-        if relayed or (stops and not news.reports):
+        if relayed or (news.stops and not news.reports):
             # Also send the report to the neighbours, since the reverse path may not work.
             reports = tuple(each for each in news.reports if each.robot == self._robot)
-            yield StopNews(stops, relayed, reports), neighbours
-        for robot, answers in self._by_next_hop(news).items():
-            # Two learners have no direct link unless they are neighbours.
-            linked = robot in neighbours or robot in voters or self._robot in voters
-            yield StopNews(stops, (), tuple(answers)), (robot if linked else leader or robot,)
+            yield StopNews(news.stops, relayed, reports), neighbours
 
     def _by_next_hop(self, news: StopNews) -> dict[str, list[MotionReport]]:
         found: dict[str, list[MotionReport]] = {}
