@@ -17,15 +17,18 @@ import sys
 from swarm_consensus.client import HeldPath, RobotNotFoundError, RoutePhase, SwarmClient
 
 Point = tuple[float, float]
-SPEED, PERIOD_S = 0.5, 0.1
+SPEED_MPS = 0.5
+PERIOD_S = 0.1
 
 
 def step(at: Point, path: tuple[Point, ...]) -> Point:
     """Move for one period towards the second point; the path drops the points that were passed."""
     if not path:
         return at
-    share = min(1.0, SPEED * PERIOD_S / (math.dist(at, path[1]) or 1.0))
-    return at[0] + share * (path[1][0] - at[0]), at[1] + share * (path[1][1] - at[1])
+    x, y = at
+    to_x, to_y = path[1]
+    share = min(1.0, SPEED_MPS * PERIOD_S / (math.dist(at, path[1]) or 1.0))
+    return x + share * (to_x - x), y + share * (to_y - y)
 
 
 async def drive(robot: str, at: Point, goal: Point) -> bool:
@@ -41,7 +44,7 @@ async def drive(robot: str, at: Point, goal: Point) -> bool:
                     print(text, flush=True)
                 held = newest
 
-        await swarm.routes.set_goal(goal, speed=SPEED)
+        await swarm.routes.set_goal(goal, speed=SPEED_MPS)
         async with asyncio.TaskGroup() as tasks:
             watcher = tasks.create_task(watch())
             while held.phase not in (RoutePhase.ARRIVED, RoutePhase.UNREACHABLE):
@@ -49,7 +52,8 @@ async def drive(robot: str, at: Point, goal: Point) -> bool:
                 await swarm.routes.report_pose(*at)
                 await asyncio.sleep(PERIOD_S)
             watcher.cancel()
-        print(f'{held.phase.name.lower()} at ({at[0]:.1f}, {at[1]:.1f})', flush=True)
+        x, y = at
+        print(f'{held.phase.name.lower()} at ({x:.1f}, {y:.1f})', flush=True)
         return held.phase is RoutePhase.ARRIVED
 
 
@@ -59,14 +63,15 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument('robot')
     for flag in ('--at', '--goal'):
         parser.add_argument(flag, nargs=2, type=float, required=True, metavar=('X', 'Y'))
-    given = parser.parse_args(arguments)
+    options = parser.parse_args(arguments)
     try:
-        return 0 if asyncio.run(drive(given.robot, tuple(given.at), tuple(given.goal))) else 1
+        arrived = asyncio.run(drive(options.robot, tuple(options.at), tuple(options.goal)))
     except (RobotNotFoundError, ValueError) as error:
         print(error, file=sys.stderr)
         return 1
     except KeyboardInterrupt:
         return 130
+    return 0 if arrived else 1
 
 
 if __name__ == '__main__':
