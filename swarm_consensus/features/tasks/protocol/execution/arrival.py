@@ -5,6 +5,8 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.geometry.types import Point
+
 if TYPE_CHECKING:
     from swarm_consensus.features.site.graph.roadmap import Roadmap
 
@@ -12,31 +14,40 @@ if TYPE_CHECKING:
 DEPTH_M = 0.5
 
 
-def standing_place(roadmap: Roadmap, point: tuple[float, float]) -> tuple[float, float] | None:
+def standing_place(roadmap: Roadmap, point: Point) -> Point | None:
     """Return the nearest point where a robot fits, on the same side of any wall; or None."""
     import numpy as np
     from scipy.ndimage import distance_transform_edt
 
-    floor, radius = roadmap.floor, roadmap.radius
-    if floor.clearance(point, 2 * radius) >= radius:
+    floor = roadmap.floor
+    radius_m = roadmap.radius
+    if floor.clearance(point, 2 * radius_m) >= radius_m:
         return point
-    # The window also has the walls that are within a radius of any candidate.
-    reach = DEPTH_M + 2 * radius
-    half = math.ceil((reach + radius) / floor.resolution) + 1
+
+    # Only a window of the grid is searched. It includes the walls within a radius of any candidate.
+    reach_m = DEPTH_M + 2 * radius_m
+    half_cells = math.ceil((reach_m + radius_m) / floor.resolution) + 1
     centre = np.array(floor.cell(point))
-    low = np.maximum(centre - half, 0)
-    high = np.maximum(centre + half + 1, 0)
-    free = ~floor.blocked[low[0] : high[0], low[1] : high[1]]
+    first_row, first_column = np.maximum(centre - half_cells, 0)
+    end_row, end_column = np.maximum(centre + half_cells + 1, 0)
+    free = ~floor.blocked[first_row:end_row, first_column:end_column]
     if not free.any():
         return None
-    cells = np.argwhere(free) + low
-    clearance = distance_transform_edt(np.pad(free, 1))[1:-1, 1:-1][free] - 0.5
-    apart = np.hypot(*(cells - centre).T) * floor.resolution
+
+    # These arrays have one entry for each free cell of the window.
+    cells = np.argwhere(free) + np.array((first_row, first_column))
+    clearance_cells = distance_transform_edt(np.pad(free, 1))[1:-1, 1:-1][free] - 0.5
+    distance_m = np.hypot(*(cells - centre).T) * floor.resolution
+    if distance_m.min() > DEPTH_M:
+        return None
+
     # The nearest free cell decides on which side of an obstacle the point is.
-    side = floor.point(*cells[apart.argmin()].tolist())
-    fits = np.flatnonzero((clearance * floor.resolution >= radius) & (apart <= reach))
-    if apart.min() <= DEPTH_M:
-        for row, column in cells[fits[apart[fits].argsort(kind='stable')]].tolist():
-            if floor.in_sight(side, floor.point(row, column)):
-                return floor.point(row, column)
+    side = floor.point(*cells[distance_m.argmin()].tolist())
+    has_room = clearance_cells * floor.resolution >= radius_m
+    candidates = np.flatnonzero(has_room & (distance_m <= reach_m))
+    nearest_first = candidates[distance_m[candidates].argsort(kind='stable')]
+    for row, column in cells[nearest_first].tolist():
+        candidate = floor.point(row, column)
+        if floor.in_sight(side, candidate):
+            return candidate
     return None

@@ -13,6 +13,8 @@ from swarm_consensus.features.tasks.protocol.execution.battery import FULL_MAX, 
 BATTERY_SILENCE_NS = 60 * SECOND
 # The backoff after failures doubles up to this limit.
 PAUSE_NS_MAX = 60 * SECOND
+# Further failures are not counted, which keeps the power of two small.
+DOUBLINGS_MAX = 10
 
 
 @value
@@ -39,38 +41,46 @@ class Duty:
 
     def __init__(self, settings: DutySettings) -> None:
         self.settings = settings
-        # The last measured level, and whether the newest message had one.
+        # The last valid level. It is current only if the newest message had one (`_measured`).
         self._level: float | None = None
         self._measured = False
-        self._heard_ns: int | None = None
+        # Arrival of the newest battery message; None for a robot that has never published one.
+        self._received_ns: int | None = None
         self._unit = BatteryUnit()
-        self._unclear = False
+        self._unit_unclear = False
+        # True from a level below `reserve` until a level of at least `charged`.
         self._empty = False
+        # Tasks that have failed in a row, and the backoff that the last one has caused.
         self._failures = 0
         self._paused_until_ns = 0
-        self._reason = ''
+        self._pause_reason = ''
 
     def battery(self, now_ns: int, percentage: float, charge: float, capacity: float) -> None:
         """Process a battery reading; the arguments are sensor_msgs/BatteryState fields."""
         if self._silent(now_ns):
             # The driver may have been replaced.
             self._unit = BatteryUnit()
-        self._heard_ns = now_ns
+        self._received_ns = now_ns
         ratio = charge / capacity if capacity > 0.0 and charge > 0.0 else math.nan
-        read: float | None = percentage / 100.0 if self.settings.unit == 'percent' else percentage
-        if self.settings.unit == 'auto':
-            read = self._unit.level(now_ns, percentage, ratio)
-        self._unclear = read is None
-        levels = read or 0.0, ratio
-        # Exactly 0 is the default of a field that the driver has not filled in.
-        level = next((each for each in levels if 0.0 < each <= FULL_MAX), None)
-        self._measured = level is not None
-        if level is not None:
+        fraction = self._fraction(now_ns, percentage, ratio)
+        self._unit_unclear = fraction is None
+        level = fraction if fraction is not None and _is_level(fraction) else ratio
+        self._measured = _is_level(level)
+        if self._measured:
             enough = self.settings.charged if self._empty else self.settings.reserve
-            self._level, self._empty = min(level, 1.0), level < enough
+            self._level = min(level, 1.0)
+            self._empty = level < enough
+
+    def _fraction(self, now_ns: int, percentage: float, ratio: float) -> float | None:
+        """Convert the field `percentage` to a fraction; return None while its unit is unclear."""
+        if self.settings.unit == 'auto':
+            return self._unit.level(now_ns, percentage, ratio)
+        if self.settings.unit == 'percent':
+            return percentage / 100.0
+        return percentage
 
     def _silent(self, now_ns: int) -> bool:
-        return self._heard_ns is not None and now_ns - self._heard_ns > BATTERY_SILENCE_NS
+        return self._received_ns is not None and now_ns - self._received_ns > BATTERY_SILENCE_NS
 
     def level(self, now_ns: int) -> float | None:
         """Return the charge of the battery, 0..1; None without a recent, usable reading."""
@@ -88,9 +98,9 @@ class Duty:
     def went_wrong(self, now_ns: int, reason: str) -> None:
         """Record a failed task and back off so that other robots can try it."""
         pause_ns = min(self.settings.pause_ns * 2**self._failures, PAUSE_NS_MAX)
-        self._failures = min(self._failures + 1, 10)
+        self._failures = min(self._failures + 1, DOUBLINGS_MAX)
         self._paused_until_ns = now_ns + pause_ns
-        self._reason = reason
+        self._pause_reason = reason
 
     def resume(self) -> None:
         """End the backoff, because its cause has been removed."""
@@ -99,8 +109,9 @@ class Duty:
     def refusal(self, now_ns: int) -> TaskRefusal | None:
         """Return why the robot declines tasks, or None if it accepts them."""
         if now_ns < self._paused_until_ns:
-            return TaskRefusal('failure', f'it leaves tasks to others for a moment: {self._reason}')
-        if not self.settings.reserve or self._heard_ns is None:
+            text = f'it leaves tasks to others for a moment: {self._pause_reason}'
+            return TaskRefusal('failure', text)
+        if not self.settings.reserve or self._received_ns is None:
             return None
         if self.level(now_ns) is None:
             return TaskRefusal('battery_unknown', self._why_unknown(now_ns))
@@ -113,7 +124,7 @@ class Duty:
     def _why_unknown(self, now_ns: int) -> str:
         if self._silent(now_ns):
             return f'no message from its battery for {BATTERY_SILENCE_NS // SECOND} s'
-        if self._unclear:
+        if self._unit_unclear:
             return 'its battery percentage may be a fraction or per cent; set battery_unit'
         return (
             'its battery percentage is 0, unset or invalid; battery_reserve: 0 disables the check'
@@ -128,3 +139,8 @@ class Duty:
         if not self.settings.range_m or self._level is None:
             return unlimited_m
         return max(0.0, self._level - self.settings.reserve) * self.settings.range_m
+
+
+def _is_level(fraction: float) -> bool:
+    # Exactly 0 is the default of a field that the driver has not filled in.
+    return 0.0 < fraction <= FULL_MAX

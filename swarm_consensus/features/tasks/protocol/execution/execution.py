@@ -19,7 +19,7 @@ from swarm_consensus.features.tasks.protocol.operations import ReportKind
 
 # Index of the navigation call; the work steps follow it.
 DRIVE = 0
-_NONE = -1
+FIRST_WORK = 1
 # Interval between cancel requests for a call that keeps running.
 CANCEL_AGAIN_NS = SECOND // 2
 # A robot that is stationary this long after its goal was cancelled counts as stopped, regardless of
@@ -134,6 +134,22 @@ class ExecutionInput:
     waited_ns: int = 0
 
 
+@value
+class _CallResult:
+    """How a call has ended, and the explanation of its server."""
+
+    end: CallEnd
+    reason: str
+
+
+@value
+class _PendingResult:
+    """A result that waits for the robot to stop, and when the robot was asked to."""
+
+    result: ExecutionResult
+    since_ns: int
+
+
 class TaskExecution:
     """
     Carries out one task.
@@ -148,20 +164,23 @@ class TaskExecution:
         self.overdue = ''
         self.runaway = False
         self._plan = replace(plan, works=(), stay_ns=0) if plan.step == APPROACH else plan
-        self._refused = False
         self._begun_ns = now_ns
-        self._call = _NONE
+        # The latest call; None before the first. Calls run one at a time, in the order of indices.
+        self._call: int | None = None
         self._under_way = False
         # Time at which the latest call started or ended.
         self._call_ns = now_ns
-        self._end: tuple[CallEnd, str] | None = None
+        # The result of the call under way, from its arrival until the next step.
+        self._call_result: _CallResult | None = None
         # Start time of the work at the location; None if it has not started.
         self._work_ns: int | None = None
-        # Pending result, reported once the call has ended and the robot is at rest.
-        self._coming: ExecutionResult | None = None
-        self._coming_ns = 0
-        self._cancel_ns = 0
-        self._moved = False
+        # Whether the server of the first work step has refused it, and so has done nothing.
+        self._work_refused = False
+        # The first reason to give up. It becomes `result` once the robot is at rest.
+        self._pending: _PendingResult | None = None
+        self._next_cancel_ns = 0
+        # Whether the location has changed since the navigator received its goal.
+        self._goal_outdated = False
         self._resends = 0
 
     @property
@@ -177,153 +196,177 @@ class TaskExecution:
     @property
     def untouched(self) -> bool:
         """Whether this is a pickup whose work has certainly not begun."""
-        return self._plan.step == PICKUP and (self._work_ns is None or self._refused)
+        return self._plan.step == PICKUP and (self._work_ns is None or self._work_refused)
 
     def follow(self) -> None:
         """Redirect the robot to the task's new location, unless the work has started."""
-        self._moved, self._resends = self.driving, 0
+        self._goal_outdated = self.driving
+        self._resends = 0
 
     def stop(self, now_ns: int) -> None:
         """Request a stop; `result` is set once the robot has stopped."""
-        self._come_to(ExecutionOutcome.HANDED_BACK, 'told to stop', now_ns)
+        self._give_up(ExecutionOutcome.HANDED_BACK, 'told to stop', now_ns)
 
     def ended(self, call: int, end: CallEnd, reason: str = '') -> None:
         """Record the result of a call; results of earlier calls are ignored."""
-        if call == self._call and self._under_way and self._end is None:
-            self._end = end, reason
+        if call == self.under_way and self._call_result is None:
+            self._call_result = _CallResult(end, reason)
 
-    def step(self, now_ns: int, sight: ExecutionInput) -> list[Effect]:
+    def step(self, now_ns: int, observed: ExecutionInput) -> list[Effect]:
         """Advance as far as possible and return the calls to start or cancel."""
         self.runaway = False
         if self.result is not None:
             return []
-        if self._moved and self._coming is None:
+        if self._goal_outdated and self._pending is None:
             # A navigator drops its current goal when it receives a new one.
-            self._moved, self._end = False, None
-            return self._begin(now_ns, DRIVE)
-        if self._under_way:
-            if self._end is None:
-                return self._wait(now_ns, sight)
-            end, reason = self._end
-            self._under_way, self._end, self._call_ns = False, None, now_ns
-            self._judge(end, reason, now_ns)
-        if self.result is None and self._coming is None:
-            effects = self._go_on(now_ns, sight)
-            if effects:
+            self._goal_outdated = False
+            self._call_result = None
+            return self._start_call(now_ns, DRIVE)
+        if (call := self.under_way) is not None:
+            if self._call_result is None:
+                return self._supervise_call(now_ns, call, observed)
+            self._finish_call(now_ns, call, self._call_result)
+        if self.result is None and self._pending is None:
+            if effects := self._advance(now_ns, observed):
                 return effects
-        if self.result is None and self._coming is not None:
-            self._roll_out(self._coming, now_ns, sight)
+        if self.result is None and self._pending is not None:
+            self._await_rest(now_ns, self._pending.result, observed)
         return []
 
-    def _roll_out(self, result: ExecutionResult, now_ns: int, sight: ExecutionInput) -> None:
+    def _give_up(self, outcome: ExecutionOutcome, reason: str, now_ns: int) -> None:
+        if self._pending is None:
+            self._pending = _PendingResult(ExecutionResult(outcome, reason), now_ns)
+
+    # -- while a call is under way -----------------------------------------------------------------
+
+    def _start_call(self, now_ns: int, call: int) -> list[Effect]:
+        self._call = call
+        self._under_way = True
+        self._call_ns = now_ns
+        return [StartCall(call)]
+
+    def _name_of(self, call: int) -> str:
+        return 'the navigator' if call == DRIVE else self._plan.works[call - FIRST_WORK]
+
+    def _supervise_call(self, now_ns: int, call: int, observed: ExecutionInput) -> list[Effect]:
+        """Wait for the active call to end; cancel it on a timeout or stop request."""
+        if self._pending is None and (reason := self._timeout_reason(now_ns, call, observed)):
+            self._give_up(ExecutionOutcome.FAILED, reason, now_ns)
+        if self._pending is None:
+            return []
+        late = now_ns - self._pending.since_ns > CONFIRM_NS
+        if call == DRIVE and observed.resting and (late or not observed.served):
+            self._under_way = False
+            self.result = self._pending.result
+            return [CancelCall(call)]
+        if late:
+            moves = _moves(now_ns, observed)
+            state = 'the robot still moves' if moves else f'{self._name_of(call)} goes on'
+            self.overdue = f'{state} after the request to cancel'
+            self.runaway = call == DRIVE and moves
+        if now_ns < self._next_cancel_ns:
+            return []
+        self._next_cancel_ns = now_ns + CANCEL_AGAIN_NS
+        return [CancelCall(call)]
+
+    def _timeout_reason(self, now_ns: int, call: int, observed: ExecutionInput) -> str:
+        """Return which timeout the active call has exceeded, or ''."""
+        plan = self._plan
+        if call != DRIVE:
+            if now_ns - self._call_ns > plan.work_ns:
+                return f'{self._name_of(call)} takes longer than {plan.work_ns / SECOND:g} s'
+            return ''
+        limit_ns = plan.stuck_ns
+        if observed.recovered_ns > self._call_ns and now_ns - observed.recovered_ns <= limit_ns:
+            limit_ns *= RECOVERY_FACTOR
+        progress_ns = max(observed.moved_ns, observed.waited_ns, self._call_ns)
+        if now_ns - progress_ns > limit_ns:
+            return f'the robot has not moved for {limit_ns / SECOND:g} s on its way'
+        return ''
+
+    def _finish_call(self, now_ns: int, call: int, call_result: _CallResult) -> None:
+        """Derive the task outcome from the result of a call."""
+        self._under_way = False
+        self._call_result = None
+        self._call_ns = now_ns
+        end = call_result.end
+        if end is CallEnd.SUCCEEDED:
+            is_last_work = call != DRIVE and call == len(self._plan.works)
+            if is_last_work and not self._plan.stay_ns:
+                # The task is done even if a stop was requested: the request came too late.
+                self.result = ExecutionResult(ExecutionOutcome.DONE)
+            return
+        self._work_refused = call == FIRST_WORK and end in (CallEnd.REJECTED, CallEnd.ROBOT_FAULT)
+        reason = f'{self._name_of(call)} {end.value}'
+        if call_result.reason:
+            reason += f': {call_result.reason}'
+        self._give_up(_outcome_of_failed_call(call, end), reason, now_ns)
+
+    # -- between calls -----------------------------------------------------------------------------
+
+    def _advance(self, now_ns: int, observed: ExecutionInput) -> list[Effect]:
+        """Start the next call, or end the task if none is left."""
+        plan = self._plan
+        if self._call is None:
+            if plan.step != PICKUP or observed.way_m is None or observed.way_m > plan.near_m:
+                return self._start_call(now_ns, DRIVE)
+            # The approach has brought the robot here, so the drive counts as finished.
+            self._call = DRIVE
+        if self._work_ns is None:
+            if observed.way_m is None:
+                return []
+            if observed.way_m > plan.near_m or observed.walled:
+                return self._drive_again(now_ns, observed.way_m, walled=observed.walled)
+            elapsed_ns = now_ns - self._begun_ns
+            if elapsed_ns < plan.opens_ns or observed.way_m + observed.drift_m > plan.near_m:
+                return []
+            if plan.closes_ns > 0 and elapsed_ns > plan.closes_ns:
+                self._give_up(ExecutionOutcome.FAILED, 'it was too late to begin the work', now_ns)
+                return []
+            self._work_ns = now_ns
+        if self._call < len(plan.works):
+            return self._start_call(now_ns, self._call + 1)
+        if now_ns - max(self._work_ns, self._call_ns) >= plan.stay_ns:
+            self.result = ExecutionResult(ExecutionOutcome.DONE)
+        return []
+
+    def _drive_again(self, now_ns: int, way_m: float, *, walled: bool) -> list[Effect]:
+        """Handle a drive that has succeeded although the robot is not at the location."""
+        if self._resends < RESENDS_MAX:
+            self._resends += 1
+            return self._start_call(now_ns, DRIVE)
+        reason = f'the navigator has ended {way_m:.1f} m from the place'
+        if walled:
+            reason += ', behind a wall'
+        self._give_up(ExecutionOutcome.FAILED, reason, now_ns)
+        return []
+
+    def _await_rest(self, now_ns: int, result: ExecutionResult, observed: ExecutionInput) -> None:
         """Release the task once the robot has stopped moving for it; all calls have ended."""
-        if self._call == _NONE or sight.resting:
+        if self._call is None or observed.resting:
             self.result = result
         elif now_ns - self._call_ns < ROLL_OUT_NS:
             return
-        elif _moves(now_ns, sight) and not sight.taken_over:
+        elif _moves(now_ns, observed) and not observed.taken_over:
             self.overdue = f'the robot still moves ({result.reason})'
             self.runaway = self.driving
         else:
             self.result = result
 
-    def _name(self) -> str:
-        return 'the navigator' if self._call == DRIVE else self._plan.works[self._call - 1]
 
-    def _come_to(self, outcome: ExecutionOutcome, reason: str, now_ns: int) -> None:
-        if self._coming is None:
-            self._coming, self._coming_ns = ExecutionResult(outcome, reason), now_ns
-
-    def _wait(self, now_ns: int, sight: ExecutionInput) -> list[Effect]:
-        """Wait for the active call to end; cancel it on a timeout or stop request."""
-        drives = self._call == DRIVE
-        if self._coming is None:
-            if drives and (stuck_s := self._stuck_s(now_ns, sight)):
-                reason = f'the robot has not moved for {stuck_s:g} s on its way'
-                self._come_to(ExecutionOutcome.FAILED, reason, now_ns)
-            elif not drives and now_ns - self._call_ns > self._plan.work_ns:
-                reason = f'{self._name()} takes longer than {self._plan.work_ns / SECOND:g} s'
-                self._come_to(ExecutionOutcome.FAILED, reason, now_ns)
-            else:
-                return []
-        late = now_ns - self._coming_ns > CONFIRM_NS
-        if drives and sight.resting and (late or not sight.served):
-            self._under_way = False
-            self.result = self._coming
-            return [CancelCall(self._call)]
-        if late:
-            state = 'the robot still moves' if _moves(now_ns, sight) else f'{self._name()} goes on'
-            self.overdue = f'{state} after the request to cancel'
-            self.runaway = drives and _moves(now_ns, sight)
-        if now_ns < self._cancel_ns:
-            return []
-        self._cancel_ns = now_ns + CANCEL_AGAIN_NS
-        return [CancelCall(self._call)]
-
-    def _stuck_s(self, now_ns: int, sight: ExecutionInput) -> float:
-        """Return the stuck timeout that was exceeded, or 0 if the robot is not stuck."""
-        limit_ns = self._plan.stuck_ns
-        if sight.recovered_ns > self._call_ns and now_ns - sight.recovered_ns <= limit_ns:
-            limit_ns *= RECOVERY_FACTOR
-        since_ns = max(sight.moved_ns, sight.waited_ns, self._call_ns)
-        return limit_ns / SECOND if now_ns - since_ns > limit_ns else 0.0
-
-    def _judge(self, end: CallEnd, reason: str, now_ns: int) -> None:
-        """Derive the task outcome from the result of a call."""
-        drove = self._call == DRIVE
-        if end is CallEnd.SUCCEEDED:
-            if not drove and self._call == len(self._plan.works) and not self._plan.stay_ns:
-                # The task is done even if a stop was requested: the request came too late.
-                self.result = ExecutionResult(ExecutionOutcome.DONE)
-            return
-        self._refused = self._call == DRIVE + 1 and end in (CallEnd.REJECTED, CallEnd.ROBOT_FAULT)
-        text = f'{self._name()} {end.value}' + (f': {reason}' if reason else '')
+def _outcome_of_failed_call(call: int, end: CallEnd) -> ExecutionOutcome:
+    """Return FAILED if the end of a call counts as an attempt at the task."""
+    if end is CallEnd.ROBOT_FAULT:
+        # A retry repeats the work steps that succeeded, so it must count as an attempt.
+        counts = call > FIRST_WORK
+    elif call == DRIVE:
         # An unreachable location counts against the task. A navigator that is not ready, or that an
         # operator took over, only concerns this robot.
-        failed = not drove or end is CallEnd.ABORTED
-        if end is CallEnd.ROBOT_FAULT:
-            # A retry repeats the work steps that succeeded, so it must count as an attempt.
-            failed = self._call > DRIVE + 1
-        self._come_to(
-            ExecutionOutcome.FAILED if failed else ExecutionOutcome.HANDED_BACK, text, now_ns
-        )
-
-    def _go_on(self, now_ns: int, sight: ExecutionInput) -> list[Effect]:
-        """Start the next step; no call is active."""
-        plan = self._plan
-        if self._call == _NONE:
-            if plan.step != PICKUP or sight.way_m is None or sight.way_m > plan.near_m:
-                return self._begin(now_ns, DRIVE)
-            self._call = DRIVE
-        if self._work_ns is None:
-            if sight.way_m is None:
-                return []
-            since_ns = now_ns - self._begun_ns
-            if sight.way_m > plan.near_m or sight.walled:
-                if self._resends < RESENDS_MAX:
-                    self._resends += 1
-                    return self._begin(now_ns, DRIVE)
-                reason = f'the navigator has ended {sight.way_m:.1f} m from the place'
-                reason += ', behind a wall' * sight.walled
-                self._come_to(ExecutionOutcome.FAILED, reason, now_ns)
-                return []
-            if since_ns < plan.opens_ns or sight.way_m + sight.drift_m > plan.near_m:
-                return []
-            if 0 < plan.closes_ns < since_ns:
-                self._come_to(ExecutionOutcome.FAILED, 'it was too late to begin the work', now_ns)
-                return []
-            self._work_ns = now_ns
-        if self._call < len(plan.works):
-            return self._begin(now_ns, self._call + 1)
-        if now_ns - max(self._work_ns, self._call_ns) >= plan.stay_ns:
-            self.result = ExecutionResult(ExecutionOutcome.DONE)
-        return []
-
-    def _begin(self, now_ns: int, call: int) -> list[Effect]:
-        self._call = call
-        self._under_way, self._call_ns = True, now_ns
-        return [StartCall(self._call)]
+        counts = end is CallEnd.ABORTED
+    else:
+        counts = True
+    return ExecutionOutcome.FAILED if counts else ExecutionOutcome.HANDED_BACK
 
 
-def _moves(now_ns: int, sight: ExecutionInput) -> bool:
-    return now_ns - max(sight.moved_ns, sight.turned_ns) < ROLL_OUT_NS
+def _moves(now_ns: int, observed: ExecutionInput) -> bool:
+    return now_ns - max(observed.moved_ns, observed.turned_ns) < ROLL_OUT_NS
