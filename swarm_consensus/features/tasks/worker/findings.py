@@ -9,24 +9,26 @@ from swarm_consensus.features.tasks.protocol.execution.charger_board import HOLD
 from swarm_consensus.features.tasks.protocol.execution.charging import Charging
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 
+# A wait on a route is reported after this long.
 LONG_WAIT_S = 300
 
 
 def worker_findings(
-    core: WorkerCore, now_ns: int, waits: str = '', for_s: int = 0
+    core: WorkerCore, now_ns: int, waits: str = '', waited_s: int = 0
 ) -> list[Finding]:
     """Return the current findings of a worker; `waits` describes its robot's wait on a route."""
-    found = list(_charging(core.charging)) if core.charging else []
-    if waits and for_s >= LONG_WAIT_S:
+    found = []
+    if waits and waited_s >= LONG_WAIT_S:
+        text = f'the robot {waits}, and has stood for {waited_s} s'
         fix = 'clear its path; a robot that stays at a goal leaves after a call of `park`'
-        return [
-            Finding('long-wait', f'the robot {waits}, and has stood for {for_s} s', fix),
-            *found,
-        ]
-    stalled_s = core.stalled_s(now_ns)
-    text = f'the robot has not moved in {stalled_s} s of navigation'
-    fix = 'check its lidar, its motors and its surroundings'
-    return [Finding('robot-stuck', text, fix), *found] if stalled_s else found
+        found.append(Finding('long-wait', text, fix))
+    elif stalled_s := core.stalled_s(now_ns):
+        text = f'the robot has not moved in {stalled_s} s of navigation'
+        fix = 'check its lidar, its motors and its surroundings'
+        found.append(Finding('robot-stuck', text, fix))
+    if core.charging:
+        found += _charging(core.charging)
+    return found
 
 
 def _charging(charging: Charging) -> Iterator[Finding]:

@@ -26,7 +26,9 @@ _TEXTS = ('task', 'group', 'data', 'step', 'location')
 _SAMPLE = {name: '' if name in _TEXTS else 1.0 for name in ARGUMENTS} | {'order': 1}
 # The arguments of a call that belongs to no task.
 NO_TASK = {name: type(sample)() for name, sample in _SAMPLE.items()}
-DOCK, UNDOCK = 'dock', 'undock'
+# The capabilities in `works` that dock and undock the robot.
+DOCK = 'dock'
+UNDOCK = 'undock'
 
 
 def validate_worker(values: Mapping[str, Any]) -> tuple[Work, ...]:
@@ -46,7 +48,9 @@ def validate_worker(values: Mapping[str, Any]) -> tuple[Work, ...]:
                 message_of(work, _SAMPLE)
             except ValueError as error:
                 raise ValueError(f'{place}: {error}') from None
-    return tuple(work for work in works if values['docking'] != 'works' or work not in docks)
+    if values['docking'] == 'works':
+        return tuple(work for work in works if work not in docks)
+    return works
 
 
 def dock_works(values: Mapping[str, Any]) -> tuple[Work, ...]:
@@ -60,11 +64,12 @@ def dock_works(values: Mapping[str, Any]) -> tuple[Work, ...]:
         )
     if values['docking'] == 'none':
         return ()
-    found = {x.capability: x for x in works_from(values['works']) if x.capability in (DOCK, UNDOCK)}
+    works = works_from(values['works'])
+    found = {work.capability: work for work in works if work.capability in (DOCK, UNDOCK)}
     if DOCK not in found:
         raise ValueError(f"docking is 'works': add an entry '{DOCK}=...' to works")
-    stages = found[DOCK].fields.get('navigate_to_staging_pose', True)
-    if found[DOCK].type == 'DockRobot' and stages and values.get('site_right_of_way'):
+    drives_to_staging = found[DOCK].fields.get('navigate_to_staging_pose', True)
+    if found[DOCK].type == 'DockRobot' and drives_to_staging and values.get('site_right_of_way'):
         raise ValueError(
             f"works: '{DOCK}' would ignore right of way: add `navigate_to_staging_pose: false`"
         )
@@ -74,8 +79,12 @@ def dock_works(values: Mapping[str, Any]) -> tuple[Work, ...]:
 def message_of(work: Work, arguments: Mapping[str, Any]) -> Any:
     """Return the goal, request or message of a work, filled with the arguments of a task."""
     kind = type_of(work)
-    form = {CallKind.ACTION: 'Goal', CallKind.SERVICE: 'Request'}.get(work.way)
-    message = (getattr(kind, form) if form else kind)()
+    if work.way is CallKind.ACTION:
+        message = kind.Goal()
+    elif work.way is CallKind.SERVICE:
+        message = kind.Request()
+    else:
+        message = kind()
     fill(message, filled(work.fields, arguments))
     return message
 

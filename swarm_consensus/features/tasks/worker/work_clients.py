@@ -21,32 +21,38 @@ from swarm_consensus.features.tasks.worker.works import CallKind, Work
 
 DEPTH = 10
 
+# Starts one work with the arguments of a task; it returns None if the work has already ended.
+_Caller = Callable[[Mapping[str, Any], EndCallback], WorkCall | None]
+
 
 class WorkClients:
-    """Calls works that `validate_worker` has accepted."""
+    """
+    Calls works that `validate_worker` has accepted.
+
+    :ivar works: the works, by capability.
+    """
 
     def __init__(self, node: ManagedNode, works: Iterable[Work], group: CallbackGroup) -> None:
         self._node = node
         self._group = group
-        self._calls: dict[str, Callable[[Mapping[str, Any], EndCallback], WorkCall | None]] = {}
         self._destroy: list[Callable[[], object]] = []
-        for work in works:
-            self._calls[work.capability] = self._caller(work)
+        self.works = {work.capability: work for work in works}
+        self._callers = {name: self._create_caller(work) for name, work in self.works.items()}
 
     def begin(
-        self, capability: str, arguments: Mapping[str, Any], told: EndCallback
+        self, capability: str, arguments: Mapping[str, Any], on_end: EndCallback
     ) -> WorkCall | None:
         """
         Start the action, service call or publication.
 
         :param arguments: the fields of the task, by name.
-        :returns: the call, or None if it has already ended and `told` was called.
+        :returns: the call, or None if it has already ended and `on_end` was called.
         """
         try:
-            return self._calls[capability](arguments, told)
+            return self._callers[capability](arguments, on_end)
         except ValueError as error:
             # A number in this task may be too large for its field.
-            told(CallEnd.REJECTED, str(error))
+            on_end(CallEnd.REJECTED, str(error))
             return None
 
     def destroy(self) -> None:
@@ -54,32 +60,40 @@ class WorkClients:
         while self._destroy:
             self._destroy.pop()()
 
-    def _caller(self, work: Work) -> Callable[[Mapping[str, Any], EndCallback], WorkCall | None]:
-        node, kind = self._node, type_of(work)
+    def _create_caller(self, work: Work) -> _Caller:
         if work.way is CallKind.TOPIC:
-            publisher = node.create_lifecycle_publisher(kind, work.name, DEPTH)
-            self._destroy.append(lambda: node.destroy_lifecycle_publisher(publisher))
+            return self._create_publisher(work)
+        return self._create_client(work)
 
-            def publish(arguments: Mapping[str, Any], told: EndCallback) -> None:
-                publisher.publish(message_of(work, arguments))
-                told(CallEnd.SUCCEEDED, '')
+    def _create_publisher(self, work: Work) -> _Caller:
+        publisher = self._node.create_lifecycle_publisher(type_of(work), work.name, DEPTH)
+        self._destroy.append(lambda: self._node.destroy_lifecycle_publisher(publisher))
 
-            return publish
-        call: type[ActionCall | WorkServiceCall]
+        def publish(arguments: Mapping[str, Any], on_end: EndCallback) -> None:
+            publisher.publish(message_of(work, arguments))
+            on_end(CallEnd.SUCCEEDED, '')
+
+        return publish
+
+    def _create_client(self, work: Work) -> _Caller:
+        node = self._node
+        call_type: type[ActionCall | WorkServiceCall]
         client: Any
         if work.way is CallKind.ACTION:
-            client = GoalClient(node, kind, work.name, self._group)
+            client = GoalClient(node, type_of(work), work.name, self._group)
             self._destroy.append(client.destroy)
-            call, presence = ActionCall, ServerPresence(client.server_is_ready)
+            call_type = ActionCall
+            presence = ServerPresence(client.server_is_ready)
         else:
-            client = node.create_client(kind, work.name, callback_group=self._group)
+            client = node.create_client(type_of(work), work.name, callback_group=self._group)
             self._destroy.append(lambda: node.destroy_client(client))
-            call, presence = WorkServiceCall, ServerPresence(client.service_is_ready)
+            call_type = WorkServiceCall
+            presence = ServerPresence(client.service_is_ready)
 
-        def begin(arguments: Mapping[str, Any], told: EndCallback) -> WorkCall | None:
+        def begin(arguments: Mapping[str, Any], on_end: EndCallback) -> WorkCall | None:
             if not presence.there:
-                told(CallEnd.ROBOT_FAULT, 'no server is available')
+                on_end(CallEnd.ROBOT_FAULT, 'no server is available')
                 return None
-            return call(client, presence, message_of(work, arguments), told)
+            return call_type(client, presence, message_of(work, arguments), on_end)
 
         return begin

@@ -89,8 +89,8 @@ def _work(entry: str) -> Work:
     match = _ENTRY.fullmatch(entry)
     if match is None:
         raise ValueError(f"'{entry}': write {FORM}; `service` and `topic` have the same form")
-    capability, way, name, package, folder, kind, text = match.groups()
-    if CallKind[way.upper()].value != folder:
+    capability, way, name, package, directory, kind, text = match.groups()
+    if CallKind[way.upper()].value != directory:
         right = f'{package}/{CallKind[way.upper()].value}/{kind}'
         raise ValueError(f"'{entry}': the type of {way} '{name}' must be written {right}")
     try:
@@ -101,17 +101,24 @@ def _work(entry: str) -> Work:
         if argument not in ARGUMENTS:
             hint = did_you_mean(argument, ARGUMENTS) or f'; there are: {", ".join(ARGUMENTS)}'
             raise ValueError(f"'{entry}': a task has no '${argument}'{hint}")
-    return Work(capability, CallKind(folder), name, package, kind, fields)
+    return Work(
+        capability=capability,
+        way=CallKind(directory),
+        name=name,
+        package=package,
+        type=kind,
+        fields=fields,
+    )
 
 
-def filled(given: Any, arguments: Mapping[str, Any]) -> Any:
+def filled(fields: Any, arguments: Mapping[str, Any]) -> Any:
     """Substitute task arguments into fields; a standalone argument keeps its type."""
-    if isinstance(given, Mapping):
-        return {name: filled(each, arguments) for name, each in given.items()}
-    if isinstance(given, list):
-        return [filled(each, arguments) for each in given]
-    if not isinstance(given, str):
-        return given
-    if alone := _ARGUMENT.fullmatch(given):
+    if isinstance(fields, Mapping):
+        return {name: filled(each, arguments) for name, each in fields.items()}
+    if isinstance(fields, list):
+        return [filled(each, arguments) for each in fields]
+    if not isinstance(fields, str):
+        return fields
+    if alone := _ARGUMENT.fullmatch(fields):
         return arguments[alone[1]]
-    return _ARGUMENT.sub(lambda found: str(arguments[found[1]]), given)
+    return _ARGUMENT.sub(lambda found: str(arguments[found[1]]), fields)
