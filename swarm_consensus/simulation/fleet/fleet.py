@@ -19,7 +19,7 @@ from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.messages import TaskRenewal, TaskStop
 from swarm_consensus.features.tasks.worker.findings import worker_findings
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
-from swarm_consensus.simulation.fleet.body import KinematicBody
+from swarm_consensus.simulation.fleet.body import REST, KinematicBody
 from swarm_consensus.simulation.fleet.floor import SharedFloor
 from swarm_consensus.simulation.fleet.robot import STEP_NS, FleetRobot
 from swarm_consensus.simulation.in_process import InProcessSwarm
@@ -27,7 +27,12 @@ from swarm_consensus.simulation.node.parameters import SimulationSettings
 
 # The virtual duration of a search for a route.
 SEARCH_NS = SECOND // 50
+# The default standard deviation of the localization error.
 NOISE_M = 0.05
+# A robot that stands with a smaller gap to another one counts as blocked.
+BLOCKED_GAP_M = 0.6
+# A parking spot may be exactly one radius from a wall, so a start has this tolerance.
+START_TOLERANCE_M = 1e-3
 
 
 class KinematicFleet:
@@ -43,7 +48,7 @@ class KinematicFleet:
     :raises ValueError: a robot is not in the swarm, or does not fit at its start.
     :ivar chargers: the places that supply power; change them to inject a fault.
     :ivar driving_s: the time that all robots had a goal.
-    :ivar blocked_s: the part of it in which a robot stood within 0.6 m of another.
+    :ivar blocked_s: the part of it in which a robot stood within BLOCKED_GAP_M of another.
     """
 
     def __init__(
@@ -59,25 +64,27 @@ class KinematicFleet:
         solid: bool = True,
         body_class: type[KinematicBody] = KinematicBody,
     ) -> None:
-        self._swarm, self._workers, self.chargers = swarm, workers or {}, chargers
-        self.floor = floor = SharedFloor(roadmap)
+        self.floor = SharedFloor(roadmap)
+        self.chargers = chargers
         self.robots: dict[str, FleetRobot] = {}
-        self.driving_s = self.blocked_s = 0.0
-        self._off: set[str] = set()
+        self.driving_s = 0.0
+        self.blocked_s = 0.0
+        self._swarm = swarm
+        self._workers = workers or {}
+        self._powered_off: set[str] = set()
         for name, start in starts.items():
-            where = f"'{name}' starts at {start[0]:g}, {start[1]:g}"
             if name not in swarm.robots:
                 raise ValueError(f"the swarm has no robot '{name}'")
-            if not floor.walls.contains(start[:2]):
+            x_m, y_m, _ = start
+            where = f"'{name}' starts at {x_m:g}, {y_m:g}"
+            if not self.floor.walls.contains((x_m, y_m)):
                 raise ValueError(f'{where}, outside the map')
             random = Random(f'{settings.seed}/{name}')
-            body = body_class(floor, start, settings.battery(), noise_m, random)
-            # A parking spot may be exactly one radius from a wall.
-            in_wall = floor.walls.clearance(start[:2], floor.radius_m) < floor.radius_m - 1e-3
-            if in_wall or floor.near(body, 2 * floor.radius_m):
+            body = body_class(self.floor, start, settings.battery(), noise_m, random)
+            if not self._fits(body):
                 raise ValueError(f'{where}, where it touches a wall or another robot')
             if solid:
-                floor.bodies.append(body)
+                self.floor.bodies.append(body)
             self._boot(name, body)
         swarm.listen(self._on_output)
         self._step()
@@ -85,11 +92,11 @@ class KinematicFleet:
     def power_off(self, name: str) -> None:
         """End a robot's runtime, worker and Nav2. Its body brakes and stays in the way."""
         self._swarm.crash(name)
-        self._off.add(name)
+        self._powered_off.add(name)
 
     def power_on(self, name: str) -> None:
         """Boot a robot after `power_off`; only its disk has survived."""
-        self._off.remove(name)
+        self._powered_off.remove(name)
         self._swarm.world.start(name)
         self._boot(name, self.robots[name].body)
 
@@ -97,43 +104,66 @@ class KinematicFleet:
         """Return the findings of all runtimes and workers; one about a robot names it."""
         found: list[Finding] = []
         for name, robot in self.robots.items():
+            if name in self._powered_off:
+                continue
             own = worker_findings(robot.worker, self._swarm.world.now_ns)
             if report := self._swarm.status(name):
                 own += report.status.findings
-            if name not in self._off:
-                found += [each if each.shared else replace(each, robots=(name,)) for each in own]
+            found += [each if each.shared else replace(each, robots=(name,)) for each in own]
         return merged(found)
 
-    def _boot(self, name: str, body: KinematicBody) -> None:
-        world, settings = self._swarm.world, self._workers.get(name, NavWorkerSettings())
-        put = partial(world.put_in_slot, name)
-        site = world.config(name).of(SiteSettings)
-        self.robots[name] = FleetRobot(name, body, put, world.now_ns, settings, site)
+    def _fits(self, body: KinematicBody) -> bool:
+        radius_m = self.floor.radius_m
+        if self.floor.walls.clearance(body.position, radius_m) < radius_m - START_TOLERANCE_M:
+            return False
+        return not self.floor.near(body, 2 * radius_m)
 
-    def _on_output(self, now_ns: int, robot: str, output: Output) -> None:
-        if isinstance(output, TaskRenewal | TaskStop) and robot in self.robots:
-            self.robots[robot].order(now_ns, output)
-        elif isinstance(output, HeldPath) and robot in self.robots:
-            if routes := self.robots[robot].routes:
-                routes.held = output
-        elif isinstance(output, RangeResponse) and robot in self.robots:
-            self.robots[robot].store.answer(output)
-        elif isinstance(output, RouteSearch):
-            world = self._swarm.world
-            if site := world.config(robot).of(SiteSettings).site:
-                world.at(now_ns + SEARCH_NS, partial(world.put, robot, search(site, output)))
+    def _boot(self, name: str, body: KinematicBody) -> None:
+        world = self._swarm.world
+        self.robots[name] = FleetRobot(
+            name,
+            body,
+            put=partial(world.put_in_slot, name),
+            now_ns=world.now_ns,
+            settings=self._workers.get(name, NavWorkerSettings()),
+            site=world.config(name).of(SiteSettings),
+        )
+
+    def _on_output(self, now_ns: int, name: str, output: Output) -> None:
+        if isinstance(output, RouteSearch):
+            self._search_route(now_ns, name, output)
+        elif (robot := self.robots.get(name)) is None:
+            return
+        elif isinstance(output, TaskRenewal | TaskStop):
+            robot.order(now_ns, output)
+        elif isinstance(output, HeldPath) and robot.routes:
+            robot.routes.held = output
+        elif isinstance(output, RangeResponse):
+            robot.store.answer(output)
+
+    def _search_route(self, now_ns: int, name: str, request: RouteSearch) -> None:
+        """Do the work of the planner's thread; the runtime gets the result after SEARCH_NS."""
+        world = self._swarm.world
+        if site := world.config(name).of(SiteSettings).site:
+            world.at(now_ns + SEARCH_NS, partial(world.put, name, search(site, request)))
 
     def _step(self) -> None:
-        now_ns, step_s = self._swarm.world.now_ns, STEP_NS / SECOND
+        now_ns = self._swarm.world.now_ns
+        step_s = STEP_NS / SECOND
         for name, robot in self.robots.items():
             body = robot.body
-            body.battery.update(body.at[:2], now_ns / SECOND, self.chargers)
-            if name in self._off:
-                body.move((0.0, 0.0), step_s)
+            body.battery.update(body.position, now_ns / SECOND, self.chargers)
+            if name in self._powered_off:
+                body.move(REST, step_s)
                 continue
             robot.step(now_ns)
             if robot.has_goal:
                 self.driving_s += step_s
-                if not body.velocity[0] and self.floor.near(body, 2 * self.floor.radius_m + 0.6):
+                if self._is_blocked(body):
                     self.blocked_s += step_s
         self._swarm.world.at(now_ns + STEP_NS, self._step)
+
+    def _is_blocked(self, body: KinematicBody) -> bool:
+        if body.speed_mps != 0.0:
+            return False
+        return bool(self.floor.near(body, 2 * self.floor.radius_m + BLOCKED_GAP_M))

@@ -22,6 +22,12 @@ class FloorBody(Protocol):
     at: Pose
 
 
+def position_of(body: FloorBody) -> Point:
+    """Return the centre of a body."""
+    x_m, y_m, _ = body.at
+    return x_m, y_m
+
+
 class SharedFloor:
     """
     The true state of a site.
@@ -31,34 +37,44 @@ class SharedFloor:
     """
 
     def __init__(self, roadmap: Roadmap) -> None:
-        self.roadmap, self.radius_m, grid = roadmap, roadmap.radius, roadmap.floor
+        grid = roadmap.floor
+        self.roadmap = roadmap
+        self.radius_m = roadmap.radius
         self.walls = FloorGrid(grid.walls, grid.resolution, grid.origin, None)
-        # The distance from each cell to the nearest wall; the exact query is too slow here.
-        self._cells = distance_transform_edt(np.pad(~grid.walls, 1)).astype(np.float32)
         self.bodies: list[FloorBody] = []
-        self.wall_contacts = self.robot_contacts = 0
+        self.wall_contacts = 0
+        self.robot_contacts = 0
+        # The distance in cells from each cell to the nearest wall, with a border of one wall cell.
+        # The exact query is too slow here.
+        self._distances = distance_transform_edt(np.pad(~grid.walls, 1)).astype(np.float32)
+        # The pairs whose contact has been counted and has not ended; None stands for the walls.
         self._touching: set[frozenset[FloorBody | None]] = set()
 
     def wall_m(self, place: Point) -> float:
         """Return the distance to the nearest wall; near a corner it is exact to 0.2 cells."""
         if not self.walls.contains(place):
             return 0.0
+        # Interpolate bilinearly between the centres of the four surrounding cells.
         x, y = self.walls.local(place)
-        (column, right), (row, up) = divmod(x + 0.5, 1.0), divmod(y + 0.5, 1.0)
-        (a, b), (c, d) = self._cells[
-            int(row) : int(row) + 2, int(column) : int(column) + 2
-        ].tolist()
-        cells = (a + (b - a) * right) * (1.0 - up) + (c + (d - c) * right) * up
+        column, right = divmod(x + 0.5, 1.0)
+        row, up = divmod(y + 0.5, 1.0)
+        corners = self._distances[int(row) : int(row) + 2, int(column) : int(column) + 2]
+        (lower_left, lower_right), (upper_left, upper_right) = corners.tolist()
+        lower = lower_left + (lower_right - lower_left) * right
+        upper = upper_left + (upper_right - upper_left) * right
+        cells = lower * (1.0 - up) + upper * up
+        # A wall begins half a cell before the centre of its cell.
         return float(cells - 0.5) * self.walls.resolution
 
     def near(self, body: FloorBody, range_m: float) -> list[FloorBody]:
         """Return the other bodies whose centre is within a range of a body's."""
         x_m, y_m, _ = body.at
-        return [
-            each
-            for each in self.bodies
-            if math.hypot(each.at[0] - x_m, each.at[1] - y_m) < range_m and each is not body
-        ]
+        found = []
+        for other in self.bodies:
+            other_x_m, other_y_m, _ = other.at
+            if math.hypot(other_x_m - x_m, other_y_m - y_m) < range_m and other is not body:
+                found.append(other)
+        return found
 
     def touch(self, body: FloorBody, other: FloorBody | None, gap_m: float) -> bool:
         """Return whether a body touches another one or a wall (None); count each contact once."""
@@ -67,6 +83,8 @@ class SharedFloor:
             self._touching.discard(pair)
         elif gap_m < 0.0 and pair not in self._touching:
             self._touching.add(pair)
-            self.wall_contacts += other is None
-            self.robot_contacts += other is not None
+            if other is None:
+                self.wall_contacts += 1
+            else:
+                self.robot_contacts += 1
         return gap_m < 0.0

@@ -7,17 +7,24 @@ Robots that meet in a door block each other until a recovery happens to part the
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 import math
 
 from swarm_consensus.core.geometry.types import Point, Pose
-from swarm_consensus.simulation.fleet.body import ROBOT_GAP_M, KinematicBody
+from swarm_consensus.simulation.fleet.body import REST, ROBOT_GAP_M, KinematicBody
+from swarm_consensus.simulation.fleet.floor import position_of
 from swarm_consensus.simulation.nav2.course import Polyline, Velocity, turn_rate
 
 # A path may end this far from an occupied goal, as with Nav2's default planner.
 TOLERANCE_M = 0.5
-# The controller checks this far ahead, and tries these deviations from its path, in rad.
+# The number of places at that distance which the planner tries.
+RING_PLACES = 12
+# The controller checks this far ahead; near the end of its path less, but at least AHEAD_MIN_M.
 AHEAD_M = 0.5
+AHEAD_MIN_M = 0.1
+# A robot whose heading is within this angle of a clear direction need not turn first.
+ALIGNED_RAD = 0.05
+# The deviations from its path that the controller tries, in rad, the smallest first.
 SWERVES = [0.0] + [side * 0.3 * step for step in range(1, 6) for side in (-1, 1)]
 
 
@@ -29,13 +36,15 @@ class LidarPath(Polyline):
         self._body = body
 
     def toward(self, yaw: float, pose: Pose) -> Velocity:
-        body, ahead_m = self._body, min(AHEAD_M, max(0.1, self.left_m - 0.1))
+        body = self._body
+        ahead_m = min(AHEAD_M, max(AHEAD_MIN_M, self.left_m - AHEAD_MIN_M))
         clear = next((yaw + each for each in SWERVES if body.is_clear(yaw + each, ahead_m)), None)
         if clear is None:
-            return 0.0, 0.0
-        off = math.remainder(clear - pose[2], math.tau)
-        if abs(off) > 0.05 and not body.is_clear(pose[2], ahead_m):
-            return 0.0, turn_rate(off)
+            return REST
+        _, _, heading = pose
+        turn = math.remainder(clear - heading, math.tau)
+        if abs(turn) > ALIGNED_RAD and not body.is_clear(heading, ahead_m):
+            return 0.0, turn_rate(turn)
         linear, angular = super().toward(clear, pose)
         # Slow down in time to stop at the end.
         return min(linear, self.left_m), angular
@@ -45,7 +54,8 @@ class RoadmapChassis:
     """Plans on the site's graph; implements `Chassis`."""
 
     def __init__(self, body: KinematicBody, speed_mps: float) -> None:
-        self._body, self._speed_mps = body, speed_mps
+        self._body = body
+        self._speed_mps = speed_mps
 
     def pose(self, now_s: float) -> Pose:
         return self._body.estimate
@@ -57,34 +67,57 @@ class RoadmapChassis:
         return self._body.floor.walls.contains(place)
 
     def is_free(self, place: Point, now_s: float) -> bool:
-        # The lidar measures from the true pose.
-        body, (x_m, y_m, _) = self._body, self._body.estimate
-        true, radius_m = (
-            (place[0] - x_m + body.at[0], place[1] - y_m + body.at[1]),
-            body.floor.radius_m,
-        )
-        near = body.floor.near(body, math.dist(true, body.at[:2]) + 2 * radius_m)
-        apart = all(math.dist(true, each.at[:2]) >= 2 * radius_m for each in near)
-        return apart and body.floor.wall_m(true) >= radius_m
+        body = self._body
+        radius_m = body.floor.radius_m
+        true_place = self._true_place(place)
+        near = body.floor.near(body, math.dist(true_place, body.position) + 2 * radius_m)
+        if not _is_apart(true_place, map(position_of, near), 2 * radius_m):
+            return False
+        return body.floor.wall_m(true_place) >= radius_m
 
     def plan(self, start: Pose, goal: Pose, now_s: float) -> LidarPath | None:
-        floor, here, end = self._body.floor, start[:2], goal[:2]
-        points = floor.roadmap.path(here, end)
+        floor = self._body.floor
+        here = start[:2]
+        points = floor.roadmap.path(here, goal[:2])
         if points is None:
             return None
-        seen, apart_m = self._body.sees(), 2 * floor.radius_m + ROBOT_GAP_M
-
-        def vacant(place: Point, gap_m: float = 0.0) -> bool:
-            return all(math.dist(place, each) >= apart_m + gap_m for each in seen)
-
-        if not vacant(end):
-            ring = [
-                (end[0] + TOLERANCE_M * math.cos(turn), end[1] + TOLERANCE_M * math.sin(turn))
-                for turn in (step * math.tau / 12 for step in range(12))
-            ]
-            ring = [x for x in ring if vacant(x, -ROBOT_GAP_M) and floor.wall_m(x) > floor.radius_m]
-            if not ring:
-                return None
-            end = min(ring, key=lambda each: math.dist(each, here))
-        between = [each for each in points[1:-1] if vacant(each, ROBOT_GAP_M)]
+        robots = self._body.sees()
+        apart_m = 2 * floor.radius_m + ROBOT_GAP_M
+        end = self._end_of_path(here, goal[:2], robots, apart_m)
+        if end is None:
+            return None
+        # The controller could not reach a waypoint next to another robot.
+        between = [each for each in points[1:-1] if _is_apart(each, robots, apart_m + ROBOT_GAP_M)]
         return LidarPath([here, *between, end], self._speed_mps, self._body)
+
+    def _true_place(self, place: Point) -> Point:
+        """Remove the localization error from a place; the lidar measures from the true pose."""
+        x_m, y_m = place
+        estimated_x_m, estimated_y_m, _ = self._body.estimate
+        true_x_m, true_y_m = self._body.position
+        return x_m - estimated_x_m + true_x_m, y_m - estimated_y_m + true_y_m
+
+    def _end_of_path(
+        self, here: Point, goal: Point, robots: Sequence[Point], apart_m: float
+    ) -> Point | None:
+        """Return the goal, or the nearest free place around it if a robot stands there."""
+        if _is_apart(goal, robots, apart_m):
+            return goal
+        floor = self._body.floor
+        x_m, y_m = goal
+        angles = [step * math.tau / RING_PLACES for step in range(RING_PLACES)]
+        ring = [
+            (x_m + TOLERANCE_M * math.cos(angle), y_m + TOLERANCE_M * math.sin(angle))
+            for angle in angles
+        ]
+        free = [
+            place
+            for place in ring
+            if _is_apart(place, robots, apart_m - ROBOT_GAP_M)
+            and floor.wall_m(place) > floor.radius_m
+        ]
+        return min(free, key=lambda place: math.dist(place, here), default=None)
+
+
+def _is_apart(place: Point, others: Iterable[Point], least_m: float) -> bool:
+    return all(math.dist(place, other) >= least_m for other in others)

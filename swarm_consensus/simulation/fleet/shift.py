@@ -2,14 +2,16 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass
 from random import Random
 import statistics
 
-from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.base.units import HOUR_S, MS_PER_S, SECOND
+from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.site.graph.survey import unreachable_floor
+from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.site.settings import MARGIN_M
 from swarm_consensus.features.site.site import Site
 from swarm_consensus.features.tasks.messages import TaskChanged, TaskRequest, TaskResponse
@@ -28,8 +30,10 @@ from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.node.parameters import SimulationSettings
 from swarm_consensus.simulation.robot_settings import settings_of
 
-# The work at each end of a transport, and the timeout of the request that adds it.
-WORK_S, ADD_NS = 2.0, 3 * SECOND
+# The work at each end of a transport.
+WORK_S = 2.0
+# The timeout of the request that adds a transport; after it, the request is repeated.
+ADD_NS = 3 * SECOND
 
 
 def parking_places(site: Site) -> list[Point]:
@@ -54,28 +58,62 @@ def fleet_of(
 
     :raises ValueError: the site has too few parking spots, or a start is invalid.
     """
-    settings, spots = SimulationSettings.from_values(file.simulation), parking_places(site)
-    count = len(swarm.robots)
-    starts = settings.starts or [
-        number for spot in random.sample(spots, len(spots))[:count] for number in (*spot, 0)
-    ]
-    if len(starts) != 3 * count:
-        raise ValueError(
-            f'{count} robots need {3 * count} numbers in simulation.starts, not {len(starts)}'
-            if settings.starts
-            else f'the site has parking spots for {len(spots)} robots, not {count}'
-        )
-    poses = zip(starts[::3], starts[1::3], starts[2::3], strict=True)
+    settings = SimulationSettings.from_values(file.simulation)
+    poses = _start_poses(settings, site, len(swarm.robots), random)
+    workers = {each.name: NavWorkerSettings.from_values(each.worker or {}) for each in file.robots}
     return KinematicFleet(
         swarm,
         site.roadmap,
         dict(zip(swarm.robots, poses, strict=True)),
         settings,
-        workers={x.name: NavWorkerSettings.from_values(x.worker or {}) for x in file.robots},
+        workers=workers,
         solid=solid,
         body_class=body_class,
         chargers=[each.point for each in site.locations if each.charger],
     )
+
+
+def _start_poses(
+    settings: SimulationSettings, site: Site, count: int, random: Random
+) -> list[Pose]:
+    if numbers := settings.starts:
+        if len(numbers) != 3 * count:
+            raise ValueError(
+                f'{count} robots need {3 * count} numbers in simulation.starts, not {len(numbers)}'
+            )
+        return list(zip(numbers[::3], numbers[1::3], numbers[2::3], strict=True))
+    spots = parking_places(site)
+    if len(spots) < count:
+        raise ValueError(f'the site has parking spots for {len(spots)} robots, not {count}')
+    shuffled = random.sample(spots, len(spots))
+    return [(x_m, y_m, 0) for x_m, y_m in shuffled[:count]]
+
+
+def _transport_places(site: Site) -> list[TaskPlace]:
+    places = [_place_of(each) for each in site.locations if not each.charger]
+    if len(places) < 2:
+        places = [TaskPlace(*each) for each in parking_places(site)]
+    if len(places) < 2:
+        raise ValueError('transports need two locations or parking spots: add site.locations')
+    return places
+
+
+def _place_of(location: Location) -> TaskPlace:
+    return TaskPlace(
+        location.x,
+        location.y,
+        location=location.name,
+        has_heading=location.heading is not None,
+        heading=location.heading or 0.0,
+    )
+
+
+@dataclass
+class _NewTransport:
+    """A transport that is not in the log yet, and when to request it next."""
+
+    operation: AddTaskWithPlaces
+    due_ns: int = 0
 
 
 class TransportShift:
@@ -96,25 +134,22 @@ class TransportShift:
 
     def __init__(self, file: Swarm, site: Site, loss: float = 0.0, solid: bool = True) -> None:
         seed = SimulationSettings.from_values(file.simulation).seed
-        self.swarm = swarm = InProcessSwarm(settings_of(file), seed, loss=loss)
+        self.swarm = InProcessSwarm(settings_of(file), seed, loss=loss)
         self._random = Random(f'{seed}/shift')
-        self.fleet = fleet_of(swarm, file, site, self._random, solid, self.body_class)
-        self._places = [
-            TaskPlace(each.x, each.y, 0.0, each.name, each.heading is not None, each.heading or 0.0)
-            for each in site.locations
-            if not each.charger
-        ]
-        if len(self._places) < 2:
-            self._places = [TaskPlace(*each) for each in parking_places(site)]
-        if len(self._places) < 2:
-            raise ValueError('transports need two locations or parking spots: add site.locations')
+        self.fleet = fleet_of(
+            self.swarm, file, site, self._random, solid=solid, body_class=self.body_class
+        )
         self.records: dict[str, TaskRecord] = {}
-        # The transports that are not in the log yet, and when each is requested again.
-        self._adding: dict[str, tuple[AddTaskWithPlaces, int]] = {}
+        self._places = _transport_places(site)
+        self._margin_m = site.margin
+        # A transport is in `_adding` until the log has it, and then in `_live` until it ends.
+        self._adding: dict[str, _NewTransport] = {}
         self._live: set[str] = set()
+        # For each load that was picked up, the time since its transport was added.
         self._waits_s: dict[str, float] = {}
-        self._refusal, self._margin = '', site.margin
-        swarm.listen(self._on_output)
+        # Why the swarm last refused to add a transport.
+        self._refusal = ''
+        self.swarm.listen(self._on_output)
         self._add()
 
     @property
@@ -129,60 +164,85 @@ class TransportShift:
 
     def lines(self) -> list[str]:
         """Return the results so far, as text."""
-        fleet, robots = self.fleet, self.fleet.robots.values()
-        lines = [
-            f'tasks     {self.done} done, {self.failed} failed, {len(self._live)} unfinished: '
-            f'{self.done and 3600 * self.done / self.swarm.now_s:.0f} done per hour'
-        ]
-        if not self.records:
-            lines.append(f'          no task could be added: {self._refusal or "no response"}')
-        if waits := list(self._waits_s.values()):
-            lines.append(
-                f'waiting   {statistics.median(waits):.0f} s until the pickup (median), at most '
-                f'{max(waits):.0f} s; {len(self.records) - len(waits)} loads were not picked up'
-            )
-        if self._margin < MARGIN_M and any(each.routes for each in robots):
+        fleet = self.fleet
+        robots = fleet.robots.values()
+        lines = self._transport_lines()
+        if self._margin_m < MARGIN_M and any(each.routes for each in robots):
             lines.append(f'warning   robots can touch with this site.margin; use {MARGIN_M} m')
         levels = [each.body.battery.level for each in robots]
-        return [
-            *lines,
+        lines += [
             f'blocked   {fleet.blocked_s:.0f} of {fleet.driving_s:.0f} s with a goal',
             f'contacts  {fleet.floor.robot_contacts} between robots, '
             f'{fleet.floor.wall_contacts} with walls',
             f'distance  {sum(each.body.driven_m for each in robots):.0f} m',
             f'battery   {min(levels):.0%} to {max(levels):.0%}',
-            *(
-                f'finding   {" ".join(each.robots) or "swarm"}: {each.text}'
-                for each in fleet.findings()
-            ),
         ]
+        for finding in fleet.findings():
+            lines.append(f'finding   {" ".join(finding.robots) or "swarm"}: {finding.text}')
+        return lines
+
+    def _transport_lines(self) -> list[str]:
+        per_hour = HOUR_S * self.done / self.swarm.now_s if self.done else 0.0
+        lines = [
+            f'tasks     {self.done} done, {self.failed} failed, {len(self._live)} unfinished: '
+            f'{per_hour:.0f} done per hour'
+        ]
+        if not self.records:
+            lines.append(f'          no task could be added: {self._refusal or "no response"}')
+        if waits_s := list(self._waits_s.values()):
+            left = len(self.records) - len(waits_s)
+            lines.append(
+                f'waiting   {statistics.median(waits_s):.0f} s until the pickup (median), at most '
+                f'{max(waits_s):.0f} s; {left} loads were not picked up'
+            )
+        return lines
 
     def _on_output(self, now_ns: int, robot: str, output: Output) -> None:
         if isinstance(output, TaskResponse):
             self._refusal = output.reason or self._refusal
         elif isinstance(output, TaskChanged):
-            record, name = output.record, output.record.name
-            known = self.records.get(name)
-            if self._adding.pop(name, None) or (known and record.revision > known.revision):
-                self.records[name] = record
-                (self._live.discard if record.status.ended else self._live.add)(name)
-                runtime = self.swarm.world.runtime(robot)
-                itinerary = runtime and runtime.state.tasks.itineraries.get(name)
-                if itinerary and itinerary.load is LoadState.ON_ROBOT:
-                    self._waits_s.setdefault(name, (record.changed_ms - record.added_ms) / 1000)
+            self._on_change(robot, output.record)
+
+    def _on_change(self, robot: str, record: TaskRecord) -> None:
+        name = record.name
+        known = self.records.get(name)
+        if name in self._adding:
+            del self._adding[name]
+        elif known is None or record.revision <= known.revision:
+            # The task is not one of the shift, or another robot has reported this change before.
+            return
+        self.records[name] = record
+        if record.status.ended:
+            self._live.discard(name)
+        else:
+            self._live.add(name)
+        if self._is_loaded(robot, name):
+            self._waits_s.setdefault(name, (record.changed_ms - record.added_ms) / MS_PER_S)
+
+    def _is_loaded(self, robot: str, transport: str) -> bool:
+        """Return whether the state of a robot shows that a load has been picked up."""
+        runtime = self.swarm.world.runtime(robot)
+        if runtime is None:
+            return False
+        itinerary = runtime.state.tasks.itineraries.get(transport)
+        return itinerary is not None and itinerary.load is LoadState.ON_ROBOT
 
     def _ends(self) -> tuple[TaskPlace, ...]:
+        """Choose the pickup and the dropoff of a new transport."""
         return tuple(self._random.sample(self._places, 2))
 
     def _add(self) -> None:
-        swarm, now_ns = self.swarm, self.swarm.world.now_ns
+        """Create the missing transports and request those that are due, once a second."""
+        swarm = self.swarm
+        now_ns = swarm.world.now_ns
         while len(self._live) + len(self._adding) < len(swarm.robots):
             name = f'load_{len(self.records) + len(self._adding) + 1}'
             add = AddTask(Task(name, 0.0, 0.0, work=WORK_S))
-            self._adding[name] = AddTaskWithPlaces(add, self._ends()), 0
-        for name, (operation, due_ns) in list(self._adding.items()):
-            if now_ns >= due_ns and name in self._adding:
-                self._adding[name] = operation, now_ns + ADD_NS
-                request = TaskRequest(0, operation, '', ADD_NS)
+            self._adding[name] = _NewTransport(AddTaskWithPlaces(add, self._ends()))
+        for name, transport in list(self._adding.items()):
+            # A request steps its robot, which may then report one of the other transports.
+            if now_ns >= transport.due_ns and name in self._adding:
+                transport.due_ns = now_ns + ADD_NS
+                request = TaskRequest(0, transport.operation, '', ADD_NS)
                 swarm.put(self._random.choice(swarm.robots), request)
         swarm.world.at(now_ns + SECOND, self._add)
