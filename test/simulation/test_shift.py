@@ -10,7 +10,8 @@ import pytest
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.examples.demo.shift import comparison
-from swarm_consensus.examples.demo.shift.run import FAULT_S, IDLE_S, RECOVERY_S, UnattendedShift
+from swarm_consensus.examples.demo.shift.monitor import IDLE_S
+from swarm_consensus.examples.demo.shift.run import FAULT_S, RECOVERY_S, UnattendedShift
 from swarm_consensus.simulation.robot_settings import resized
 
 WORLDS = Path(__file__).parents[2] / 'worlds'

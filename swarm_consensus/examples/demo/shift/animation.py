@@ -7,15 +7,27 @@ from pathlib import Path
 import numpy as np
 from PIL import Image, ImageDraw, ImageFont
 
-from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.units import MINUTE_S, SECOND
 from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.examples.demo.gif import save_gif
 from swarm_consensus.examples.demo.shift.run import FAULT_S, UnattendedShift
+from swarm_consensus.simulation.fleet.robot import FleetRobot
 
-WIDTH, TOP, BOTTOM, FRAMES_MAX = 720, 30, 28, 300
+# The width of the image, and the heights of the caption above the plan and the legend below it.
+WIDTH_PX = 720
+CAPTION_PX = 30
+LEGEND_PX = 28
+# The distance between two entries of the legend.
+LEGEND_ENTRY_PX = 96
+FRAMES_MAX = 300
+# Frames are recorded for this long after the start of a fault.
+RECORDED_S = 1.5 * FAULT_S
+GREEN = '#2e9e5b'
+LIGHT_GREY = '#c4c8cf'
+# The colour of a robot in each state.
 COLORS = {
     'works': '#2266cc',
-    'charges': '#2e9e5b',
+    'charges': GREEN,
     'no task': '#8a9099',
     'no quorum': '#d98c00',
     'down': '#d11a1a',
@@ -26,22 +38,13 @@ class ShiftAnimation:
     """Records one frame per second while a fault lasts, and a little longer."""
 
     def __init__(self, shift: UnattendedShift) -> None:
-        self._shift, self._font = shift, ImageFont.load_default(14)
+        self._shift = shift
+        self._font = ImageFont.load_default(14)
         self._frames: list[Image.Image] = []
-        walls = shift.site.floor.walls[::-1]
-        self._zoom = WIDTH / walls.shape[1]
-        self._height = round(walls.shape[0] * self._zoom)
-        plan = Image.fromarray(np.where(walls, 70, 250).astype(np.uint8))
-        self._floor = Image.new('RGB', (WIDTH, TOP + self._height + BOTTOM), 'white')
-        self._floor.paste(plan.resize((WIDTH, self._height), Image.Resampling.NEAREST), (0, TOP))
-        pen, y = ImageDraw.Draw(self._floor), self._floor.height - BOTTOM // 2
-        for each in shift.site.locations:
-            (x, row), color = self._pixel(each.point), '#2e9e5b' if each.charger else '#c4c8cf'
-            pen.rectangle((x - 11, row - 11, x + 11, row + 11), outline=color, width=2)
-        for number, (text, color) in enumerate(COLORS.items()):
-            pen.ellipse((8 + 96 * number, y - 6, 20 + 96 * number, y + 6), color)
-            pen.text((25 + 96 * number, y), text, 'black', self._font, 'lm')
-        pen.text((WIDTH - 8, y), 'line: held floor    bar: battery', 'black', self._font, 'rm')
+        rows, columns = shift.site.floor.walls.shape
+        self._px_per_cell = WIDTH_PX / columns
+        self._plan_height_px = round(rows * self._px_per_cell)
+        self._background = self._draw_background()
         self._record()
 
     def save(self, path: Path) -> None:
@@ -49,29 +52,69 @@ class ShiftAnimation:
         save_gif(self._frames or [self._frame('')], path, FRAMES_MAX)
 
     def _record(self) -> None:
-        swarm, events = self._shift.swarm, self._shift.events
-        if events and swarm.now_s - events[-1][0] <= 1.5 * FAULT_S:
-            self._frames.append(self._frame(events[-1][1].partition(':')[0]))
+        swarm = self._shift.swarm
+        if self._shift.events:
+            fault = self._shift.events[-1]
+            if swarm.now_s - fault.at_s <= RECORDED_S:
+                headline, _, _ = fault.text.partition(':')
+                self._frames.append(self._frame(headline))
         swarm.world.at(swarm.world.now_ns + SECOND, self._record)
 
     def _pixel(self, place: Point) -> Point:
         column, row = self._shift.site.floor.local(place)
-        return column * self._zoom, TOP + self._height - row * self._zoom
+        bottom_px = CAPTION_PX + self._plan_height_px
+        return column * self._px_per_cell, bottom_px - row * self._px_per_cell
+
+    def _draw_background(self) -> Image.Image:
+        """Draw the walls, the locations and the legend."""
+        site = self._shift.site
+        # The rows of the map go up, and those of an image go down.
+        plan = Image.fromarray(np.where(site.floor.walls[::-1], 70, 250).astype(np.uint8))
+        plan = plan.resize((WIDTH_PX, self._plan_height_px), Image.Resampling.NEAREST)
+        image = Image.new('RGB', (WIDTH_PX, CAPTION_PX + plan.height + LEGEND_PX), 'white')
+        image.paste(plan, (0, CAPTION_PX))
+        pen = ImageDraw.Draw(image)
+        for location in site.locations:
+            x, y = self._pixel(location.point)
+            color = GREEN if location.charger else LIGHT_GREY
+            pen.rectangle((x - 11, y - 11, x + 11, y + 11), outline=color, width=2)
+        y = image.height - LEGEND_PX // 2
+        for number, (state, color) in enumerate(COLORS.items()):
+            x = 8 + LEGEND_ENTRY_PX * number
+            pen.ellipse((x, y - 6, x + 12, y + 6), color)
+            self._write(pen, (x + 17, y), state, anchor='lm')
+        self._write(pen, (WIDTH_PX - 8, y), 'line: held floor    bar: battery', anchor='rm')
+        return image
 
     def _frame(self, caption: str) -> Image.Image:
-        frame, swarm = self._floor.copy(), self._shift.swarm
-        pen, (minutes, seconds) = ImageDraw.Draw(frame), divmod(int(swarm.now_s), 60)
-        pen.text((8, TOP // 2), f'{minutes}:{seconds:02}   {caption}', 'black', self._font, 'lm')
-        pen.text((WIDTH - 8, TOP // 2), f'{self._shift.done} tasks done', 'black', self._font, 'rm')
+        frame = self._background.copy()
+        pen = ImageDraw.Draw(frame)
+        minutes, seconds = divmod(int(self._shift.swarm.now_s), MINUTE_S)
+        y = CAPTION_PX // 2
+        self._write(pen, (8, y), f'{minutes}:{seconds:02}   {caption}', anchor='lm')
+        self._write(pen, (WIDTH_PX - 8, y), f'{self._shift.done} tasks done', anchor='rm')
         for name, robot in self._shift.fleet.robots.items():
-            body, report = robot.body, swarm.status(name)
-            state = 'works' if robot.has_task else 'charges' if body.battery.charging else 'no task'
-            if report is None or not report.status.has_quorum:
-                state = 'no quorum' if swarm.world.up(name) else 'down'
-            x, y = self._pixel(body.at[:2])
-            if robot.routes and state != 'down':
-                pen.line([(x, y), *map(self._pixel, robot.routes.held.points)], COLORS[state], 3)
-            pen.ellipse((x - 8, y - 8, x + 8, y + 8), COLORS[state])
-            pen.rectangle((x - 10, y - 16, x + 10, y - 13), '#c4c8cf')
-            pen.rectangle((x - 10, y - 16, x - 10 + 20 * body.battery.level, y - 13), '#2e9e5b')
+            self._draw_robot(pen, robot, self._state(name, robot))
         return frame
+
+    def _write(self, pen: ImageDraw.ImageDraw, at: Point, text: str, *, anchor: str) -> None:
+        pen.text(at, text, fill='black', font=self._font, anchor=anchor)
+
+    def _state(self, name: str, robot: FleetRobot) -> str:
+        """Return the key of COLORS for a robot."""
+        swarm = self._shift.swarm
+        report = swarm.status(name)
+        if report is None or not report.status.has_quorum:
+            return 'no quorum' if swarm.world.up(name) else 'down'
+        if robot.has_task:
+            return 'works'
+        return 'charges' if robot.body.battery.charging else 'no task'
+
+    def _draw_robot(self, pen: ImageDraw.ImageDraw, robot: FleetRobot, state: str) -> None:
+        """Draw a robot's held floor, its body and its battery."""
+        x, y = self._pixel(robot.body.position)
+        if robot.routes and state != 'down':
+            pen.line([(x, y), *map(self._pixel, robot.routes.held.points)], COLORS[state], 3)
+        pen.ellipse((x - 8, y - 8, x + 8, y + 8), COLORS[state])
+        pen.rectangle((x - 10, y - 16, x + 10, y - 13), LIGHT_GREY)
+        pen.rectangle((x - 10, y - 16, x - 10 + 20 * robot.body.battery.level, y - 13), GREEN)
