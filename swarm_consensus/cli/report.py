@@ -18,10 +18,7 @@ from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.cli.asking import ask
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.cli.silence import silence_hint
-from swarm_consensus.features.tasks.protocol.execution.shift_figures import (
-    HOURS_DEFAULT,
-    HOURS_KEPT,
-)
+from swarm_consensus.features.shift.protocol.figures import HOURS_DEFAULT, HOURS_KEPT
 
 GROUP = 'operate'
 

@@ -22,6 +22,7 @@ FEATURES = (
     'schedules',
     'search',
     'driving',
+    'shift',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

@@ -27,9 +27,9 @@ from swarm_consensus.features.routes.runtime import RouteFeature
 from swarm_consensus.features.schedules.runtime import ScheduleFeature
 from swarm_consensus.features.search.messages import SearchListRequest, SearchListResponse
 from swarm_consensus.features.search.runtime import SearchFeature
+from swarm_consensus.features.shift.protocol.figures import HOURS
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.messages import TaskChanged
-from swarm_consensus.features.tasks.protocol.execution.shift_figures import HOURS
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.simulation.in_process import START_S, InProcessSwarm
 from swarm_consensus.views.console.scene import SimulationScene

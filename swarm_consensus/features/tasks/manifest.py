@@ -2,15 +2,7 @@
 
 from functools import partial
 
-from swarm_consensus.core.graph.access import (
-    LOCAL,
-    WRITE_HISTORY,
-    NameSpace,
-    Right,
-    Use,
-    newest,
-    offer,
-)
+from swarm_consensus.core.graph.access import LOCAL, NameSpace, Right, Use, newest, offer
 from swarm_consensus.core.graph.name import IN, OUT, ChannelValues, action, service, topic
 from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
@@ -55,7 +47,7 @@ _RESOLVE = Right(
 
 MANIFEST = Manifest(
     name='tasks',
-    requires=('driving', 'keyvalue', 'site'),
+    requires=('driving', 'keyvalue', 'shift', 'site'),
     consensus_settings=NodeSettings('settings:TaskSettings', rank=9),
     runtime=(
         RuntimePart(
@@ -124,7 +116,6 @@ MANIFEST = Manifest(
             ReservedName(NameSpace.KEY, f'charging/{each}/...', _CHARGE)
             for each in ('chargers', 'faults', 'robots')
         ),
-        ReservedName(NameSpace.KEY, 'shift_log/...', WRITE_HISTORY),
     ),
     names=(
         topic(

@@ -15,6 +15,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.routes.driving.driver import RouteDriver
+from swarm_consensus.features.shift.protocol.log import ShiftLog
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.messages import (
     TaskRenewal,
@@ -26,7 +27,6 @@ from swarm_consensus.features.tasks.messages import (
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX, Worker
 from swarm_consensus.features.tasks.protocol.execution.charging import Charging
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty
-from swarm_consensus.features.tasks.protocol.execution.shift_log import ShiftLog
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 from swarm_consensus.features.tasks.protocol.itinerary import TRANSPORT
 from swarm_consensus.features.tasks.worker.plans import duty_settings
@@ -132,7 +132,7 @@ class FleetRobot:
             self._reported_ns = now_ns
             self._report(now_ns)
             if self._shift_log is not None:
-                self._shift_log.step(now_ns, self.worker)
+                self._shift_log.step(now_ns, self.worker.take_sample)
 
     def _is_idle(self) -> bool:
         if self.worker.busy or self._orders.queued or any(self.body.velocity):

@@ -7,8 +7,8 @@ import time
 
 from swarm_consensus.client import AsyncioSwarmClient
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.features.tasks.protocol.execution.shift_figures import HOURS
-from swarm_consensus.features.tasks.shift_summary import ShiftSummary, summarize_shift
+from swarm_consensus.features.shift.protocol.figures import HOURS
+from swarm_consensus.features.shift.summary import ShiftSummary, summarize_shift
 from swarm_consensus.views.values import SwarmView
 
 

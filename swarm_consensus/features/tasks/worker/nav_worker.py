@@ -31,6 +31,7 @@ from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
 from swarm_consensus.features.driving.node.localization import RobotLocator
 from swarm_consensus.features.driving.node.navigator import Navigator, RouteNavigator
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
+from swarm_consensus.features.shift.protocol.log import ShiftLog
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.site.site import Site
 from swarm_consensus.features.tasks.client.duty import DutyReason
@@ -39,7 +40,6 @@ from swarm_consensus.features.tasks.node.departure import DepartureDeadline
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
 from swarm_consensus.features.tasks.protocol.execution.charging import Charging
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty
-from swarm_consensus.features.tasks.protocol.execution.shift_log import ShiftLog
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 from swarm_consensus.features.tasks.worker.charger_keys import ChargerKeys
 from swarm_consensus.features.tasks.worker.diagnostics import WorkerDiagnostics
@@ -253,7 +253,7 @@ class NavWorker(ManagedNode):
             core.charging.lent = self._keys.lent
         result = core.step(self._now_ns())
         if self._shift_log is not None:
-            self._shift_log.step(time.monotonic_ns(), core, self._keys.lent)
+            self._shift_log.step(time.monotonic_ns(), lambda: core.take_sample(self._keys.lent))
         if not core.busy:
             self._step_timer.cancel()
         elif self._step_timer.is_canceled():

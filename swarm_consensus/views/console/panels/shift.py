@@ -4,11 +4,8 @@ from __future__ import annotations
 
 from aiohttp import web
 
-from swarm_consensus.features.tasks.protocol.execution.shift_figures import (
-    HOURS_DEFAULT,
-    HOURS_KEPT,
-)
-from swarm_consensus.features.tasks.shift_summary import summarize_shift
+from swarm_consensus.features.shift.protocol.figures import HOURS_DEFAULT, HOURS_KEPT
+from swarm_consensus.features.shift.summary import summarize_shift
 from swarm_consensus.views.console.panel import Panel
 from swarm_consensus.views.console.web_requests import json_response, refusal
 from swarm_consensus.views.live.shift_reader import read_shift

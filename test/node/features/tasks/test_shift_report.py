@@ -20,16 +20,16 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Put
+from swarm_consensus.features.shift.protocol.figures import HOURS, ShiftFigures
 from swarm_consensus.features.site.checks import site_settings
-from swarm_consensus.features.tasks.protocol.execution.shift_figures import HOURS, ShiftFigures
 from swarm_consensus.simulation.fleet.shift import TransportShift
 from swarm_consensus.simulation.in_process import START_S
 
 # nav_worker, writing every 4 s instead of every minute.
 WORKER = """
-from swarm_consensus.features.tasks.protocol.execution import shift_log
+from swarm_consensus.features.shift.protocol import log
 from swarm_consensus.features.tasks.worker.nav_worker import main
-shift_log.PERIOD_S = 4
+log.PERIOD_S = 4
 main()
 """
 FILE = """

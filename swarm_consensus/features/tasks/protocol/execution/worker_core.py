@@ -12,7 +12,8 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point, Point3
 from swarm_consensus.features.driving.protocol.motion import MotionHistory, RobotLocation
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
-from swarm_consensus.features.tasks.protocol.execution import shift_figures as shift
+from swarm_consensus.features.shift.protocol import figures as shift
+from swarm_consensus.features.shift.protocol.log import ShiftSample
 from swarm_consensus.features.tasks.protocol.execution.arrival import standing_place
 from swarm_consensus.features.tasks.protocol.execution.charging import Charging, Errand
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty
@@ -62,7 +63,6 @@ class WorkerCore:
     :param charging: decides about charging, if the site has chargers.
     :ivar located: the robot's pose, or the reason why it is unknown.
     :ivar gate_hold: why the gate must block the robot's velocities, or ''.
-    :ivar outcomes: the tasks that were done or failed, until the shift log takes them.
     """
 
     def __init__(
@@ -77,7 +77,6 @@ class WorkerCore:
         self.charging = charging
         self.located: RobotLocation | str = 'it is starting'
         self.gate_hold = ''
-        self.outcomes: deque[ExecutionOutcome] = deque(maxlen=OUTCOMES_MAX)
         self._driver = driver
         self._roadmap = roadmap
         self._motion = MotionHistory(now_ns)
@@ -90,6 +89,8 @@ class WorkerCore:
         self._hold_reason = ''
         # When the robot last moved against its orders; `gate_hold` ends ROLL_OUT_NS later.
         self._runaway_ns = now_ns
+        # How tasks have ended since the last sample for the shift log.
+        self._outcomes: deque[str] = deque(maxlen=OUTCOMES_MAX)
         # These three describe the last step.
         self._stepped_ns = now_ns
         self._driver_was_available = False
@@ -136,8 +137,14 @@ class WorkerCore:
         """Return how long the robot has had goals without moving; 0 unless that is a problem."""
         return self._stall.reported_s(now_ns)
 
-    def activity(self, lent: bool = False) -> str:
-        """Return what the robot did in the last step; `lent` says that a mission has it."""
+    def take_sample(self, lent: bool = False) -> ShiftSample:
+        """Return a sample for the shift log; `lent` says that a mission has the robot."""
+        outcomes = tuple(self._outcomes)
+        self._outcomes.clear()
+        return ShiftSample(self._activity(lent), self.position, outcomes)
+
+    def _activity(self, lent: bool) -> str:
+        """Return what the robot did in the last step."""
         now_ns = self._stepped_ns
         charging_code = self._charging_code()
         if charging_code == 'charging':
@@ -314,13 +321,13 @@ class WorkerCore:
         else:
             result = self._assess_failure(now_ns, run, result)
             if result.outcome is ExecutionOutcome.FAILED:
-                self.outcomes.append(ExecutionOutcome.FAILED)
+                self._outcomes.append(shift.FAILED)
         return replace(result, untouched=run.execution.untouched)
 
     def _record_success(self, run: ExecutionRun) -> None:
         if run.is_last_step:
             self.duty.went_well()
-            self.outcomes.append(ExecutionOutcome.DONE)
+            self._outcomes.append(shift.DONE)
         if self.charging:
             self.charging.loaded = run.plan.step == PICKUP
         self._stall.reset()

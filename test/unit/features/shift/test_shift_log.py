@@ -4,25 +4,22 @@ from __future__ import annotations
 
 from collections import deque
 
+import msgspec
 import pytest
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.keyvalue.protocol.operations import Put, prefix_end
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
+from swarm_consensus.features.shift.protocol.figures import DONE, FAILED, HOURS
+from swarm_consensus.features.shift.protocol.log import ShiftLog, ShiftSample
+from swarm_consensus.features.shift.summary import SHARES, summarize_shift
 from swarm_consensus.features.site.locations import Location
-from swarm_consensus.features.tasks.protocol.execution.execution import ExecutionOutcome
-from swarm_consensus.features.tasks.protocol.execution.shift_figures import HOURS
-from swarm_consensus.features.tasks.protocol.execution.shift_log import ShiftLog
-from swarm_consensus.features.tasks.shift_summary import SHARES, summarize_shift
 
 START_S, HOUR = 1_767_592_800, 3600
 
 
 class Robot:
     """The worker and the store of a log."""
-
-    located = RobotLocation(0, 3.2, -1.9, 0.0, (0.0, 0.0, 0.0))
 
     def __init__(self, hall, name):
         self.hall, self.name, self.doing, self.error_s = hall, name, 'working', 0
@@ -33,8 +30,10 @@ class Robot:
         self.booted_s, self.outcomes = self.hall.now_s, deque()
         self.log = ShiftLog(self.name, self, lambda: self.hall.now_s + self.error_s)
 
-    def activity(self, lent):
-        return self.doing
+    def sample(self):
+        outcomes = tuple(self.outcomes)
+        self.outcomes.clear()
+        return ShiftSample(self.doing, (3.2, -1.9), outcomes)
 
     def read(self, done, prefix):
         if self.reads:
@@ -61,7 +60,7 @@ class Hall:
         for _ in range(seconds // 5):
             for each in self.robots:
                 if each.alive:
-                    each.log.step((self.now_s - each.booted_s) * SECOND, each)
+                    each.log.step((self.now_s - each.booted_s) * SECOND, each.sample)
             self.now_s += 5
 
     def summary(self, **given):
@@ -79,10 +78,10 @@ def test_summary_has_tasks_waits_and_places():
     (robot,) = hall.robots
     for doing, seconds in ('working', 3620), ('waiting', 100), ('idle', 3400), ('waiting', 20):
         robot.doing = doing
-        robot.outcomes.extend([ExecutionOutcome.DONE] * 2)
+        robot.outcomes.extend([DONE] * 2)
         hall.run(seconds)
     robot.doing = 'idle'
-    robot.outcomes.append(ExecutionOutcome.FAILED)
+    robot.outcomes.append(FAILED)
     hall.run(60)
     found = hall.summary(locations=[Location('far', 9, 9), Location('door', 3, 0)])
     assert [each[1:] for each in found.hours[:2]] == [(2, 0.0), (6, 0.0)]
@@ -90,6 +89,16 @@ def test_summary_has_tasks_waits_and_places():
     text = '\n'.join(found.lines())
     assert '8 done, 4.0 per hour; 1 failed' in text and '120 s at 3, -2 (2 m from door)' in text
     assert hall.shares() == {'a': {'working': 0.5, 'idle': 0.5}}
+
+
+def test_dashboard_receives_hours_waits_and_places_as_arrays():
+    hall = Hall('a')
+    hall.robots[0].doing = 'waiting'
+    hall.run(70)
+    sent = msgspec.json.decode(msgspec.json.encode(msgspec.to_builtins(hall.summary())))
+    assert sent['hours'] == [[START_S, 0, 0.0]]
+    assert sent['waits'] == [['waiting', 1, 65, 65], ['queueing', 0, 0, 0]]
+    assert sent['places'] == [[3, -2, 65, '']]
 
 
 def test_figures_survive_restarts_and_missing_time_is_unknown():

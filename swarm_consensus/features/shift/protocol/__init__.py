@@ -1,0 +1,1 @@
+"""Counts the figures of one robot, and stores them."""
