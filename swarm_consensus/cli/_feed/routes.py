@@ -111,51 +111,84 @@ def plan(
     :param publisher_of: returns a node that already publishes on a topic, or ''.
     :raises FeedError: no model would get data, or its input is ambiguous or in use.
     """
-    preferred = [stream for stream, target in choices if not target]
-    given = {
-        resolved(target, consumer.namespace): stream
-        for consumer in consumers
-        for stream, target in choices
-        if target
-    }
-    routes: dict[str, Route] = {}
-    fed, warnings = [], []
-    for consumer in consumers:
-        sensor = None
-        for wanted in (consumer.sensor, *consumer.others):
-            if wanted.topic in given:
-                found = [given[wanted.topic]]
-                if found[0].role is not wanted.role and wanted.type not in ('', found[0].type):
-                    raise FeedError(
-                        f'{wanted.topic} takes {wanted.role.value}, not {_listed(found)}'
-                    )
-            else:
-                found = _candidates(streams, wanted, consumer, sensor, preferred)
-            publisher = '' if wanted.topic in given else publisher_of(wanted.topic)
-            problem = _problem(wanted, found, publisher)
-            if not problem:
-                routes[wanted.topic] = Route(found[0], wanted.topic, wanted.type or found[0].type)
-                sensor = sensor or found[0]
-            elif sensor is None and found:
-                raise FeedError(problem)
-            elif wanted.needed or found:
-                warnings.append(problem)
-            if sensor is None:
-                break
-        else:
-            fed.append(consumer)
+    matcher = _Matcher(streams, consumers, choices, publisher_of)
+    fed = [consumer for consumer in consumers if matcher.feed(consumer)]
     if not fed:
-        raise FeedError(f'{warnings[0]}; it has {_listed(streams)}')
-    for topic, stream in given.items():
-        routes.setdefault(topic, Route(stream, topic, stream.type))
-    played = {route.stream.name for route in routes.values()}
-    warnings += [
-        f'{stream.name} is not played, as no robot subscribes to it; name a target: '
-        f'{stream.name}:=TOPIC'
-        for stream in preferred
-        if stream.name not in played
-    ]
-    return FeedPlan(tuple(routes.values()), tuple(fed), tuple(dict.fromkeys(warnings)))
+        raise FeedError(f'{matcher.warnings[0]}; it has {_listed(streams)}')
+    matcher.add_remaining_choices()
+    warnings = tuple(dict.fromkeys(matcher.warnings))
+    return FeedPlan(tuple(matcher.routes.values()), tuple(fed), warnings)
+
+
+class _Matcher:
+    """Collects the routes and warnings of one plan; `plan` describes the arguments."""
+
+    def __init__(
+        self,
+        streams: Sequence[SourceTopic],
+        consumers: Sequence[FeedTarget],
+        choices: Sequence[tuple[SourceTopic, str]],
+        publisher_of: Callable[[str], str],
+    ) -> None:
+        self._streams = streams
+        self._publisher_of = publisher_of
+        # The streams that the user chose without a target.
+        self._preferred = [stream for stream, target in choices if not target]
+        # The streams that the user chose with a target, by the target's full name.
+        self._assigned = {
+            resolved(target, consumer.namespace): stream
+            for consumer in consumers
+            for stream, target in choices
+            if target
+        }
+        # By the topic on which each is published.
+        self.routes: dict[str, Route] = {}
+        self.warnings: list[str] = []
+
+    def feed(self, consumer: FeedTarget) -> bool:
+        """Route the inputs of a node, and return whether its model gets data."""
+        sensor = self._route(consumer.sensor, consumer, sensor=None)
+        if sensor is None:
+            return False
+        for wanted in consumer.others:
+            self._route(wanted, consumer, sensor)
+        return True
+
+    def add_remaining_choices(self) -> None:
+        """Route the chosen streams that no input takes, or warn if they have no target."""
+        for topic, stream in self._assigned.items():
+            self.routes.setdefault(topic, Route(stream, topic, stream.type))
+        played = {route.stream.name for route in self.routes.values()}
+        self.warnings += [
+            f'{stream.name} is not played, as no robot subscribes to it; name a target: '
+            f'{stream.name}:=TOPIC'
+            for stream in self._preferred
+            if stream.name not in played
+        ]
+
+    def _route(
+        self, wanted: Input, consumer: FeedTarget, sensor: SourceTopic | None
+    ) -> SourceTopic | None:
+        """Route one input, and return its stream. `sensor` is None for the model's own input."""
+        if wanted.topic in self._assigned:
+            stream = self._assigned[wanted.topic]
+            if stream.role is not wanted.role and wanted.type not in ('', stream.type):
+                raise FeedError(
+                    f'{wanted.topic} takes {wanted.role.value}, not {_listed([stream])}'
+                )
+        else:
+            found = _candidates(
+                self._streams, wanted, consumer, sensor=sensor, preferred=self._preferred
+            )
+            if problem := _problem(wanted, found, self._publisher_of(wanted.topic)):
+                if sensor is None and found:
+                    raise FeedError(problem)
+                if wanted.needed or found:
+                    self.warnings.append(problem)
+                return None
+            (stream,) = found
+        self.routes[wanted.topic] = Route(stream, wanted.topic, wanted.type or stream.type)
+        return stream
 
 
 def _candidates(
@@ -173,7 +206,9 @@ def _candidates(
         found = [stream for stream in found if stream.name == own or stream in preferred]
 
     def rank(stream: SourceTopic) -> tuple[int, ...]:
-        name, topic = _raw_name(stream.name), _raw_name(wanted.topic)
+        """Return the criteria for a stream, the most important first."""
+        name = _raw_name(stream.name)
+        topic = _raw_name(wanted.topic)
         shared = commonprefix([stream.name.split('/'), sensor.name.split('/')]) if sensor else []
         return (
             stream in preferred,
@@ -185,7 +220,7 @@ def _candidates(
     best = max(map(rank, found), default=())
     found = [stream for stream in found if rank(stream) == best]
     if len({_raw_name(stream.name) for stream in found}) == 1:
-        # The same images, raw and compressed.
+        # These are the same images, raw and compressed.
         return [max(found, key=lambda stream: stream.type == wanted.type)]
     return found
 
