@@ -23,7 +23,8 @@ def _defaults(swarm: Swarm, robot: Robot) -> Values | None:
 
 def _warnings(swarm: Swarm) -> Iterator[str]:
     activities = (robot.consensus.get('activities') for robot in (*swarm.robots, *swarm.guests))
-    if swarm.site.get('right_of_way') and any(':navigate_to_pose:' in str(x) for x in activities):
+    calls_nav2 = any(':navigate_to_pose:' in str(each) for each in activities)
+    if swarm.site.get('right_of_way') and calls_nav2:
         yield 'an activity calls navigate_to_pose, which ignores routes; call navigate_on_route'
 
 

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
 GROUP = 'operate'
 ACTIONS = 'list', 'close', 'reopen', 'clear', 'manual', 'auto'
+_DEFAULT_RADIUS_M = 1.0
 
 
 def _place(text: str) -> str | tuple[float, ...]:
@@ -46,97 +47,124 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def route_row(route: RouteState) -> str:
     """Format a route as one line."""
     points = list(zip(route.x, route.y, strict=True))
-    steps = list(map(math.dist, points, points[1:]))
-    parts = [f'holds {sum(steps[: route.held]):.1f} of {sum(steps):.1f} m, ending {route.place}']
+    steps_m = list(map(math.dist, points, points[1:]))
+    held_m = sum(steps_m[: route.held])
+    parts = [f'holds {held_m:.1f} of {sum(steps_m):.1f} m, ending {route.place}']
     if route.goal >= 0:
         parts.append('goal ({:.1f}, {:.1f})'.format(*points[route.goal]))
     if route.waits_for:
         overlap = f'overlaps {", ".join(route.waits_for)}'
         parts.append(overlap if route.state == 'conflict' else route.waiting)
-    state = route.state + f' {route.seconds:.0f} s' * (route.seconds > 0)
-    return f'{route.robot:<12} {state:<14} {"; ".join(parts)}'
+    state = f'{route.state} {route.seconds:.0f} s' if route.seconds > 0 else route.state
+    return _row(route.robot, state, '; '.join(parts))
 
 
 def area_row(area: ClosedArea) -> str:
     """Format a closed area as one line."""
     corners = '({:.1f}, {:.1f}) to ({:.1f}, {:.1f})'.format(*area.corners)
     state = 'blocked edge' if area.edge else 'closed'
-    return f'{area.name:<12} {state:<14} {corners}' + (area.why and f'; {area.why}')
+    return _row(area.name, state, f'{corners}; {area.why}' if area.why else corners)
+
+
+def _row(name: str, state: str, details: str) -> str:
+    return f'{name:<12} {state:<14} {details}'
 
 
 def _misuse(arguments: argparse.Namespace) -> str:
-    action = arguments.action
-    if bool(arguments.name) == (action == 'list'):
+    """Return why the arguments do not fit the action, or ''."""
+    needs_name = arguments.action != 'list'
+    if bool(arguments.name) != needs_name:
         return 'give a name after close, reopen, clear, manual or auto, and only there'
-    if bool(arguments.at) != (action == 'close'):
+    needs_place = arguments.action == 'close'
+    if bool(arguments.at) != needs_place:
         return 'give --at with close, and only there'
     if arguments.radius is not None and not (arguments.at and isinstance(arguments.at, str)):
         return '--radius needs --at with a location'
-    if action == 'clear' and not arguments.yes:
-        if not sys.stdin.isatty():
-            return 'there is no terminal to ask on: check that the robot is gone, then add --yes'
-        print(escaped(f'Other robots will drive on the floor that {arguments.name} holds.'))
-        print('Have you seen that it is no longer there? Type yes: ', end='', flush=True)
-        if sys.stdin.readline().strip().lower() != 'yes':
-            return 'nothing was changed'
+    return ''
+
+
+def _confirm_clear(robot: str) -> str:
+    """Ask the operator whether a robot is gone. Return why it must not be cleared, or ''."""
+    if not sys.stdin.isatty():
+        return 'there is no terminal to ask on: check that the robot is gone, then add --yes'
+    print(escaped(f'Other robots will drive on the floor that {robot} holds.'))
+    print('Have you seen that it is no longer there? Type yes: ', end='', flush=True)
+    if sys.stdin.readline().strip().lower() != 'yes':
+        return 'nothing was changed'
     return ''
 
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
-    if problem := _misuse(arguments):
+    problem = _misuse(arguments)
+    if not problem and arguments.action == 'clear' and not arguments.yes:
+        problem = _confirm_clear(arguments.name)
+    if problem:
         print(problem, file=sys.stderr)
         return 2
-    return ask(arguments, lambda client: _ask(arguments, client.routes, client))
+    return ask(arguments, lambda client: _run_action(arguments, client.routes, client))
 
 
-async def _ask(
+async def _run_action(
     arguments: argparse.Namespace, routes: AsyncioRouteMethods, keys: AsyncioKeyValueMethods
 ) -> int:
-    name, timeout = arguments.name, arguments.timeout
+    name = arguments.name
+    timeout_s = arguments.timeout
     if arguments.action == 'list':
-        found = await routes.list(timeout=timeout)
-        located = {each.robot for each in found.routes if each.state != 'lost'}
-        unknown = [
-            f'{robot:<12} {"manual":<14} position unknown; all robots wait'
-            for robot in found.manual
-            if robot not in located
-        ]
-        for row in (*map(route_row, found.routes), *unknown, *map(area_row, found.areas)):
-            print(escaped(row))
-        if found.status is Status.DECIDED and not found.routes:
-            print('No robot holds floor.')
-        return _exit_code(found.status, found.reason)
+        return await _list(routes, timeout_s)
     if arguments.action == 'close':
-        radius = 1.0 if arguments.radius is None else arguments.radius
-        at, why = arguments.at, arguments.why
-        outcome = await routes.close(name, at, radius=radius, why=why, timeout=timeout)
+        radius_m = _DEFAULT_RADIUS_M if arguments.radius is None else arguments.radius
+        outcome = await routes.close(
+            name, arguments.at, radius=radius_m, why=arguments.why, timeout=timeout_s
+        )
         if outcome.done:
             print('Closed to new routes; floor that is already held stays in use.')
-    elif arguments.action in ('manual', 'auto'):
-        outcome = await routes.set_manual(name, arguments.action == 'manual', timeout=timeout)
+    elif arguments.action == 'reopen':
+        outcome = await routes.reopen(name, timeout=timeout_s)
+    elif arguments.action == 'clear':
+        outcome = await routes.clear(name, timeout=timeout_s)
+        if outcome.done:
+            return await _free_chargers(keys, name, timeout_s)
     else:
-        change = routes.reopen if arguments.action == 'reopen' else routes.clear
-        outcome = await change(name, timeout=timeout)
-        if outcome.done and arguments.action == 'clear':
-            return await _free_chargers(keys, name, timeout)
+        outcome = await routes.set_manual(name, arguments.action == 'manual', timeout=timeout_s)
     return _exit_code(outcome.status, outcome.reason)
 
 
-async def _free_chargers(keys: AsyncioKeyValueMethods, robot: str, timeout: float) -> int:
-    found = await keys.range(HOLDERS, timeout=timeout)
-    status, reason = found.status, found.reason
-    for item in (each for each in found.items if each.value == robot.encode()):
-        change = await keys.delete(item.key, expected_index=item.modified_index, timeout=timeout)
+async def _list(routes: AsyncioRouteMethods, timeout_s: float) -> int:
+    found = await routes.list(timeout=timeout_s)
+    located = {each.robot for each in found.routes if each.state != 'lost'}
+    unlocated_rows = [
+        _row(robot, 'manual', 'position unknown; all robots wait')
+        for robot in found.manual
+        if robot not in located
+    ]
+    for row in (*map(route_row, found.routes), *unlocated_rows, *map(area_row, found.areas)):
+        print(escaped(row))
+    if found.status is Status.DECIDED and not found.routes:
+        print('No robot holds floor.')
+    return _exit_code(found.status, found.reason)
+
+
+async def _free_chargers(keys: AsyncioKeyValueMethods, robot: str, timeout_s: float) -> int:
+    found = await keys.range(HOLDERS, timeout=timeout_s)
+    status = found.status
+    reason = found.reason
+    for item in found.items:
+        if item.value != robot.encode():
+            continue
+        change = await keys.delete(item.key, expected_index=item.modified_index, timeout=timeout_s)
         if change.done:
             print(escaped(f'Freed {item.key.removeprefix(HOLDERS)}.'))
         else:
-            status, reason = change.status, change.reason
+            status = change.status
+            reason = change.reason
     hint = f'the floor is free, but a charger may not be (`swarm kv list {HOLDERS}`)'
     return _exit_code(status, f'{hint}: {reason}')
 
 
 def _exit_code(status: Status, reason: str) -> int:
-    if status is not Status.DECIDED:
-        print(escaped(f'{status.name}: {reason}'), file=sys.stderr)
-    return int(status is not Status.DECIDED)
+    """Return the exit code of a status, and print the reason of a failure."""
+    if status is Status.DECIDED:
+        return 0
+    print(escaped(f'{status.name}: {reason}'), file=sys.stderr)
+    return 1

@@ -12,6 +12,7 @@ from rclpy.callback_groups import CallbackGroup
 from rclpy.clock import Clock, ClockType
 
 from swarm_consensus import msg
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.client.answers import Answer, Outcome
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.given import carried
@@ -28,6 +29,8 @@ from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.srv import ClearRobot, CloseArea, ListRoutes, SetManual
 
 _SILENT = HeldPath(reason='consensus_node sends no path: it is down, or right of way is off')
+# In the path of an earlier goal, a driver would take these phases for the end of its new goal.
+_FINAL_PHASES = RoutePhase.ARRIVED, RoutePhase.PARKED, RoutePhase.UNREACHABLE
 
 
 @dataclass(frozen=True, slots=True)
@@ -53,6 +56,7 @@ class FloorOutcome(Outcome):
 class RouteMethods(ClientMethods):
     """The routes of the robots, and the floor that is closed to them."""
 
+    # The last goal of `set_goal`, which `held_paths` repeats.
     _goal: RouteGoal | None = None
 
     def list(self, *, timeout: float = 2.0) -> PollingFuture[RouteList]:
@@ -136,8 +140,11 @@ class RouteMethods(ClientMethods):
         :param blocked: close the edge ahead for 30 s, and plan again.
         :raises ValueError: a number is invalid.
         """
-        pose = RoutePose((x, y), bool(blocked), float(yaw), float(uncertainty))
+        pose = RoutePose(
+            point=(x, y), blocked=bool(blocked), yaw=float(yaw), uncertainty=float(uncertainty)
+        )
         message = wire.pose_message(pose)
+        # consensus_node would only log an invalid pose, so its validation also runs here.
         wire.pose_of(message)
         return self._connection.publish('route_pose', message)
 
@@ -153,9 +160,11 @@ class RouteMethods(ClientMethods):
         :param work: the seconds that it expects to stay at the goal.
         :raises ValueError: the speed or work is invalid.
         """
-        goal = RouteGoal(secrets.randbits(62) + 1, point, work, speed)
+        # A random number differs from those of earlier clients, and 0 means no goal.
+        goal = RouteGoal(secrets.randbits(62) + 1, point, work_s=work, speed=speed)
         self._connection.publish('route_goal', wire.goal_message(goal))
-        self._goal, future = goal, PollingFuture[int](self._connection.node)
+        self._goal = goal
+        future = PollingFuture[int](self._connection.node)
         future.set_result(goal.number)
         return future
 
@@ -173,16 +182,17 @@ class RouteMethods(ClientMethods):
         return self._connection.stream(self._watch_paths, newest_only=True)
 
     def _watch_paths(self, push: Callable[[HeldPath], None], group: CallbackGroup) -> Watch:
-        connection, node = self._connection, self._connection.node
+        connection = self._connection
+        node = connection.node
         convert = connection.known(wire.path_of, 'a held path')
 
-        def take(message: msg.HeldPath) -> None:
+        def on_path(message: msg.HeldPath) -> None:
             if (held := convert(message)) is None:
                 return
             timer.reset()
             if self._goal and held.goal != self._goal.number:
                 connection.publish('route_goal', wire.goal_message(self._goal))
-                if held.phase in (RoutePhase.ARRIVED, RoutePhase.PARKED, RoutePhase.UNREACHABLE):
+                if held.phase in _FINAL_PHASES:
                     held = replace(held, phase=RoutePhase.PLANNING)
             push(held)
 
@@ -191,8 +201,8 @@ class RouteMethods(ClientMethods):
             node.destroy_timer(timer)
 
         steady = Clock(clock_type=ClockType.STEADY_TIME)
-        timer = node.create_timer(PATH_TIMEOUT_NS / 1e9, lambda: push(_SILENT), group, steady)
-        watch = connection.listen(msg.HeldPath, 'held_path', take, group, depth=1, latched=False)
+        timer = node.create_timer(PATH_TIMEOUT_NS / SECOND, lambda: push(_SILENT), group, steady)
+        watch = connection.listen(msg.HeldPath, 'held_path', on_path, group, depth=1, latched=False)
         return connection.watch(stop)
 
     def _change(

@@ -10,20 +10,24 @@ from typing import TYPE_CHECKING
 from swarm_consensus.core.health.finding import Finding, Severity
 
 if TYPE_CHECKING:
+    from swarm_consensus.core.geometry.types import Point
     from swarm_consensus.features.routes.messages import RoutePose
     from swarm_consensus.features.site.graph.grid import FloorGrid
     from swarm_consensus.features.site.site import Site
 
 # Two maps differ if this many metres of wall edge are in only one of them.
 WALL_M = 0.5
+# This bounds the time of the comparison if one map is much finer than the other.
+_REACH_MAX_CELLS = 8
 
 
 def pose_findings(site: Site, pose: RoutePose) -> Iterator[Finding]:
     """Yield what is wrong with a pose. velocity_gate holds a robot at the same uncertainty."""
-    if pose.uncertainty > site.margin / 4:
+    allowed_m = site.margin / 4
+    if pose.uncertainty > allowed_m:
         text = (
             f'the pose is uncertain by {pose.uncertainty:.2f} m, '
-            f'but site.margin allows {site.margin / 4:g} m'
+            f'but site.margin allows {allowed_m:g} m'
         )
         fix = 'localize the robot again, improve its localization, or raise site.margin'
         yield Finding('localization-poor', text, fix, Severity.ERROR)
@@ -44,20 +48,26 @@ def map_finding(site: FloorGrid, own: FloorGrid) -> Finding | None:
     return Finding('map-differs', text, "give Nav2's map_server the file of site.map")
 
 
-def _unmatched(one: FloorGrid, other: FloorGrid) -> tuple[float, tuple[float, float]]:
+def _unmatched(one: FloorGrid, other: FloorGrid) -> tuple[float, Point]:
     """Return the length of one map's wall edges that the other lacks, and a point of them."""
     import numpy as np
 
+    # An edge is a wall cell with a free cell on one of its four sides.
     free = np.pad(~one.walls, 1)
-    edges = one.walls & (free[2:, 1:-1] | free[:-2, 1:-1] | free[1:-1, 2:] | free[1:-1, :-2])
-    rows, columns = np.nonzero(edges)
+    beside_free = free[2:, 1:-1] | free[:-2, 1:-1] | free[1:-1, 2:] | free[1:-1, :-2]
+    unmatched = one.walls & beside_free
+    rows, columns = np.nonzero(unmatched)
     # `point` and `local` are plain arithmetic, so they also take arrays.
     x, y = other.local(one.point(rows, columns))  # type: ignore[arg-type]
-    reach = min(8, math.ceil(one.resolution / other.resolution))
+    # An edge is matched if the other map has a wall within one cell of the first map.
+    reach = min(_REACH_MAX_CELLS, math.ceil(one.resolution / other.resolution))
     height, width = other.walls.shape
     for dx, dy in product(range(-reach, reach + 1), repeat=2):
         inside = (x + dx >= 0) & (x + dx < width) & (y + dy >= 0) & (y + dy < height)
-        at = np.clip(y + dy, 0, height - 1).astype(int), np.clip(x + dx, 0, width - 1).astype(int)
-        edges[rows, columns] &= ~(inside & other.walls[at])
-    left = np.argwhere(edges)
-    return len(left) * one.resolution, one.point(*left[len(left) // 2]) if len(left) else (0, 0)
+        other_rows = np.clip(y + dy, 0, height - 1).astype(int)
+        other_columns = np.clip(x + dx, 0, width - 1).astype(int)
+        unmatched[rows, columns] &= ~(inside & other.walls[other_rows, other_columns])
+    cells = np.argwhere(unmatched)
+    if len(cells) == 0:
+        return 0.0, (0.0, 0.0)
+    return len(cells) * one.resolution, one.point(*cells[len(cells) // 2])

@@ -8,8 +8,11 @@ from swarm_consensus.core.runtime_types.feature_values import FeatureInput, Feat
 
 
 def waiting_text(robots: tuple[str, ...], place: str) -> str:
-    """Describe for whom a robot waits, and where."""
-    return f'waits for {", ".join(robots)}' + (place and f' at {place}') if robots else ''
+    """Describe which robots one waits for, and where."""
+    if not robots:
+        return ''
+    text = f'waits for {", ".join(robots)}'
+    return f'{text} at {place}' if place else text
 
 
 @value

@@ -23,22 +23,47 @@ _CLOSE = Right('close_area', Use.CHANGE, 'Close an area, and reopen it.')
 _CLEAR = Right('clear_robot', Use.CHANGE, 'Free the floor of a lost robot.')
 _MANUAL = Right('drive_by_hand', Use.CHANGE, 'Take a robot out of right of way, and put it back.')
 
+# The number of RouteCommand in the log, and of the route table in snapshots.
+_TABLE = 19
 
-_DRIVER_NAMES: tuple[tuple[Any, str, str, str], ...] = (
-    (action, 'navigate_on_route', 'nav2_msgs/action/NavigateToPose', 'Drive with right of way.'),
-    (action, 'follow_path', 'nav2_msgs/action/FollowPath', 'Follow a path; Nav2 offers it.'),
-    (service, 'park', 'std_srvs/srv/Trigger', 'Let this robot leave its last goal, and park.'),
-    (topic, 'route_goal_pose', 'geometry_msgs/msg/PoseStamped', 'A goal from RViz.'),
-    (topic, 'amcl_pose', 'geometry_msgs/msg/PoseWithCovarianceStamped', 'The pose uncertainty.'),
-    (topic, 'map', 'nav_msgs/msg/OccupancyGrid', "Nav2's map, to compare with the site."),
-    (topic, 'keep_place', 'std_msgs/msg/Float64', 'Whether the worker keeps the robot in place.'),
-    (topic, 'drive_status', 'diagnostic_msgs/msg/DiagnosticStatus', 'Why the robot stands.'),
+# The names of route_driver stay on the robot.
+_DRIVER: dict[str, Any] = {'ends': (), 'overridable': False, 'stations': LOCAL}
+_DRIVER_NAMES = (
+    action(
+        'navigate_on_route',
+        'nav2_msgs/action/NavigateToPose',
+        'Drive with right of way.',
+        **_DRIVER,
+    ),
+    action(
+        'follow_path', 'nav2_msgs/action/FollowPath', 'Follow a path; Nav2 offers it.', **_DRIVER
+    ),
+    service(
+        'park', 'std_srvs/srv/Trigger', 'Let this robot leave its last goal, and park.', **_DRIVER
+    ),
+    topic('route_goal_pose', 'geometry_msgs/msg/PoseStamped', 'A goal from RViz.', **_DRIVER),
+    topic(
+        'amcl_pose',
+        'geometry_msgs/msg/PoseWithCovarianceStamped',
+        'The pose uncertainty.',
+        **_DRIVER,
+    ),
+    topic('map', 'nav_msgs/msg/OccupancyGrid', "Nav2's map, to compare with the site.", **_DRIVER),
+    topic(
+        'keep_place',
+        'std_msgs/msg/Float64',
+        'Whether the worker keeps the robot in place.',
+        **_DRIVER,
+    ),
+    topic(
+        'drive_status', 'diagnostic_msgs/msg/DiagnosticStatus', 'Why the robot stands.', **_DRIVER
+    ),
 )
 
 
 def _needed(core: Any) -> bool:
     """Return whether the robot has routes to serve; any leader must write the others' progress."""
-    view = core.state.of(core.state.types[19]).view
+    view = core.state.of(core.state.types[_TABLE]).view
     return bool(core.config.features['site'].right_of_way or view.routes or view.closures)
 
 
@@ -48,7 +73,7 @@ MANIFEST = Manifest(
     messages=(
         MessageKind(128, 'protocol.operations:RouteProgress', format=FORMAT, coalescing=('robot',)),
     ),
-    commands=(LogCommandKind(19, 'protocol.table:RouteTable', format=FORMAT),),
+    commands=(LogCommandKind(_TABLE, 'protocol.table:RouteTable', format=FORMAT),),
     runtime=(
         RuntimePart(
             'runtime:RouteFeature',
@@ -67,14 +92,20 @@ MANIFEST = Manifest(
             'driver_node.node',
             publishes=('route_pose', 'route_goal', 'drive_status', 'diagnostics'),
             subscribes=(
-                *('held_path', 'stop_state', 'keep_place', 'route_goal_pose', 'amcl_pose'),
-                *('tf', 'tf_static', 'map'),
+                'held_path',
+                'stop_state',
+                'keep_place',
+                'route_goal_pose',
+                'amcl_pose',
+                'tf',
+                'tf_static',
+                'map',
             ),
             services=('navigate_on_route', 'follow_path', 'park'),
         ),
     ),
     names=(
-        *(kind(*name, ends=(), overridable=False, stations=LOCAL) for kind, *name in _DRIVER_NAMES),
+        *_DRIVER_NAMES,
         service(
             'list_routes', 'ListRoutes', 'List routes and closed areas.', stations=offer(_READ)
         ),

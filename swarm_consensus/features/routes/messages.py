@@ -5,8 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.routes.listing import waiting_text
 from swarm_consensus.features.routes.protocol.operations import OperatorChange, RouteOutcome
@@ -16,8 +18,13 @@ from swarm_consensus.features.routes.protocol.plans import FoundRoute, NoRoute, 
 if TYPE_CHECKING:
     from swarm_consensus.features.routes.protocol.view import RouteView
 
-# The held path is repeated at the first interval, and must not be used after the second.
-PATH_REPEAT_NS, PATH_TIMEOUT_NS = 500_000_000, 2_000_000_000
+# An unchanged held path is repeated at this interval.
+PATH_REPEAT_NS = SECOND // 2
+# A driver must not use a held path that is older.
+PATH_TIMEOUT_NS = 2 * SECOND
+# The table stores speeds in whole mm/s, and these bounds keep them positive and within its range.
+_SPEED_MIN_MPS = 0.001
+_SPEED_MAX_MPS = 1000
 
 
 @value
@@ -28,7 +35,7 @@ class RoutePose(FeatureInput):
     :param blocked: whether the robot makes no progress on its held path. See msg/RoutePose.msg.
     """
 
-    point: tuple[float, float]
+    point: Point
     blocked: bool = False
     yaw: float = 0.0
     uncertainty: float = 0.0
@@ -40,12 +47,12 @@ class RouteGoal(FeatureInput):
     """Go to a point and stay there until the next goal, or park if it is None. `speed` is m/s."""
 
     number: int
-    point: tuple[float, float] | None
+    point: Point | None
     work_s: float
     speed: float
 
     def __post_init__(self) -> None:
-        if not (self.work_s >= 0 and 0.001 <= self.speed <= 1000):
+        if not (self.work_s >= 0 and _SPEED_MIN_MPS <= self.speed <= _SPEED_MAX_MPS):
             raise ValueError(f'invalid work ({self.work_s} s) or speed ({self.speed} m/s)')
 
 

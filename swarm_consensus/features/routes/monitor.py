@@ -4,24 +4,65 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
+from enum import Enum, auto
 import math
 
-from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.units import SECOND, to_metres
+from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.geometry.types import PointMm, point_to_metres
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import and_more, first_seen
 from swarm_consensus.features.routes.fitness import pose_findings
 from swarm_consensus.features.routes.listing import ClosedArea, RouteListResponse, RouteState
 from swarm_consensus.features.routes.messages import RoutePose
+from swarm_consensus.features.routes.protocol.operations import FloorClosure
 from swarm_consensus.features.routes.protocol.parking import owners_near, wanted_steps
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 from swarm_consensus.features.site.settings import SiteSettings
 
+# A location names a point up to this distance.
 NEAR_M = 5.0
-# How long a cause must last until it is reported.
-CONFLICT_S, CLOSED_OFF_S, INACTIVE_S, UNFIT_S = 4, 10, 30, 4
-_TIMED = ('waiting', 'lost', 'conflict')
+# Each cause is reported once it has lasted this long.
+CONFLICT_S = 4
+CLOSED_OFF_S = 10
+INACTIVE_S = 30
+UNFIT_S = 4
+# The states whose duration the listing shows.
+_TIMED_STATES = ('waiting', 'lost', 'conflict')
+# The value of `RouteState.goal` if no goal lies ahead.
+_NO_GOAL = -1
+
+
+@value
+class _Episode:
+    """Identifies one wait, loss or conflict of a robot, also if it plans again meanwhile."""
+
+    robot: str
+    state: str
+    at: PointMm
+
+
+@value
+class _Observed:
+    """A route with its state, as in RouteState."""
+
+    route: RobotRoute
+    state: str
+    waits_for: tuple[str, ...] = ()
+
+    @property
+    def episode(self) -> _Episode:
+        route = self.route
+        return _Episode(route.robot, self.state, route.points[route.reached])
+
+
+class _Cause(Enum):
+    """The causes of findings that concern only this robot."""
+
+    INACTIVE = auto()
+    CLOSED_OFF = auto()
 
 
 class RouteMonitor:
@@ -30,161 +71,206 @@ class RouteMonitor:
     def __init__(self, core: Core) -> None:
         self._core = core
         self._locations = core.config.of(SiteSettings).named()
-        self._since_ns: dict[tuple[object, ...], int] = {}
-        self._unfit_ns: dict[str, int] = {}
+        # The time at which each present episode or cause was first observed.
+        self._since_ns: dict[_Episode | _Cause, int] = {}
+        # The same for each present finding about the pose, by its code.
+        self._unfit_since_ns: dict[str, int] = {}
+        # The total time that each robot has waited, up to `_observed_ns`.
         self._waited_ns: Counter[str] = Counter()
         self._observed_ns = core.now_ns
 
     def listing(self, key: int, view: RouteView, inactive: str, now_ns: int) -> RouteListResponse:
         """Return all routes and closed areas; `inactive` is why right of way is not in force."""
-        status, reason = Status.REFUSED if inactive else Status.DECIDED, inactive
-        if not inactive and not self._core.raft.has_quorum:
-            status, reason = Status.NO_QUORUM, 'this robot has no quorum; it may be out of date'
-        routes = tuple(self._described(view, x, now_ns) for x in _observed(view))
-        areas = [
-            ClosedArea(name, not x.area, tuple(mm / 1000 for mm in (*x.a, *x.b)), x.reason)
-            for name, x in sorted(view.closures.items())
-        ]
-        index = self._core.state.index
-        return RouteListResponse(key, status, reason, index, routes, tuple(areas), view.manual)
+        if inactive:
+            status = Status.REFUSED
+            reason = inactive
+        elif not self._core.raft.has_quorum:
+            status = Status.NO_QUORUM
+            reason = 'this robot has no quorum; it may be out of date'
+        else:
+            status = Status.DECIDED
+            reason = ''
+        return RouteListResponse(
+            key=key,
+            status=status,
+            reason=reason,
+            index=self._core.state.index,
+            routes=tuple(self._describe(view, each, now_ns) for each in _observe_all(view)),
+            areas=tuple(_area_of(view.closures[name]) for name in sorted(view.closures)),
+            manual=view.manual,
+        )
 
     def waits_at(self, view: RouteView, robot: str, others: tuple[str, ...]) -> str:
         """Return the location next to the floor for which a robot waits, or ''."""
-        route, other = view.routes.get(robot), view.routes.get(others[0]) if others else None
-        if not (route and other) or other.unconfirmed or other.robot in view.unlocated():
+        route = view.routes.get(robot)
+        other = view.routes.get(others[0]) if others else None
+        if route is None or other is None:
+            return ''
+        if other.unconfirmed or other.robot in view.unlocated():
             return ''
         if route.held + 1 < len(route.points):
-            return self._near(route.points[route.held + 1])
-        return self._near(other.points[other.held])
+            return self._location_near(route.points[route.held + 1])
+        return self._location_near(other.points[other.held])
 
     def findings(
         self, view: RouteView, inactive: str, closed_off: bool, now_ns: int
     ) -> Iterator[Finding]:
         """Yield the findings; `closed_off` is whether closures keep this robot from its goal."""
-        observed = _observed(view)
-        keys = [_key(x, state) for x, state, _ in observed if state in _TIMED]
-        for key in keys:
-            if key[1] == 'waiting' and key in self._since_ns:
-                self._waited_ns[str(key[0])] += now_ns - self._observed_ns
-        self._observed_ns = now_ns
-        if self._core.raft.has_quorum:
-            keys += [(x,) for x, why in (('inactive', inactive), ('closed', closed_off)) if why]
-        self._since_ns = first_seen(self._since_ns, keys, now_ns)
-        if self._seconds(('inactive',), now_ns) >= INACTIVE_S:
+        observed = _observe_all(view)
+        causes = []
+        # Without a quorum, this robot's copy of the log may be out of date.
+        if inactive and self._core.raft.has_quorum:
+            causes.append(_Cause.INACTIVE)
+        if closed_off and self._core.raft.has_quorum:
+            causes.append(_Cause.CLOSED_OFF)
+        self._update_times(observed, causes, now_ns)
+
+        if self._duration_s(_Cause.INACTIVE, now_ns) >= INACTIVE_S:
             text = f'right of way is configured, but not in force: {inactive}'
             yield Finding('right-of-way-inactive', text, 'update all robots; remove `format_max`')
-        if self._seconds(('closed',), now_ns) >= CLOSED_OFF_S:
+        if self._duration_s(_Cause.CLOSED_OFF, now_ns) >= CLOSED_OFF_S:
+            text = 'closed floor leaves the robot no way to its goal'
             fix = '`swarm routes` lists the closed areas; reopen one, or cancel the goal'
-            yield Finding(
-                'goal-closed-off', 'closed floor leaves the robot no way to its goal', fix
-            )
-        if unlocated := view.unlocated():
-            text = f'{unlocated[0]} is driven by hand, and its position is unknown; all robots wait'
-            fix = f'localize it, or remove it and run `swarm routes clear {unlocated[0]}`'
-            yield Finding('robot-lost', text, fix, shared=True)
-        elif lost := [each for each in observed if each[1] == 'lost']:
-            yield self._lost(view, lost, observed, now_ns)
-        conflicts = [self._described(view, x, now_ns) for x in observed if x[1] == 'conflict']
-        if first := next((each for each in conflicts if each.seconds >= CONFLICT_S), None):
-            text = (
-                f'{first.robot} and {", ".join(first.waits_for)} hold the same floor {first.place}'
-            )
-            fix = 'neither drives; check their localization, or move one away by hand'
-            yield Finding('floor-conflict', text, fix, Severity.ERROR, shared=True)
+            yield Finding('goal-closed-off', text, fix)
+        if lost := self._lost_finding(view, observed, now_ns):
+            yield lost
+        if conflict := self._conflict_finding(view, observed, now_ns):
+            yield conflict
 
     def fitness(self, pose: RoutePose | None, now_ns: int) -> list[Finding]:
         """Return the lasting findings about this robot's pose."""
         site = self._core.config.of(SiteSettings).site
         found = list(pose_findings(site, pose)) if site and pose else []
-        self._unfit_ns = first_seen(self._unfit_ns, [each.code for each in found], now_ns)
-        return [each for each in found if now_ns - self._unfit_ns[each.code] >= UNFIT_S * SECOND]
+        since_ns = first_seen(self._unfit_since_ns, [each.code for each in found], now_ns)
+        self._unfit_since_ns = since_ns
+        return [each for each in found if now_ns - since_ns[each.code] >= UNFIT_S * SECOND]
 
-    def _lost(
-        self, view: RouteView, lost: list[_Observed], observed: list[_Observed], now_ns: int
-    ) -> Finding:
-        worst = max(lost, key=lambda x: (x[0].unconfirmed, len(_queue(x[0].robot, observed))))
-        robot, place = worst[0].robot, self._described(view, worst, now_ns).place
-        waiting = ', '.join(_queue(robot, observed)) or 'no robot'
-        effect = f'blocks the floor {place}; waiting: {waiting}'
-        if worst[0].unconfirmed:
+    def _update_times(self, observed: list[_Observed], causes: list[_Cause], now_ns: int) -> None:
+        episodes = [each.episode for each in observed if each.state in _TIMED_STATES]
+        for episode in episodes:
+            if episode.state == 'waiting' and episode in self._since_ns:
+                self._waited_ns[episode.robot] += now_ns - self._observed_ns
+        self._observed_ns = now_ns
+        present: list[_Episode | _Cause] = [*episodes, *causes]
+        self._since_ns = first_seen(self._since_ns, present, now_ns)
+
+    def _duration_s(self, key: _Episode | _Cause, now_ns: int) -> float:
+        return (now_ns - self._since_ns.get(key, now_ns)) / SECOND
+
+    def _lost_finding(
+        self, view: RouteView, observed: list[_Observed], now_ns: int
+    ) -> Finding | None:
+        """Return a finding about the lost robot that blocks the most others."""
+        if unlocated := view.unlocated():
+            text = f'{unlocated[0]} is driven by hand, and its position is unknown; all robots wait'
+            fix = f'localize it, or remove it and run `swarm routes clear {unlocated[0]}`'
+            return Finding('robot-lost', text, fix, shared=True)
+        lost = [each for each in observed if each.state == 'lost']
+        if not lost:
+            return None
+        worst = max(
+            lost, key=lambda each: (each.route.unconfirmed, len(_queue(each.route.robot, observed)))
+        )
+        robot = worst.route.robot
+        if worst.route.unconfirmed:
             effect = 'may be anywhere since the restore or recovery; all robots wait'
+        else:
+            place = self._describe(view, worst, now_ns).place
+            waiting = ', '.join(_queue(robot, observed)) or 'no robot'
+            effect = f'blocks the floor {place}; waiting: {waiting}'
         text = f'{robot} no longer reports, and {effect}' + and_more(len(lost), 'lost robot')
         fix = f'bring it back, or remove it and run `swarm routes clear {robot}`'
         return Finding('robot-lost', text, fix, shared=True)
 
-    def _seconds(self, key: tuple[object, ...], now_ns: int) -> float:
-        return (now_ns - self._since_ns.get(key, now_ns)) / SECOND
+    def _conflict_finding(
+        self, view: RouteView, observed: list[_Observed], now_ns: int
+    ) -> Finding | None:
+        """Return a finding about the first conflict that lasts."""
+        for each in observed:
+            if each.state == 'conflict' and self._duration_s(each.episode, now_ns) >= CONFLICT_S:
+                others = ', '.join(each.waits_for)
+                place = self._describe(view, each, now_ns).place
+                text = f'{each.route.robot} and {others} hold the same floor {place}'
+                fix = 'neither drives; check their localization, or move one away by hand'
+                return Finding('floor-conflict', text, fix, Severity.ERROR, shared=True)
+        return None
 
-    def _near(self, at: tuple[int, int]) -> str:
-        away = ((math.dist(x.point, (at[0] / 1000, at[1] / 1000)), x.name) for x in self._locations)
-        distance, near = min(away, default=(0.0, ''))
-        return near if distance <= NEAR_M else ''
+    def _location_near(self, at: PointMm) -> str:
+        """Return the name of the nearest location, or '' if none is near."""
+        point = point_to_metres(at)
+        distances = ((math.dist(each.point, point), each.name) for each in self._locations)
+        distance_m, name = min(distances, default=(math.inf, ''))
+        return name if distance_m <= NEAR_M else ''
 
-    def _described(self, view: RouteView, observed: _Observed, now_ns: int) -> RouteState:
-        route, state, waits_for = observed
-        points = [(x / 1000, y / 1000) for x, y in route.points[route.reached :]]
-        held, goal = route.held - route.reached, route.goal - route.reached
+    def _describe(self, view: RouteView, observed: _Observed, now_ns: int) -> RouteState:
+        route = observed.route
+        points = [point_to_metres(each) for each in route.points[route.reached :]]
+        goal = route.goal - route.reached
+        has_goal = 0 < goal < len(points) or (goal == 0 and route.paused)
         return RouteState(
-            route.robot,
-            state,
-            tuple(x for x, _ in points),
-            tuple(y for _, y in points),
-            held,
-            goal if 0 < goal < len(points) or (goal == 0 and route.paused) else -1,
-            route.clearance / 1000,
-            self._near(route.points[route.held]),
-            waits_for,
-            self._seconds(_key(route, state), now_ns),
-            self.waits_at(view, route.robot, waits_for),
-            self._waited_ns[route.robot] / SECOND,
+            robot=route.robot,
+            state=observed.state,
+            x=tuple(x for x, _ in points),
+            y=tuple(y for _, y in points),
+            held=route.held - route.reached,
+            goal=goal if has_goal else _NO_GOAL,
+            clearance=to_metres(route.clearance),
+            near=self._location_near(route.points[route.held]),
+            waits_for=observed.waits_for,
+            seconds=self._duration_s(observed.episode, now_ns),
+            waits_at=self.waits_at(view, route.robot, observed.waits_for),
+            waited=self._waited_ns[route.robot] / SECOND,
         )
 
 
-# A route, its state, and the robots that it waits for.
-_Observed = tuple[RobotRoute, str, tuple[str, ...]]
+def _area_of(closure: FloorClosure) -> ClosedArea:
+    corners = (*point_to_metres(closure.a), *point_to_metres(closure.b))
+    return ClosedArea(closure.name, edge=not closure.area, corners=corners, why=closure.reason)
 
 
-def _key(route: RobotRoute, state: str) -> tuple[object, ...]:
-    """Return what stays the same during one wait, also if the robot plans again."""
-    return route.robot, state, route.points[route.reached]
+def _observe_all(view: RouteView) -> list[_Observed]:
+    return [_observe(view, view.routes[robot]) for robot in sorted(view.routes)]
 
 
-def _observed(view: RouteView) -> list[_Observed]:
-    found: list[_Observed] = []
-    for robot, route in sorted(view.routes.items()):
-        if route.lost:
-            found.append((route, 'lost', ()))
-        elif robot in view.manual:
-            found.append((route, 'manual', ()))
-        elif route.conflicts:
-            passing = set(route.conflicts) <= set(view.manual)
-            found.append((route, 'waiting' if passing else 'conflict', tuple(route.conflicts)))
-        elif view.unlocated():
-            found.append((route, 'waiting', view.unlocated()))
-        elif route.paused and route.reached == route.goal:
-            found.append((route, 'at_goal', ()))
-        elif route.reached < route.held:
-            found.append((route, 'driving', ()))
-        else:
-            others = tuple(sorted({*view.waiting_for(robot), *_in_the_way(view, route)}))
-            found.append((route, 'waiting' if others or route.wanted else 'idle', others))
-    return found
+def _observe(view: RouteView, route: RobotRoute) -> _Observed:
+    if route.lost:
+        return _Observed(route, 'lost')
+    if route.robot in view.manual:
+        return _Observed(route, 'manual')
+    if route.conflicts:
+        # A robot that is driven by hand only passes by, so that conflict is no fault.
+        passing = set(route.conflicts) <= set(view.manual)
+        return _Observed(route, 'waiting' if passing else 'conflict', route.conflicts)
+    if unlocated := view.unlocated():
+        return _Observed(route, 'waiting', unlocated)
+    if route.paused and route.reached == route.goal:
+        return _Observed(route, 'at_goal')
+    if route.reached < route.held:
+        return _Observed(route, 'driving')
+    others = tuple(sorted({*view.waiting_for(route.robot), *_blockers(view, route)}))
+    return _Observed(route, 'waiting' if others or route.wanted else 'idle', others)
 
 
-def _in_the_way(view: RouteView, route: RobotRoute) -> tuple[str, ...]:
+def _blockers(view: RouteView, route: RobotRoute) -> tuple[str, ...]:
     """Return the robots whose routes end on the path that a robot without a route wants."""
+    if not route.wanted:
+        return ()
     steps = [
         (other, step)
-        for other in (view.routes.values() if route.wanted else ())
+        for other in view.routes.values()
         if other is not route and other.held == len(other.points) - 1
-        for step in wanted_steps(other.points[other.reached :])
+        for step in wanted_steps(other.held_points)
     ]
     return owners_near(steps, wanted_steps(route.wanted), route.clearance)
 
 
 def _queue(robot: str, observed: list[_Observed]) -> list[str]:
     """Return the robots that wait for one, directly or behind another."""
-    found = [robot]
-    for ahead in found:
-        found += [x.robot for x, _, others in observed if ahead in others and x.robot not in found]
-    return sorted(found[1:])
+    found = {robot}
+    pending = [robot]
+    while pending:
+        ahead = pending.pop()
+        behind = {each.route.robot for each in observed if ahead in each.waits_for} - found
+        found |= behind
+        pending += behind
+    return sorted(found - {robot})

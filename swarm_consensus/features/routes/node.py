@@ -24,6 +24,9 @@ from swarm_consensus.srv import ClearRobot, CloseArea, ListRoutes, SetManual
 if TYPE_CHECKING:
     from swarm_consensus.features.routes.searches import RouteSearches
 
+# The caller chooses the name of the robot, so an audit record keeps only this many characters.
+_AUDITED_NAME_MAX = 128
+
 
 class RouteServices(NodePart):
     """Node part for right of way."""
@@ -33,7 +36,8 @@ class RouteServices(NodePart):
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
         self._settings = context.config.of(SiteSettings)
-        self._failed, self._audit = context.failed, context.audit
+        self._failed = context.failed
+        self._audit = context.audit
         self._searches: RouteSearches | None = None
         self._serve(ListRoutes, 'list_routes', self._on_list)
         self._serve(CloseArea, 'close_area', self._on_close)
@@ -42,12 +46,10 @@ class RouteServices(NodePart):
         self._paths = None
         if self._settings.right_of_way:
             self._paths = self._advertise(msg.HeldPath, 'held_path', wire.QOS)
-            self._subscribe(
-                msg.RoutePose, 'route_pose', partial(self._take, wire.pose_of), wire.QOS
-            )
-            self._subscribe(
-                msg.RouteGoal, 'route_goal', partial(self._take, wire.goal_of), wire.QOS
-            )
+            on_pose = partial(self._on_input, wire.pose_of)
+            on_goal = partial(self._on_input, wire.goal_of)
+            self._subscribe(msg.RoutePose, 'route_pose', on_pose, wire.QOS)
+            self._subscribe(msg.RouteGoal, 'route_goal', on_goal, wire.QOS)
 
     def begin(self, driver: Driver) -> None:
         """Start the planner's thread, if right of way is on."""
@@ -74,7 +76,7 @@ class RouteServices(NodePart):
             message.stamp = self._node.get_clock().now().to_msg()
             self._paths.publish(message)
 
-    def _take(self, convert: Callable[[Any], messages.RouteInput], message: Any) -> None:
+    def _on_input(self, convert: Callable[[Any], messages.RouteInput], message: Any) -> None:
         try:
             request = convert(message)
         except ValueError as error:
@@ -102,7 +104,8 @@ class RouteServices(NodePart):
         try:
             area = closure_of(self._settings.site, request.area, place, request.radius, request.why)
         except ValueError as error:
-            response.status, response.reason = int(Status.REFUSED), str(error)
+            response.status = int(Status.REFUSED)
+            response.reason = str(error)
         else:
             await self._change(operations.CloseFloor(area), request, response)
         return response
@@ -112,13 +115,7 @@ class RouteServices(NodePart):
     ) -> ClearRobot.Response:
         await self._change(operations.ClearRobot(request.robot), request, response)
         if response.status != Status.REFUSED:
-            # A station's gateway audits its calls, but not those on the robot's own graph.
-            outcome = {'status': Status(response.status).name.lower()}
-            head = {'request': 'clear_robot', 'arguments': {'robot': request.robot[:128]}}
-            record = json.dumps(head | {'outcome': outcome})
-            self._node.get_logger().warning(record)
-            for write in self._audit:
-                write(record.encode(), self._audited)
+            self._audit_clear(request.robot, Status(response.status))
         return response
 
     async def _on_manual(
@@ -127,13 +124,31 @@ class RouteServices(NodePart):
         await self._change(operations.SetManual(request.robot, request.manual), request, response)
         return response
 
-    def _audited(self, problem: str) -> None:
+    def _audit_clear(self, robot: str, status: Status) -> None:
+        # A station's gateway audits its calls, but not those on the robot's own graph.
+        record = json.dumps(
+            {
+                'request': 'clear_robot',
+                'arguments': {'robot': robot[:_AUDITED_NAME_MAX]},
+                'outcome': {'status': status.name.lower()},
+            }
+        )
+        self._node.get_logger().warning(record)
+        for write in self._audit:
+            write(record.encode(), self._on_audited)
+
+    def _on_audited(self, problem: str) -> None:
         if problem:
             self._node.get_logger().error(f'the audit record of a clear may be lost: {problem}')
 
-    async def _change(self, operation: Any, request: Any, response: Any) -> None:
-        fields = operation, request.request_id, duration_ns(request.timeout)
+    async def _change(
+        self, operation: operations.OperatorChange, request: Any, response: Any
+    ) -> None:
+        """Propose an operator's change, and write its result into the response."""
+        timeout_ns = duration_ns(request.timeout)
         answer = await self._requests.change(
-            lambda key: messages.RouteRequest(key, *fields), partial(messages.RouteResponse, 0)
+            lambda key: messages.RouteRequest(key, operation, request.request_id, timeout_ns),
+            partial(messages.RouteResponse, 0),
         )
-        response.status, response.reason = int(answer.status), answer.reason
+        response.status = int(answer.status)
+        response.reason = answer.reason

@@ -6,8 +6,9 @@ from collections.abc import Iterator
 from functools import partial
 
 from swarm_consensus.core.base.reasons import EXPIRED
-from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.units import HOUR_S, SECOND
 from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.geometry.types import point_to_mm
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
@@ -16,16 +17,19 @@ from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.routes import messages
+from swarm_consensus.features.routes.freshness import LogFreshness
 from swarm_consensus.features.routes.listing import RouteListRequest, RouteListResponse
 from swarm_consensus.features.routes.manifest import FORMAT
 from swarm_consensus.features.routes.monitor import RouteMonitor
 from swarm_consensus.features.routes.protocol import operations as ops
-from swarm_consensus.features.routes.protocol.agent import PlanWanted, Propose, RouteAgent
+from swarm_consensus.features.routes.protocol.agent import RouteAgent
+from swarm_consensus.features.routes.protocol.agent_effects import AgentStatus, PlanWanted, Propose
 from swarm_consensus.features.routes.protocol.agent_leader import (
     BATCH_S,
     SILENCE_S,
     ProgressBatcher,
 )
+from swarm_consensus.features.routes.protocol.agent_position import DockLine
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.plans import NoRouteReason
 from swarm_consensus.features.routes.protocol.table import RouteTable
@@ -40,8 +44,8 @@ CURRENT_NS = round(SILENCE_S * SECOND)
 # A driver needs this long after a fleet stop to move again.
 RESUME_NS = 5 * SECOND
 # The work is only an estimate, and the table refuses a route with weeks of it.
-WORK_MAX_S = 86_400.0
-NO_GOAL = messages.RouteGoal(0, None, 0.0, 0.5)
+WORK_MAX_S = 24.0 * HOUR_S
+NO_GOAL = messages.RouteGoal(number=0, point=None, work_s=0.0, speed=0.5)
 OFF = 'right of way is off; set `site: {right_of_way: true}` in swarm.yaml'
 OLD = f'routes need format {FORMAT}, and a robot is absent, has `format_max` or is not updated'
 CHANGE = OperationKind(
@@ -65,22 +69,32 @@ class RouteFeature(Feature):
     """Connects the agent to the log, the leader, the planner and the robot's driver."""
 
     def __init__(self, core: Core) -> None:
-        self._core, self._settings = core, core.config.of(SiteSettings)
+        self._core = core
+        self._settings = core.config.of(SiteSettings)
         self._monitor = RouteMonitor(core)
-        self._agent: RouteAgent | None = None
-        self._held: messages.HeldPath | None = None
+        self._freshness = LogFreshness(core.now_ns)
+
+        # The newest inputs of the driver, and the time at which the pose was measured.
         self._goal = NO_GOAL
         self._pose: messages.RoutePose | None = None
-        self._pose_ns = self._repeat_ns = self._resume_ns = 0
-        # When this robot's copy of the log was last known to be current.
-        self._current_ns = self._started_ns = core.now_ns
-        # A commit index of the leader that is not applied yet, and when it was heard.
-        self._awaited: tuple[int, int] | None = None
+        self._pose_ns = 0
+        # Before this time, a robot that makes no progress is not taken as blocked.
+        self._resume_ns = 0
+
+        # None until right of way is in force and the driver has sent a pose.
+        self._agent: RouteAgent | None = None
         # The view of the agent's last step; None if it has had an input since.
-        self._seen: RouteView | None = None
+        self._stepped_view: RouteView | None = None
+        # The agent's newest search, until it is passed to the planner.
         self._search: PlanWanted | None = None
-        # The term in which this robot leads, or 0.
-        self._term, self._batcher = 0, ProgressBatcher()
+
+        # The path that was published last, and the time at which it is repeated.
+        self._held: messages.HeldPath | None = None
+        self._repeat_ns = 0
+
+        # The term in which this robot leads, or None. Each term has a new batcher.
+        self._leading_term: int | None = None
+        self._batcher = ProgressBatcher()
 
     @property
     def view(self) -> RouteView:
@@ -89,7 +103,11 @@ class RouteFeature(Feature):
 
     def refusal(self) -> str:
         """Return why right of way is not in force, or ''."""
-        return OLD * (self._core.state.format < FORMAT) if self._settings.right_of_way else OFF
+        if not self._settings.right_of_way:
+            return OFF
+        if self._core.state.format < FORMAT:
+            return OLD
+        return ''
 
     def listing(self, key: int, now_ns: int) -> RouteListResponse:
         """Return the routes and closed areas."""
@@ -99,20 +117,20 @@ class RouteFeature(Feature):
         self, request: messages.RouteInput | RouteListRequest, now_ns: int, outputs: list[Output]
     ) -> None:
         """Take an input for the agent, or propose an operator's change."""
-        agent, self._seen = self._agent, None
+        self._stepped_view = None
         if isinstance(request, messages.RouteRequest):
-            retry = request.request_id and self._core.state.knows(request.request_id)
-            refusal = '' if retry else self.refusal() or self._unknown(request.operation)
+            refusal = self._change_refusal(request)
             self._core.proposals.request(CHANGE, request, now_ns, outputs, refusal)
         elif isinstance(request, RouteListRequest):
             outputs.append(self.listing(request.key, now_ns))
         elif isinstance(request, messages.RoutePose):
-            self._pose, self._pose_ns = request, now_ns - round(request.age * SECOND)
-            if agent and request.blocked and now_ns >= self._resume_ns:
-                agent.report_blocked()
+            self._pose = request
+            self._pose_ns = now_ns - round(request.age * SECOND)
+            if self._agent and request.blocked and now_ns >= self._resume_ns:
+                self._agent.report_blocked()
         elif isinstance(request, messages.RouteSearched):
-            if agent:
-                agent.on_plan(request.ticket, request.plan)
+            if self._agent:
+                self._agent.on_plan(request.ticket, request.plan)
         elif request != self._goal:
             self._goal = request
             self._pass_goal()
@@ -125,36 +143,31 @@ class RouteFeature(Feature):
         outputs: list[Output],
     ) -> None:
         """Collect a robot's progress, if this one is the leader."""
-        if self._term and message.robot == receipt.sender:
+        if self._leading_term and message.robot == receipt.sender:
             self._batcher.receive(now_ns / SECOND, message)
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Step the agent and the batcher."""
-        raft, view, now = self._core.raft, self.view, now_ns / SECOND
-        term = raft.term if raft.leader == self._core.config.robot else 0
-        if term != self._term:
-            self._term, self._batcher = term, ProgressBatcher()
+        view = self.view
+        self._follow_leadership()
         if self._agent is None and self._pose and not self.refusal():
             self._start_agent()
         stopped = bool(self._core.interlock.stopped)
-        changed = view is not self._seen or (self._held and self._held.stopped != stopped)
-        # With right of way off, stay silent until a driver asks, as if not loaded.
-        wanted = self._settings.right_of_way or self._pose or self._goal != NO_GOAL
-        if wanted and (changed or now_ns >= self._due_ns()):
+        if self._is_path_due(view, stopped, now_ns):
             self._publish(self._held_path(view, stopped, now_ns, outputs), now_ns, outputs)
-        if term and ticked:
-            for operation in self._batcher.step(now, view):
-                self._propose(0, operation)
+        if self._leading_term and ticked:
+            for operation in self._batcher.step(now_ns / SECOND, view):
+                self._propose(operation)
 
     def findings(self, now_ns: int) -> Iterator[Finding]:
         """Yield the findings about the routes, and about this robot's goal."""
-        if self._settings.right_of_way:
-            closed_off = self._held is not None and self._held.reason == NoRouteReason.CLOSED.value
-            yield from self._monitor.findings(self.view, self.refusal(), closed_off, now_ns)
-            # A person may drive a robot off the map.
-            fresh = now_ns < self._pose_ns + POSE_NS
-            manual = self._core.config.robot in self.view.manual
-            yield from self._monitor.fitness(self._pose if fresh and not manual else None, now_ns)
+        if not self._settings.right_of_way:
+            return
+        closed_off = self._held is not None and self._held.reason == NoRouteReason.CLOSED.value
+        yield from self._monitor.findings(self.view, self.refusal(), closed_off, now_ns)
+        # A person may drive a robot off the map.
+        is_manual = self._core.config.robot in self.view.manual
+        yield from self._monitor.fitness(None if is_manual else self._fresh_pose(now_ns), now_ns)
 
     def needs_time(self) -> bool:
         """Return whether a route's estimates or a closure's end depend on committed time."""
@@ -164,24 +177,47 @@ class RouteFeature(Feature):
 
     def idle_ticks(self, now_ns: int) -> int:
         """Return the ticks until the agent's timer, the held path or the next batch is due."""
-        tick_ns, ticks = self._core.config.tick_ns, NEVER
+        tick_ns = self._core.config.tick_ns
+        ticks = NEVER
         if self._held:
-            ticks = ticks_until(self._due_ns() if self._seen else now_ns, now_ns, tick_ns)
-        if self._term and self.view.routes:
+            due_ns = self._due_ns() if self._stepped_view else now_ns
+            ticks = ticks_until(due_ns, now_ns, tick_ns)
+        if self._leading_term and self.view.routes:
             ticks = min(ticks, ticks_until(round(BATCH_S * SECOND), 0, tick_ns))
         return ticks
 
-    def _due_ns(self) -> int:
-        return (
-            min(self._repeat_ns, round(self._agent.due * SECOND))
-            if self._agent
-            else self._repeat_ns
-        )
+    def _follow_leadership(self) -> None:
+        raft = self._core.raft
+        term = raft.term if raft.leader == self._core.config.robot else None
+        if term != self._leading_term:
+            self._leading_term = term
+            self._batcher = ProgressBatcher()
 
-    def _unknown(self, operation: ops.OperatorChange) -> str:
-        """Refuse a misspelled name, for which all robots would wait."""
+    def _is_path_due(self, view: RouteView, stopped: bool, now_ns: int) -> bool:
+        # With right of way off, the feature is silent until a driver asks, as if not loaded.
+        if not (self._settings.right_of_way or self._pose or self._goal != NO_GOAL):
+            return False
+        stop_changed = self._held is not None and self._held.stopped != stopped
+        return view is not self._stepped_view or stop_changed or now_ns >= self._due_ns()
+
+    def _due_ns(self) -> int:
+        if self._agent is None:
+            return self._repeat_ns
+        return min(self._repeat_ns, round(self._agent.due_s * SECOND))
+
+    def _fresh_pose(self, now_ns: int) -> messages.RoutePose | None:
+        return self._pose if now_ns < self._pose_ns + POSE_NS else None
+
+    def _change_refusal(self, request: messages.RouteRequest) -> str:
+        """Return why an operator's change is not proposed, or ''."""
+        if request.request_id and self._core.state.knows(request.request_id):
+            # A retry gets the result of its first attempt.
+            return ''
+        if refusal := self.refusal():
+            return refusal
+        # All robots would wait for a robot whose name is misspelled.
         known = self._core.config.robot, *self.view.routes, *self.view.manual
-        if isinstance(operation, ops.SetManual) and operation.robot not in known:
+        if isinstance(request.operation, ops.SetManual) and request.operation.robot not in known:
             return 'no such robot holds floor; a robot that holds none must be asked directly'
         return ''
 
@@ -189,110 +225,146 @@ class RouteFeature(Feature):
         # The planner needs SciPy, which a leader without a site does not import.
         from swarm_consensus.features.routes.searches import planner_of
 
-        site, core = self._settings.site, self._core
+        site = self._settings.site
         assert site is not None, 'the settings refuse right of way without a map'
+        planner = planner_of(site)
         lines = [
-            (x.ahead(self._settings.dock_distance), x.point) for x in site.locations if x.charger
+            DockLine(
+                dock=point_to_mm(location.ahead(self._settings.dock_distance)),
+                charger=point_to_mm(location.point),
+            )
+            for location in site.locations
+            if location.charger
         ]
-        docks = [tuple((round(x * 1000), round(y * 1000)) for x, y in each) for each in lines]
         self._agent = RouteAgent(
-            core.config.robot,
-            planner_of(site),
+            self._core.config.robot,
+            planner,
             self._goal.speed,
-            core.random_for('routes'),
-            clearance=planner_of(site).graph.clearance,
+            self._core.random_for('routes'),
+            clearance_mm=planner.graph.clearance,
             graph=site.graph.digest[:12],
-            tolerance=max(MARGIN_MIN_M, site.margin) / 2,
-            docks=tuple(each for each in docks if each[0] != each[1]),
+            tolerance_m=max(MARGIN_MIN_M, site.margin) / 2,
+            docks=tuple(line for line in lines if line.dock != line.charger),
         )
         self._pass_goal()
 
     def _pass_goal(self) -> None:
         if self._agent:
-            self._agent.speed = self._goal.speed
+            self._agent.speed_mps = self._goal.speed
             self._agent.go_to(self._goal.point, min(self._goal.work_s, WORK_MAX_S))
 
     def _held_path(
         self, view: RouteView, stopped: bool, now_ns: int, outputs: list[Output]
     ) -> messages.HeldPath:
         """Step the agent, and return what the driver may do."""
-        core, agent, self._seen = self._core, self._agent, view
+        self._stepped_view = view
         if stopped:
             self._resume_ns = now_ns + RESUME_NS
-        # Tested before the update, since a process that was stalled still believes in its quorum.
-        cut_off = now_ns - self._current_ns > CURRENT_NS
-        # Manual mode lifts the gate's limit, and may have ended while this robot was down.
-        cut_off |= self._current_ns == self._started_ns and core.config.robot in view.manual
-        heard = (core.raft.leader_commit, now_ns) if core.raft.has_quorum else None
-        for mark in (self._awaited, heard):
-            if mark and core.state.index >= mark[0]:
-                self._current_ns, self._awaited = mark[1], None
-        self._awaited = self._awaited or heard
-        age, leeway = float((now_ns - self._current_ns) // SECOND), self._settings.margin / 2
-        held = messages.HeldPath(self._goal.number, leeway=leeway, age=age, stopped=stopped)
+        is_manual = self._core.config.robot in view.manual
+        cut_off = self._check_contact(is_manual, now_ns)
+        standing = messages.HeldPath(
+            goal=self._goal.number,
+            leeway=self._settings.margin / 2,
+            age=float(self._freshness.age_ns(now_ns) // SECOND),
+            stopped=stopped,
+        )
         if refusal := self.refusal():
-            return replace(held, reason=refusal)
-        if agent:
-            self._step_agent(agent, view, cut_off, now_ns)
+            return replace(standing, reason=refusal)
+        if self._agent:
+            self._step_agent(self._agent, view, cut_off, now_ns)
         if cut_off:
-            return replace(held, phase=RoutePhase.CUT_OFF, reason='it is cut off from the log')
-        if core.config.robot in view.manual:
-            return replace(held, phase=RoutePhase.MANUAL, reason='it is driven by hand')
-        if not agent:
-            return replace(held, phase=RoutePhase.NO_POSE)
-        status, points = agent.status, () if stopped else agent.path
-        phase, waits_for, reason = status.phase, status.waits_for, status.reason
-        if absent := tuple(sorted(x.robot for x in view.routes.values() if x.unconfirmed)):
-            points, waits_for = (), absent
-            reason = (
-                f'since the swarm was restored or recovered, {", ".join(absent)} may be anywhere; '
-                'start each one, or remove it and run `swarm routes clear`'
-            )
-        elif absent := view.unlocated():
-            points, waits_for = (), absent
-            phase = RoutePhase.WAITING if phase is RoutePhase.DRIVING else phase
-            reason = f'{absent[0]} is driven by hand, and its position is unknown'
+            return replace(standing, phase=RoutePhase.CUT_OFF, reason='it is cut off from the log')
+        if is_manual:
+            return replace(standing, phase=RoutePhase.MANUAL, reason='it is driven by hand')
+        if self._agent is None:
+            return replace(standing, phase=RoutePhase.NO_POSE)
+        return self._agent_path(self._agent, view, standing, outputs)
+
+    def _check_contact(self, is_manual: bool, now_ns: int) -> bool:
+        """Update the age of this robot's copy of the log, and return whether it is cut off."""
+        # The test comes before the update, since a stalled process still believes in its quorum.
+        is_old = self._freshness.age_ns(now_ns) > CURRENT_NS
+        # Manual mode lifts the gate's limit, and may have ended while this robot was down.
+        mode_is_unsure = is_manual and self._freshness.was_never_current
+        raft = self._core.raft
+        leader_commit = raft.leader_commit if raft.has_quorum else None
+        self._freshness.update(self._core.state.index, leader_commit, now_ns)
+        return is_old or mode_is_unsure
+
+    def _agent_path(
+        self, agent: RouteAgent, view: RouteView, standing: messages.HeldPath, outputs: list[Output]
+    ) -> messages.HeldPath:
+        """Return the agent's path and start its search, unless the whole fleet must wait."""
+        status = agent.status
+        points = () if standing.stopped else agent.path
+        if fleet_wait := _fleet_wait(view, status.phase):
+            status = fleet_wait
+            points = ()
         elif self._search:
-            passes = giving_way(core.state.tasks, agent.robot, core.state.keyvalue.leases.time_ms)
-            query = replace(self._search.request, passes=passes)
-            outputs.append(messages.RouteSearch(self._search.ticket, query, view))
+            outputs.append(self._planner_job(self._search, view))
             self._search = None
-        place = self._monitor.waits_at(view, agent.robot, waits_for)
-        head = held.goal, points, phase, waits_for, reason, agent.floor
-        return messages.HeldPath(*head, leeway, agent.remaining, age, stopped, place)
+        return replace(
+            standing,
+            points=points,
+            phase=status.phase,
+            waits_for=status.waits_for,
+            reason=status.reason,
+            floor=agent.floor,
+            remaining=agent.remaining_m,
+            waits_at=self._monitor.waits_at(view, agent.robot, status.waits_for),
+        )
+
+    def _planner_job(self, search: PlanWanted, view: RouteView) -> messages.RouteSearch:
+        """Add the robots with less urgent tasks to a search; the agent knows no tasks."""
+        state = self._core.state
+        passes = giving_way(state.tasks, self._core.config.robot, state.keyvalue.leases.time_ms)
+        return messages.RouteSearch(search.ticket, replace(search.request, passes=passes), view)
 
     def _step_agent(self, agent: RouteAgent, view: RouteView, cut_off: bool, now_ns: int) -> None:
-        core, pose = self._core, self._pose
         if cut_off:
             # Only a new claim proves that the floor is still this robot's.
             agent.leave_route()
-        fresh = not cut_off and now_ns < self._pose_ns + POSE_NS
-        known = pose and fresh and pose.uncertainty <= self._settings.margin
-        agent.set_pose(pose.point if pose and known else None)
+        pose = None if cut_off else self._fresh_pose(now_ns)
+        agent.set_pose(pose.point if pose and pose.uncertainty <= self._settings.margin else None)
         for effect in agent.step(now_ns / SECOND, view):
             if isinstance(effect, Propose):
-                self._propose(effect.ticket, effect.operation)
+                self._propose(effect.operation, effect.ticket)
             elif isinstance(effect, PlanWanted):
                 self._search = effect
-            elif self._term:
+            elif self._leading_term:
                 self._batcher.receive(now_ns / SECOND, effect.report)
-            elif core.raft.leader:
-                core.sender.offer(effect.report, (core.raft.leader,))
+            elif leader := self._core.raft.leader:
+                self._core.sender.offer(effect.report, (leader,))
 
     def _publish(self, held: messages.HeldPath, now_ns: int, outputs: list[Output]) -> None:
         if held != self._held or now_ns >= self._repeat_ns:
-            self._held, self._repeat_ns = held, now_ns + messages.PATH_REPEAT_NS
+            self._held = held
+            self._repeat_ns = now_ns + messages.PATH_REPEAT_NS
             outputs.append(held)
 
-    def _propose(self, ticket: int, operation: ops.RouteOperation) -> None:
+    def _propose(self, operation: ops.RouteOperation, ticket: int | None = None) -> None:
         try:
-            self._core.proposals.propose(CHANGE, operation, partial(self._ended, ticket))
+            self._core.proposals.propose(CHANGE, operation, partial(self._on_outcome, ticket))
         except EncodeError:
-            self._ended(ticket, ops.RouteOutcome(ops.RouteStatus.INVALID))
+            self._on_outcome(ticket, ops.RouteOutcome(ops.RouteStatus.INVALID))
 
-    def _ended(self, ticket: int, outcome: object) -> None:
-        if self._agent and ticket:
-            self._agent.on_result(
-                ticket, outcome if isinstance(outcome, ops.RouteOutcome) else None
-            )
-            self._seen = None
+    def _on_outcome(self, ticket: int | None, outcome: object) -> None:
+        if self._agent and ticket is not None:
+            result = outcome if isinstance(outcome, ops.RouteOutcome) else None
+            self._agent.on_result(ticket, result)
+            self._stepped_view = None
+
+
+def _fleet_wait(view: RouteView, phase: RoutePhase) -> AgentStatus | None:
+    """Return a robot's status if all robots must wait for one whose position is unknown."""
+    if absent := view.unconfirmed():
+        reason = (
+            f'since the swarm was restored or recovered, {", ".join(absent)} may be anywhere; '
+            'start each one, or remove it and run `swarm routes clear`'
+        )
+        return AgentStatus(phase, absent, reason)
+    if absent := view.unlocated():
+        reason = f'{absent[0]} is driven by hand, and its position is unknown'
+        waiting = RoutePhase.WAITING if phase is RoutePhase.DRIVING else phase
+        return AgentStatus(waiting, absent, reason)
+    return None

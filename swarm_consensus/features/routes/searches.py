@@ -19,8 +19,8 @@ _LOCK = threading.Lock()
 @lru_cache(4)
 def planner_of(site: Site) -> RoutePlanner:
     """Return the planner of a site. It yields the GIL often, so the loop does not wait for it."""
-    named = [each.point for each in site.locations]
-    return RoutePlanner(site.roadmap, named, pause=partial(time.sleep, 0))
+    locations = [each.point for each in site.locations]
+    return RoutePlanner(site.roadmap, locations, pause=partial(time.sleep, 0))
 
 
 def search(site: Site, job: RouteSearch) -> RouteSearched:
@@ -41,8 +41,10 @@ class RouteSearches:
         self, site: Site, put: Callable[[RouteSearched], None], failed: Callable[[Exception], None]
     ) -> None:
         planner_of(site)
-        self._site, self._put, self._failed = site, put, failed
-        self._thread = ThreadPoolExecutor(1, 'routes')
+        self._site = site
+        self._put = put
+        self._failed = failed
+        self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix='routes')
         self._newest: RouteSearch | None = None
 
     def start(self, job: RouteSearch) -> None:

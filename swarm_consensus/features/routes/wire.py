@@ -7,57 +7,93 @@ import math
 from rclpy.qos import QoSProfile
 
 from swarm_consensus import msg
+from swarm_consensus.core.base.units import to_metres
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.routes.messages import HeldPath, RouteGoal, RoutePose
-from swarm_consensus.features.routes.protocol.operations import COORDINATE_MAX
+from swarm_consensus.features.routes.protocol.operations import COORDINATE_MAX_MM
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 
 QOS = QoSProfile(depth=10)
-_FAR_M = COORDINATE_MAX / 1000
+# The largest coordinate that the table accepts.
+_FAR_M = to_metres(COORDINATE_MAX_MM)
 
 
 def pose_message(pose: RoutePose) -> msg.RoutePose:
     """Return the message of a pose."""
-    (x, y), rest = map(float, pose.point), {'uncertainty': pose.uncertainty, 'age': pose.age}
-    return msg.RoutePose(x=x, y=y, yaw=pose.yaw, blocked=pose.blocked, **rest)
+    x, y = map(float, pose.point)
+    return msg.RoutePose(
+        x=x, y=y, yaw=pose.yaw, blocked=pose.blocked, uncertainty=pose.uncertainty, age=pose.age
+    )
 
 
 def pose_of(message: msg.RoutePose) -> RoutePose:
     """Return the pose of a message, or raise ValueError."""
-    x, y, yaw, spread, age = message.x, message.y, message.yaw, message.uncertainty, message.age
-    if not (all(abs(each) <= _FAR_M for each in (x, y, yaw, age)) and spread >= 0 <= age):
-        raise ValueError(f'invalid pose ({x}, {y}, {yaw}), uncertainty ({spread}) or age ({age})')
-    return RoutePose((x, y), message.blocked, yaw, spread, age)
+    # NaN fails each of these comparisons. The uncertainty may be infinite.
+    bounded = all(abs(each) <= _FAR_M for each in (message.x, message.y, message.yaw, message.age))
+    if not (bounded and message.uncertainty >= 0 and message.age >= 0):
+        raise ValueError(
+            f'invalid pose ({message.x}, {message.y}, {message.yaw}), '
+            f'uncertainty ({message.uncertainty}) or age ({message.age})'
+        )
+    return RoutePose(
+        point=(message.x, message.y),
+        blocked=message.blocked,
+        yaw=message.yaw,
+        uncertainty=message.uncertainty,
+        age=message.age,
+    )
 
 
 def goal_message(goal: RouteGoal) -> msg.RouteGoal:
     """Return the message of a goal."""
     x, y = map(float, goal.point or (0, 0))
-    rest = {'work': float(goal.work_s), 'speed': float(goal.speed)}
-    return msg.RouteGoal(number=goal.number, park=goal.point is None, x=x, y=y, **rest)
+    return msg.RouteGoal(
+        number=goal.number,
+        park=goal.point is None,
+        x=x,
+        y=y,
+        work=float(goal.work_s),
+        speed=float(goal.speed),
+    )
 
 
 def goal_of(message: msg.RouteGoal) -> RouteGoal:
     """Return the goal of a message, or raise ValueError. An invalid point becomes unreachable."""
     x, y = (each if abs(each) <= _FAR_M else _FAR_M for each in (message.x, message.y))
-    return RouteGoal(message.number, None if message.park else (x, y), message.work, message.speed)
+    point = None if message.park else (x, y)
+    return RouteGoal(message.number, point, work_s=message.work, speed=message.speed)
 
 
 def path_message(held: HeldPath) -> msg.HeldPath:
     """Return the message of a held path, without a stamp."""
-    message, phase = msg.HeldPath(), msg.HeldPath.INACTIVE if held.phase is None else held.phase
-    x, y = ([float(point[axis]) for point in held.floor] for axis in (0, 1))
+    message = msg.HeldPath()
     return to_message(
-        message, held, stamp=message.stamp, phase=phase, x=x, y=y, drive=bool(held.points)
+        message,
+        held,
+        stamp=message.stamp,
+        phase=msg.HeldPath.INACTIVE if held.phase is None else held.phase,
+        x=[float(x) for x, _ in held.floor],
+        y=[float(y) for _, y in held.floor],
+        drive=bool(held.points),
     )
 
 
 def path_of(message: msg.HeldPath) -> HeldPath:
     """Return the held path of a message, or raise ValueError."""
     floor = tuple(zip(message.x, message.y, strict=True))
-    rest = message.leeway, message.remaining, message.age
-    if not all(map(math.isfinite, (*message.x, *message.y, *rest))):
+    numbers = *message.x, *message.y, message.leeway, message.remaining, message.age
+    if not all(map(math.isfinite, numbers)):
         raise ValueError('the held path has a number that is not finite')
-    phase = None if message.phase == message.INACTIVE else RoutePhase(message.phase)
-    head = message.goal, floor * message.drive, phase, tuple(message.waits_for), message.reason
-    return HeldPath(*head, floor, *rest, message.stopped, message.waits_at)
+    return HeldPath(
+        goal=message.goal,
+        points=floor if message.drive else (),
+        phase=None if message.phase == message.INACTIVE else RoutePhase(message.phase),
+        waits_for=tuple(message.waits_for),
+        reason=message.reason,
+        floor=floor,
+        leeway=message.leeway,
+        remaining=message.remaining,
+        age=message.age,
+        stopped=message.stopped,
+        waits_at=message.waits_at,
+    )

@@ -8,7 +8,7 @@ import math
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime_types.events import StatusReport
 from swarm_consensus.features.routes import messages
-from swarm_consensus.features.routes.protocol.agent import RoutePhase
+from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.simulation.network import Faults

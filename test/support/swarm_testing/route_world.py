@@ -7,13 +7,10 @@ from itertools import count
 import math
 from random import Random
 
-from swarm_consensus.features.routes.protocol.agent import (
-    PlanWanted,
-    Propose,
-    RouteAgent,
-    RoutePhase,
-)
+from swarm_consensus.features.routes.protocol.agent import RouteAgent
+from swarm_consensus.features.routes.protocol.agent_effects import PlanWanted, Propose
 from swarm_consensus.features.routes.protocol.agent_leader import BATCH_S, ProgressBatcher
+from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.planner import RoutePlanner
 from swarm_consensus.features.routes.protocol.table import RouteTable
 
@@ -148,8 +145,8 @@ class RouteWorld:
             self.planner,
             robot.speed,
             Random(self.random.random()),
-            clearance=self.clearance,
-            tolerance=TOLERANCE_M,
+            clearance_mm=self.clearance,
+            tolerance_m=TOLERANCE_M,
         )
         self.send(index, robot.goal, robot.work)
 
@@ -269,9 +266,9 @@ class RouteWorld:
                 self._propose(robot, effect)
             elif not self._lost(robot):
                 self.at(now + self._delay(), self._report, effect.report)
-        if agent.due < robot.timer:
-            robot.timer = agent.due
-            self.at(agent.due, self._wake, robot)
+        if agent.due_s < robot.timer:
+            robot.timer = agent.due_s
+            self.at(agent.due_s, self._wake, robot)
         self._drive(robot)
         if not (robot.leg or robot.working):
             self._task(robot)

@@ -1,20 +1,83 @@
 """
 All decisions of one robot about its route. Times are seconds of a local clock.
 
-The robot drives only on a route that it proposed during this boot. An operation whose outcome is
-unknown may still be committed, so the path does not grow until the route has been replaced.
+When a robot may drive
+----------------------
+The table decides what a robot holds. It lets a route hold a step only when the other robots have
+finished all steps that the order puts before it (ordering.py), and only up to the route's horizon
+and its pause at the goal (`RouteDraft._hold_ahead`). Estimated times play no part in that.
+
+The agent decides how much of the held floor the driver gets. After a `step`, the robot may drive
+along `path`, and nowhere else. `path` has the points of the route from `reached` to `offered`, with
+reached <= offered <= held. It is empty, and the robot must stand, unless all of this is true:
+
+1. The robot's position is known, and it is not driven by hand.
+2. The agent has an active route. The robot's route in the table becomes active if it is a claim
+   that this agent made during this boot, or if this agent proposed it and it replaces the active
+   route. It stays active until the table replaces or clears it, or the agent leaves it.
+3. The table lists no conflict for the route: no other robot holds the same floor.
+4. A step is left: reached < offered.
+5. The robot is not docked, that is, holding the line of the charger that is its goal.
+
+In each step with an active route and a position, `offered` grows to `held`, with two exceptions:
+
+- It does not grow while a search runs (except one for a faster route), or while a proposal may yet
+  be committed, even one that has timed out. The new route gives up all floor beyond `offered`. The
+  robot may still drive to the end of its path.
+- It stops before a step that doubles back, until the robot has passed the earlier part.
+
+The agent leaves its route, and needs a new claim before the robot drives again, if
+
+- the robot is further than the tolerance from the offered part of the route, and is not docked;
+- it is at rest in a conflict, and its route has more than one point;
+- it is driven by hand, or the route has another clearance than the agent;
+- it stands at a charger and needs the line to the dock (`_dock`);
+- or the runtime calls `report_blocked` while there is a path, or `leave_route`.
+
+A claim waits until the robot is at rest, unless it is driven by hand. A missing position only
+empties the path; the route stays active. A robot that the table marks as lost keeps its floor, and
+may drive on it.
+
+The runtime withholds the path in four more cases: during a fleet stop; while this robot is cut off
+from the log; while any route is unconfirmed after a restore or recovery; and while any robot is
+driven by hand at an unknown position.
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 import math
 from random import Random
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.base.units import MM_PER_M, to_metres, to_mm
+from swarm_consensus.core.geometry.types import Point, PointMm, point_to_metres
 from swarm_consensus.features.routes.protocol import operations as ops
+from swarm_consensus.features.routes.protocol.agent_effects import (
+    AgentEffect,
+    AgentStatus,
+    PlanWanted,
+    Propose,
+    SendProgress,
+)
+from swarm_consensus.features.routes.protocol.agent_position import (
+    DockLine,
+    DockLines,
+    DockStage,
+    RobotPosition,
+)
+from swarm_consensus.features.routes.protocol.agent_state import (
+    IMPROVE_S,
+    REFUSALS_MAX,
+    ActiveRoute,
+    AgentGoal,
+    ImprovementTimer,
+    PendingProposal,
+    PendingRequests,
+    RouteRetries,
+    SeenTable,
+)
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker, nearest
+from swarm_consensus.features.routes.protocol.geometry import Segment
 from swarm_consensus.features.routes.protocol.parking import can_claim, in_the_way
 from swarm_consensus.features.routes.protocol.phase import RoutePhase as RoutePhase
 from swarm_consensus.features.routes.protocol.plans import (
@@ -28,60 +91,27 @@ if TYPE_CHECKING:
     from swarm_consensus.features.routes.protocol.planner import RoutePlanner
     from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 
-_Replacement = ops.ClaimFloor | ops.ProposeRoute | ops.YieldFloor
-
+# A robot repeats its progress at this interval, which shows the leader that it is not lost.
 HEARTBEAT_S = 1.0
-# A robot is at rest if its pose has stayed within the tolerance for this long.
-REST_S = 1.0
 # A released robot waits this long for its next goal before it parks.
 LINGER_S = 1.0
 # A robot without a goal stays this long in a corridor before it looks for a better spot.
 CORRIDOR_S = 20.0
-# A robot that holds fewer steps than AHEAD looks for a faster route at this interval. Each
-# failure doubles it in a fleet above LARGE_FLEET, where more robots wait and a search costs more.
-IMPROVE_S, LARGE_FLEET, GAIN_S, AHEAD = 2.0, 40, 2.0, 2
-RETRY_S, RETRY_MAX_S, REFUSALS_MAX, SLOT_S = 0.5, 8.0, 10, 0.05
+# A robot that holds fewer steps than this on the way to its goal searches for a faster route.
+AHEAD_STEPS = 2
+# That route must reach the goal this much earlier.
+GAIN_S = 2.0
+# After this many refusals, a proposal accepts the last place in the order.
+LAST_AFTER_REFUSALS = 2
+# A step on which the robot makes no progress stays closed for this long.
 BLOCKED_MS = 30_000
-_FINAL = NoRouteReason.UNREACHABLE, NoRouteReason.TOO_LONG
 # A robot holds what it drives in this time. More floor would delay others when it stalls.
-HORIZON_S, HORIZON_MIN_M = 2.0, 1.4
+HORIZON_S = 2.0
+HORIZON_MIN_M = 1.4
 # Others keep this much further from a robot that is driven by hand, since its claim lags behind.
 MANUAL_MM = 1000
-
-
-@dataclass(frozen=True)
-class AgentStatus:
-    """A robot's phase, the robots that it waits for, and why it has no route."""
-
-    phase: RoutePhase
-    waits_for: tuple[str, ...] = ()
-    reason: str = ''
-
-
-@dataclass(frozen=True)
-class Propose:
-    """Propose an operation, and answer once with `on_result`. Ticket 0 needs no answer."""
-
-    ticket: int
-    operation: ops.RouteOperation
-
-
-@dataclass(frozen=True)
-class PlanWanted:
-    """Plan against the view of this step, and answer once with `on_plan`."""
-
-    ticket: int
-    request: RouteQuery
-
-
-@dataclass(frozen=True)
-class SendProgress:
-    """Send a report to the leader. It may be lost."""
-
-    report: ops.RouteProgress
-
-
-AgentEffect = Propose | PlanWanted | SendProgress
+# A goal that is nearer than this to a charger's location is that charger.
+SAME_POINT_MM = 10
 
 
 class RouteAgent:
@@ -89,367 +119,485 @@ class RouteAgent:
     Claims floor, obtains routes and follows the robot along them.
 
     :param random: must differ between boots.
-    :param clearance: the distance in mm between the centres of two robots.
-    :param tolerance: a robot that is more metres than this from its path is somewhere else.
-        It has reached a point within half of that.
-    :param docks: lines from a dock to its charger's location. A robot on one claims all of it.
+    :param clearance_mm: the distance between the centres of two robots.
+    :param tolerance_m: a robot that is further than this from its path is somewhere else. It has
+        reached a point within half of that.
+    :param docks: a robot that is on one of these lines claims all of it.
     """
 
     def __init__(
         self,
         robot: str,
         planner: RoutePlanner,
-        speed: float,
+        speed_mps: float,
         random: Random,
         *,
-        clearance: int,
+        clearance_mm: int,
         graph: str = '',
-        tolerance: float = 0.1,
-        docks: tuple[ops.Spots, ...] = (),
+        tolerance_m: float = 0.1,
+        docks: tuple[DockLine, ...] = (),
     ) -> None:
-        self.robot, self.speed = robot, speed
-        # The held points, also at rest; `path` has them only while the robot may drive.
+        self.robot = robot
+        self.speed_mps = speed_mps
+        # The points from `reached` to `offered`, also if that is only one. It is empty unless the
+        # conditions 1 to 3 above are true.
         self.floor: tuple[Point, ...] = ()
+        # Equal to `floor` while the robot may drive, else empty.
         self.path: tuple[Point, ...] = ()
-        self.due = 0.0
-        self._planner, self._random = planner, random
-        self._clearance, self._graph, self._tolerance = clearance, graph, tolerance * 1000
-        self._now, self._changed, self._ticket = 0.0, 0.0, random.getrandbits(48)
-        # Whether the robot is at the charger that is its goal, and holds the line to its dock.
-        self._docks, self._docking, self._docked = docks, False, False
-        self._view: RouteView | None = None
+        # The time at which `step` must be called again, if no input comes earlier.
+        self.due_s = 0.0
+
+        self._planner = planner
+        self._clearance_mm = clearance_mm
+        self._graph = graph
+
+        self._now_s = 0.0
+        self._heartbeat_due_s = 0.0
         self._effects: list[AgentEffect] = []
-        self._pose: ops.Spot | None = None
-        self._rest: tuple[ops.Spot, float] | None = None
-        # The goal, the number of its request, and why it has no route.
-        self._goal: Point | None = None
-        self._work, self._order, self._ordered = 0.0, 1, math.inf
-        self._failure: NoRoute | None = None
-        self._wanted: ops.Spots = ()
-        # The route in the table; the request that it serves, and the index of that goal.
-        self._id: int | None = None
-        self._tracker: PathTracker | None = None
-        self._serves, self._stop, self._onward = 0, 0, False
-        # The start, request and goal index of each proposal that may yet be committed, by tag.
-        self._proposed: dict[int, tuple[int, int, int]] = {}
-        # The ticket that awaits an answer, with its query if it is a search.
-        self._awaited: int | None = None
-        self._query: RouteQuery | None = None
-        self._optional = self._park_next = False
-        self._version = self._refusals = 0
-        self._retry = self._improve = self._check = 0.0
-        self._backoff, self._interval = RETRY_S, IMPROVE_S
-        self._askers: tuple[str, ...] = ()
-        self._reported: tuple[int, int, bool] | None = None
+        self._table = SeenTable()
+        self._position = RobotPosition(tolerance_m * MM_PER_M)
+        self._docks = DockLines(docks)
+        self._goal = AgentGoal(number=1)
+        # None until a claim of this agent is in the table, and again after `leave_route`.
+        self._route: ActiveRoute | None = None
+        self._pending = PendingRequests(random)
+        self._retries = RouteRetries(random)
+        self._improvement = ImprovementTimer()
 
     def set_pose(self, point: Point | None) -> None:
         """Take the robot's position, or None if it is unknown."""
-        if point is None or not all(abs(each) * 1000 <= ops.COORDINATE_MAX for each in point):
-            self._pose = self._rest = None
-        else:
-            self._pose = round(point[0] * 1000), round(point[1] * 1000)
+        self._position.set(point)
 
-    def go_to(self, point: Point | None, work: float = 0.0) -> None:
-        """Go to a point, where `work` seconds are expected, and stay until the next call."""
-        self._goal, self._work, self._ordered = point, work, math.inf
-        self._order += 1
-        self._failure, self._wanted, self._park_next = None, (), False
-        self._retry, self._backoff = 0.0, RETRY_S
-        if self._query:
-            self._awaited = self._query = None
+    def go_to(self, point: Point | None, work_s: float = 0.0) -> None:
+        """Go to a point, where work of `work_s` is expected, and stay until the next call."""
+        self._goal = AgentGoal(self._goal.number + 1, point, work_s)
+        self._retries.reset()
+        if self._pending.search:
+            self._pending.stop_waiting()
 
     def release(self) -> None:
         """Give up the goal, and park."""
         self.go_to(None)
 
+    def leave_route(self) -> None:
+        """Stop, and claim the floor anew."""
+        self._route = None
+        self._pending.stop_waiting()
+        self._retries.allow_now()
+        if self.path:
+            # The robot may be moving, even if it has not yet left the place where it stood.
+            self._position.restart_rest()
+
     def report_blocked(self) -> None:
         """Close the step on which the robot makes no progress for a while, and plan again."""
-        if self.path and (tracker := self._tracker):
-            a, b = tracker.points[tracker.reached : tracker.reached + 2]
-            name = 'blocked_{}_{}_{}_{}'.format(*min(a, b), *max(a, b))
-            closure = ops.FloorClosure(name, a, b, False, self.robot, 'the robot made no progress')
-            self._effects.append(Propose(0, ops.CloseFloor(closure, BLOCKED_MS)))
-            self.leave_route()
+        if not (self.path and self._route):
+            return
+        tracker = self._route.tracker
+        a, b = tracker.points[tracker.reached : tracker.reached + 2]
+        name = 'blocked_{}_{}_{}_{}'.format(*min(a, b), *max(a, b))
+        closure = ops.FloorClosure(
+            name, a, b, area=False, by=self.robot, reason='the robot made no progress'
+        )
+        self._effects.append(Propose(ops.CloseFloor(closure, BLOCKED_MS)))
+        self.leave_route()
 
     def on_plan(self, ticket: int, plan: FoundRoute | NoRoute) -> None:
         """Take the result of a search."""
-        query, tracker = self._query, self._tracker
-        if ticket != self._awaited or not (query and tracker and self._view):
+        query = self._pending.search
+        route = self._route
+        view = self._table.view
+        if ticket != self._pending.awaited or not (query and route and view):
             return
-        self._awaited = self._query = None
-        start, keep = query.start or 0, query.keep or 0
-        if tracker.offered > start + keep:
+        self._pending.stop_waiting()
+        start = query.start or 0
+        keep = query.keep or 0
+        if route.tracker.offered > start + keep:
+            # The path grew during the search, so the plan would give up floor that is in use.
             return
         if isinstance(plan, FoundRoute):
-            order = self._order if query.goal else 0
-            self._replace(plan.operation, start, order, plan.operation.goal if order else 0)
-            return
-        if query.gain_s:
-            if (size := len(self._view.routes) / LARGE_FLEET) > 1:
-                self._interval = min(2 * self._interval, IMPROVE_S * size**2)
-                self._improve = self._now + self._interval
-            return
-        if query.goal and not self._has_route():
-            # Parking meanwhile lets the robots that are in the way get out.
-            self._failure, self._wanted, self._park_next = plan, plan.wanted, True
-            return
-        self._back_off()
-        self._wanted = plan.wanted or (self._wanted if self._failure else ())
-        differs = start + keep < len(tracker.points) - 1 or self._view.routes[self.robot].cut
-        if self._proposed or (plan.reason == NoRouteReason.STAY and differs):
-            give_up = ops.YieldFloor(self.robot, self._view.version, ticket, start, keep)
-            self._replace(give_up, start)
+            if query.goal:
+                proposal = PendingProposal(start, self._goal.number, plan.operation.goal)
+            else:
+                proposal = PendingProposal(start)
+            self._propose(plan.operation, proposal)
+        elif query.gain_s:
+            self._improvement.on_failure(self._now_s, robots=len(view.routes))
+        elif query.goal and not route.leads_to(self._goal):
+            self._goal.fail(plan)
+        else:
+            self._retries.back_off(self._now_s)
+            # The path to a goal without a route stays wanted, unless the robot cannot even park.
+            if plan.wanted or not self._goal.failure:
+                self._goal.wanted = plan.wanted
+            if self._must_yield(plan, view.routes[self.robot], route, last_kept=start + keep):
+                give_up = ops.YieldFloor(self.robot, view.version, ticket, start=start, keep=keep)
+                self._propose(give_up, PendingProposal(start))
 
-    def on_result(self, ticket: int, result: ops.RouteOutcome | None) -> None:
+    def on_result(self, ticket: int | None, result: ops.RouteOutcome | None) -> None:
         """Take the outcome of a proposal, or None if it is unknown."""
-        if ticket != self._awaited:
+        if ticket is None or ticket != self._pending.awaited:
             return
-        self._awaited = None
+        self._pending.stop_waiting()
         if result is None or result.status == ops.RouteStatus.SESSION_EXPIRED:
             return
         if result.status == ops.RouteStatus.DONE:
-            self._version = result.route
+            self._pending.committed_version = result.route
             return
+        # A stale proposal can be the duplicate of one that was committed, so it stays pending.
         if result.status != ops.RouteStatus.STALE:
-            # A stale proposal can be the duplicate of one that was committed.
-            del self._proposed[ticket]
-        self._refusals += 1
-        if result.status == ops.RouteStatus.INVALID or self._refusals > REFUSALS_MAX:
-            self._back_off()
-        elif self._view:
+            del self._pending.proposals[ticket]
+        self._retries.refusals += 1
+        if result.status == ops.RouteStatus.INVALID or self._retries.refusals > REFUSALS_MAX:
+            self._retries.back_off(self._now_s)
+        elif view := self._table.view:
             # All robots without a route to a goal may be proposing at once.
-            rivals = sum(not route.paused for route in self._view.routes.values())
-            self._retry = self._now + self._random.uniform(0, SLOT_S * rivals * self._refusals)
+            rivals = [row for row in view.routes.values() if not row.paused]
+            self._retries.avoid_rivals(self._now_s, len(rivals))
 
-    def step(self, now: float, view: RouteView) -> list[AgentEffect]:
+    def step(self, now_s: float, view: RouteView) -> list[AgentEffect]:
         """Act on the inputs so far and on this robot's replica of the table."""
-        self._changed = self._changed if view is self._view else now
-        self._now, self._view = now, view
-        row = view.routes.get(self.robot)
-        if (row.id if row else None) != self._id:
-            self._adopt(row)
-        self._ordered = min(self._ordered, now)
+        self._now_s = now_s
+        if self._goal.since_s is None:
+            self._goal.since_s = now_s
+        row = self._read_table(view)
+
         floor: tuple[Point, ...] = ()
-        if self._tracker and row and row.clearance != self._clearance:
-            self.leave_route()
         if self.robot in view.manual:
             self._follow_person(view, row)
-        elif self._pose:
-            if not self._rest or math.dist(self._pose, self._rest[0]) > self._tolerance:
-                self._rest = self._pose, now
-            at_rest = now >= self._rest[1] + REST_S
-            dock = self._dock(view, row, self._pose, at_rest)
-            if self._tracker and not (self._docked or self._tracker.follow(self._pose)):
-                self.leave_route()
-            elif self._tracker and row and row.conflicts and len(row.points) > 1 and at_rest:
-                # The conflict may be on floor that this robot can give up.
-                self.leave_route()
-            if self._tracker and row:
-                floor = self._drive(view, row, self._tracker)
-            elif at_rest and self._is_free(view):
-                self._claim(view, row, self._pose, self._clearance, dock)
+        elif at := self._position.point:
+            floor = self._follow_or_claim(view, row, at)
         if floor != self.floor:
             self.floor = floor
-        self.path = self.floor if len(floor) > 1 and not self._docked else ()
-        if now >= self._check:
-            self._check = now + HEARTBEAT_S
-        self.due = self._retry if now < self._retry < self._check else self._check
-        effects, self._effects = self._effects, []
+        may_drive = len(floor) > 1 and self._docks.stage is not DockStage.DOCKED
+        self.path = self.floor if may_drive else ()
+
+        if self._is_heartbeat_due():
+            self._heartbeat_due_s = now_s + HEARTBEAT_S
+        self.due_s = self._heartbeat_due_s
+        if self._retries.not_before_s > now_s:
+            self.due_s = min(self.due_s, self._retries.not_before_s)
+        effects = self._effects
+        self._effects = []
         return effects
 
     @property
     def status(self) -> AgentStatus:
         """The state after the last step."""
-        view, tracker = self._view, self._tracker
-        if not self._pose:
+        view = self._table.view
+        if not self._position.point:
             return AgentStatus(RoutePhase.NO_POSE)
-        if not (view and tracker):
+        if not (view and self._route):
             return AgentStatus(RoutePhase.CLAIMING)
         if conflicts := view.routes[self.robot].conflicts:
+            # A robot that is driven by hand only passes by, so that conflict is no fault.
             passing = set(conflicts) <= set(view.manual)
             return AgentStatus(RoutePhase.WAITING if passing else RoutePhase.CONFLICT, conflicts)
-        if self._docking:
-            return AgentStatus(RoutePhase.ARRIVED if self._docked else RoutePhase.WAITING)
-        if self._goal and not self._has_route():
-            if not (failure := self._failure):
-                return AgentStatus(RoutePhase.PLANNING)
-            phase = RoutePhase.UNREACHABLE if failure.reason in _FINAL else RoutePhase.WAITING
-            return AgentStatus(phase, failure.blockers, failure.reason.value)
-        if self._goal and tracker.reached == self._stop:
+        if self._docks.stage is DockStage.DOCKED:
             return AgentStatus(RoutePhase.ARRIVED)
-        if self.path:
-            return AgentStatus(RoutePhase.DRIVING if self._goal else RoutePhase.PARKING)
-        if not self._goal and tracker.reached == len(tracker.points) - 1:
-            return AgentStatus(RoutePhase.PARKED)
-        phase = RoutePhase.WAITING if self._goal else RoutePhase.PARKING
-        return AgentStatus(phase, tuple(view.waiting_for(self.robot)))
+        if self._docks.stage is DockStage.WAITING:
+            return AgentStatus(RoutePhase.WAITING)
+        if self._goal.point:
+            return self._status_with_goal(view, self._route)
+        return self._status_without_goal(view, self._route)
 
     @property
-    def remaining(self) -> float:
-        """The metres of the route from the last point reached to the goal; 0 without a route."""
-        if not (self._tracker and self._goal and self._has_route()):
+    def remaining_m(self) -> float:
+        """The length of the route from the last point reached to the goal; 0 without a route."""
+        route = self._route
+        if not (route and route.leads_to(self._goal)):
             return 0.0
-        ahead = self._tracker.points[self._tracker.reached : self._stop + 1]
-        return sum(map(math.dist, ahead, ahead[1:])) / 1000
+        ahead = route.tracker.points[route.tracker.reached : route.goal_index + 1]
+        return to_metres(sum(map(math.dist, ahead, ahead[1:])))
+
+    def _status_with_goal(self, view: RouteView, route: ActiveRoute) -> AgentStatus:
+        if not route.leads_to(self._goal):
+            failure = self._goal.failure
+            if failure is None:
+                return AgentStatus(RoutePhase.PLANNING)
+            phase = RoutePhase.UNREACHABLE if self._goal.is_unreachable else RoutePhase.WAITING
+            return AgentStatus(phase, failure.blockers, failure.reason.value)
+        if route.tracker.reached == route.goal_index:
+            return AgentStatus(RoutePhase.ARRIVED)
+        if self.path:
+            return AgentStatus(RoutePhase.DRIVING)
+        return AgentStatus(RoutePhase.WAITING, view.waiting_for(self.robot))
+
+    def _status_without_goal(self, view: RouteView, route: ActiveRoute) -> AgentStatus:
+        if self.path:
+            return AgentStatus(RoutePhase.PARKING)
+        if route.tracker.reached == len(route.tracker.points) - 1:
+            return AgentStatus(RoutePhase.PARKED)
+        return AgentStatus(RoutePhase.PARKING, view.waiting_for(self.robot))
+
+    def _read_table(self, view: RouteView) -> RobotRoute | None:
+        """Take a view, and return the robot's row in it."""
+        if view is not self._table.view:
+            self._table.view = view
+            self._table.since_s = self._now_s
+        row = view.routes.get(self.robot)
+        route_id = row.id if row else None
+        if route_id != self._table.route_id:
+            self._table.route_id = route_id
+            self._adopt(row)
+        if self._route and row and row.clearance != self._clearance_mm:
+            # This is the wider claim from a time in which the robot was driven by hand.
+            self.leave_route()
+        return row
 
     def _adopt(self, row: RobotRoute | None) -> None:
         """Continue on a new route if it is this agent's. All other proposals are now stale."""
-        old, proposal = self._tracker, self._proposed.get(row.tag) if row else None
-        self._id, self._tracker, self._proposed = row.id if row else None, None, {}
-        self._awaited = self._query = None
-        self._refusals, self._interval, self._onward, self._check = 0, IMPROVE_S, False, self._now
-        if row and proposal:
-            start, self._serves, self._stop = proposal
-            if start < 0:
-                self._tracker = PathTracker(row.points, self._tolerance, 0, row.held)
-            elif old:
-                span = old.reached - start, old.offered - start
-                self._tracker = PathTracker(row.points, self._tolerance, *span)
-            if self._serves == self._order or start < 0:
-                self._failure, self._wanted = None, ()
-                self._retry, self._backoff, self._improve = 0.0, RETRY_S, self._now + IMPROVE_S
-            elif self._failure:
-                self._back_off()
+        proposal = self._pending.proposals.get(row.tag) if row else None
+        self._route = self._activated(row, proposal) if row and proposal else None
+        self._pending.proposals.clear()
+        self._pending.stop_waiting()
+        self._retries.refusals = 0
+        self._improvement.interval_s = IMPROVE_S
+        self._heartbeat_due_s = self._now_s
+        if proposal is None:
+            return
+        if proposal.is_claim or proposal.goal_number == self._goal.number:
+            self._goal.forget_failure()
+            self._retries.reset()
+            self._improvement.due_s = self._now_s + IMPROVE_S
+        elif self._goal.failure:
+            self._retries.back_off(self._now_s)
 
-    def leave_route(self) -> None:
-        """Stop, and claim the floor anew."""
-        self._tracker = self._awaited = self._query = None
-        self._retry = 0.0
-        if self.path:
-            self._rest = None
+    def _activated(self, row: RobotRoute, proposal: PendingProposal) -> ActiveRoute | None:
+        """Return the route of a committed proposal; None if the robot has left its predecessor."""
+        if proposal.start is None:
+            reached = 0
+            offered = row.held
+        elif self._route:
+            reached = self._route.tracker.reached - proposal.start
+            offered = self._route.tracker.offered - proposal.start
+        else:
+            return None
+        tracker = PathTracker(row.points, self._position.tolerance_mm, reached, offered)
+        return ActiveRoute(tracker, proposal.goal_number, proposal.goal_index)
+
+    def _follow_or_claim(
+        self, view: RouteView, row: RobotRoute | None, at: PointMm
+    ) -> tuple[Point, ...]:
+        """Follow the active route, or claim floor if there is none. Return the new `floor`."""
+        at_rest = self._position.observe_rest(self._now_s)
+        free_line = self._dock(view, row, at, at_rest)
+        if self._route:
+            # A docked robot makes no progress along its line, since that would release it.
+            docked = self._docks.stage is DockStage.DOCKED
+            on_path = docked or self._route.tracker.follow(at)
+            # A conflict may be on floor ahead, which a new claim gives up.
+            can_end_conflict = at_rest and row and row.conflicts and len(row.points) > 1
+            if not on_path or can_end_conflict:
+                self.leave_route()
+        if self._route and row:
+            return self._drive(view, row, self._route)
+        if at_rest and self._may_request(view):
+            if free_line:
+                self._claim(view, free_line.charger, self._clearance_mm, dock=(free_line.dock,))
+            else:
+                self._claim(view, self._claim_point(row, at), self._clearance_mm)
+        return ()
 
     def _follow_person(self, view: RouteView, row: RobotRoute | None) -> None:
         """Keep the claim under a robot that is driven by hand, or report it as lost."""
-        if self._tracker:
+        if self._route:
             self.leave_route()
-        wide, at = min(self._clearance + MANUAL_MM, ops.CLEARANCE_MAX), self._pose
-        away = math.inf
-        if at and row and row.clearance == wide and not row.unconfirmed:
-            away = math.dist(at, row.points[0])
-        if at and away > self._tolerance and self._is_free(view):
-            self._claim(view, row, at, wide)
-        if row and self._now >= self._check:
-            if away <= MANUAL_MM:
-                self._effects.append(SendProgress(ops.RouteProgress(self.robot, row.id, 0)))
-            elif not (at or row.lost):
-                self._effects.append(Propose(0, ops.LoseRobot(self.robot)))
+        at = self._position.point
+        if at is None:
+            if row and not row.lost and self._is_heartbeat_due():
+                self._effects.append(Propose(ops.LoseRobot(self.robot)))
+            return
+        wide_mm = min(self._clearance_mm + MANUAL_MM, ops.CLEARANCE_MAX_MM)
+        claim = row if row and row.clearance == wide_mm and not row.unconfirmed else None
+        is_current = claim is not None and self._position.is_near(claim.points[0])
+        if not is_current and self._may_request(view):
+            self._claim(view, self._claim_point(row, at), wide_mm)
+        # Without a heartbeat, a robot that has outrun its claim becomes lost, and the others wait.
+        if claim and self._is_heartbeat_due() and math.dist(at, claim.points[0]) <= MANUAL_MM:
+            self._effects.append(SendProgress(ops.RouteProgress(self.robot, claim.id, reached=0)))
 
-    def _dock(self, view: RouteView, row: RobotRoute | None, at: ops.Spot, rest: bool) -> ops.Spots:
-        """Return the dock's line that the robot is on and may claim; end its route to do so."""
-        near = (x for x in self._docks if math.dist(at, nearest(at, x)) <= self._tolerance)
-        line, goal, tracker = next(near, ()), self._goal, self._tracker
-        free = line and can_claim(view, self.robot, line[0] + line[1], self._clearance)
-        self._docking = self._docked = False
-        if line and row and tracker and goal and math.dist([1000 * x for x in goal], line[1]) < 10:
-            # The robot reports no progress along the line, since that would release it.
-            self._docked = row.points == line and not (tracker.reached or self._proposed)
-            self._docking = self._docked or math.dist(at, line[1]) <= self._tolerance
-            self._wanted = line * (not self._docked) if self._docking else self._wanted
-            # Without a route, it also sends away the robots that queue behind it.
-            if rest and not self._docked and (free or (self._docking and len(row.points) > 1)):
-                self.leave_route()
-        return line if free else ()
+    def _dock(
+        self, view: RouteView, row: RobotRoute | None, at: PointMm, at_rest: bool
+    ) -> DockLine | None:
+        """Update the stage of docking. Return the line that the robot is on, if it is free."""
+        self._docks.stage = DockStage.AWAY
+        line = self._docks.under(at, self._position.tolerance_mm)
+        if line is None:
+            return None
+        is_free = can_claim(view, self.robot, Segment.between(*line.points), self._clearance_mm)
+        if row and self._route and self._is_goal(line.charger):
+            if self._holds_line(row, self._route, line):
+                self._docks.stage = DockStage.DOCKED
+                self._goal.wanted = ()
+            else:
+                self._await_line(row, line, at_rest=at_rest, is_free=is_free)
+        return line if is_free else None
+
+    def _is_goal(self, point: PointMm) -> bool:
+        if self._goal.point is None:
+            return False
+        x_m, y_m = self._goal.point
+        return math.dist((x_m * MM_PER_M, y_m * MM_PER_M), point) < SAME_POINT_MM
+
+    def _holds_line(self, row: RobotRoute, route: ActiveRoute, line: DockLine) -> bool:
+        """Return whether the route is the claim of a line, and none of it is being given up."""
+        is_whole = row.points == line.points and route.tracker.reached == 0
+        return is_whole and not self._pending.proposals
+
+    def _await_line(self, row: RobotRoute, line: DockLine, *, at_rest: bool, is_free: bool) -> None:
+        """Ask other robots to leave the line to the dock, and end the route to claim it."""
+        arrived = self._position.is_near(line.charger)
+        if arrived:
+            self._docks.stage = DockStage.WAITING
+            self._goal.wanted = line.points
+        # Ending the route also sends away the robots that queue behind it.
+        may_have_queue = arrived and len(row.points) > 1
+        if at_rest and (is_free or may_have_queue):
+            self.leave_route()
+
+    def _claim_point(self, row: RobotRoute | None, at: PointMm) -> PointMm:
+        """
+        Return the point to claim for a position: a waypoint or a held point if one is near.
+
+        Lanes and parking spots have no slack, so a localization error would cause a conflict.
+        """
+        roadmap = self._planner.roadmap
+        # A robot may use only its half of the margin; its neighbour has the other.
+        half_margin_mm = self._clearance_mm / 2 - roadmap.radius * MM_PER_M
+        slack_mm = min(self._position.tolerance_mm, half_margin_mm)
+        waypoints = roadmap.entries(point_to_metres(at))
+        candidates = [self._planner.graph.points[each] for each in waypoints[:1]]
+        if row:
+            candidates.append(nearest(at, row.held_points))
+        return next((each for each in candidates if math.dist(each, at) <= slack_mm), at)
 
     def _claim(
-        self,
-        view: RouteView,
-        row: RobotRoute | None,
-        at: ops.Spot,
-        clearance: int,
-        dock: ops.Spots = (),
+        self, view: RouteView, at: PointMm, clearance_mm: int, dock: tuple[PointMm, ...] = ()
     ) -> None:
-        # Lanes and parking spots have no slack, so a localization error would cause a conflict.
-        # A robot may use only its half of the margin; its neighbour has the other.
-        roadmap = self._planner.roadmap
-        slack = min(self._tolerance, self._clearance / 2 - roadmap.radius * 1000)
-        entries = roadmap.entries((at[0] / 1000, at[1] / 1000))
-        near = [self._planner.graph.points[each] for each in entries[:1]]
-        if row:
-            near.append(nearest(at, row.points[row.reached : row.held + 1]))
-        at = next((each for each in near if math.dist(each, at) <= slack), at)
-        at = dock[1] if dock else at
-        self._ticket += 1
-        horizon = round(1000 * max(HORIZON_MIN_M, HORIZON_S * self.speed))
         claim = ops.ClaimFloor(
-            self.robot, view.version, self._ticket, at, clearance, horizon, self._graph, dock[:1]
+            robot=self.robot,
+            base=view.version,
+            tag=self._pending.new_ticket(),
+            at=at,
+            clearance=clearance_mm,
+            horizon=to_mm(max(HORIZON_MIN_M, HORIZON_S * self.speed_mps)),
+            graph=self._graph,
+            dock=dock,
         )
-        self._optional = False
-        self._replace(claim, -1)
+        self._propose(claim, PendingProposal(start=None))
 
-    def _drive(self, view: RouteView, row: RobotRoute, tracker: PathTracker) -> tuple[Point, ...]:
-        """Plan and report as needed, and return the held points."""
-        now, periodic = self._now, self._now >= self._check
+    def _drive(self, view: RouteView, row: RobotRoute, route: ActiveRoute) -> tuple[Point, ...]:
+        """Extend the path, plan and report as needed, and return the new `floor`."""
+        tracker = route.tracker
+        # The table may have cut the route back to what it holds.
         tracker.points = row.points
-        if not (self._proposed or (self._query and not self._optional)):
+        if not self._pending.freezes_path:
             tracker.extend(row.held)
-        if periodic or self._askers:
-            askers = in_the_way(view, self.robot)
-            if not set(askers) <= set(self._askers):
-                self._retry, self._backoff = 0.0, RETRY_S
-            self._askers = askers
-        if not (row.conflicts or row.lost or self._docking) and self._is_free(view):
-            self._consider(row, tracker)
-        if periodic and row.wanted != self._wanted and self._awaited is None:
-            self._effects.append(Propose(0, ops.WantFloor(self.robot, view.version, self._wanted)))
-        if row.paused and self._serves != self._order:
-            self._onward |= bool(self._failure) or (
-                not self._goal and now >= self._ordered + LINGER_S
-            )
-        report = row.id, tracker.reached, self._onward
-        if periodic or report != self._reported:
-            self._reported = report
-            self._effects.append(SendProgress(ops.RouteProgress(self.robot, *report)))
+        if self._is_heartbeat_due() or self._retries.askers:
+            self._retries.set_askers(in_the_way(view, self.robot))
+        may_plan = not (row.conflicts or row.lost) and self._docks.stage is DockStage.AWAY
+        if may_plan and self._may_request(view):
+            self._plan_if_needed(row, route)
+        self._publish_wanted(view, row)
+        self._report_progress(row, route)
         if row.conflicts:
             return ()
-        ahead = row.points[tracker.reached : tracker.offered + 1]
-        return tuple((x / 1000, y / 1000) for x, y in ahead)
+        return tuple(map(point_to_metres, row.points[tracker.reached : tracker.offered + 1]))
 
-    def _consider(self, row: RobotRoute, tracker: PathTracker) -> None:
-        """Ask for a plan if the route does not serve, or if the robot must wait."""
-        goal, self._optional, stays_long = self._goal, False, False
-        must = bool(self._proposed or self._askers) or row.cut
-        if not goal or self._park_next or (self._failure and self._failure.reason in _FINAL):
-            goal, self._park_next = None, False
-            outdated = tracker.reached < self._stop
-            idle = not self._goal and self._now >= max(self._ordered + CORRIDOR_S, self._improve)
-            if stays_long := idle and self._planner.is_corridor_spot(row.points[-1]):
-                self._improve = self._now + CORRIDOR_S
-            elif not (must or outdated) and self._planner.is_parking_spot(row.points[-1]):
-                if self._failure:
-                    self._back_off()
-                return
-        elif self._has_route() and not must:
-            if self._now < self._improve or row.held >= min(self._stop, row.reached + AHEAD):
-                return
-            self._optional, self._improve = True, self._now + IMPROVE_S
-        self._awaited = self._ticket = self._ticket + 1
-        self._query = RouteQuery(
+    def _publish_wanted(self, view: RouteView, row: RobotRoute) -> None:
+        wanted = self._goal.wanted
+        if self._is_heartbeat_due() and row.wanted != wanted and self._pending.awaited is None:
+            self._effects.append(Propose(ops.WantFloor(self.robot, view.version, wanted)))
+
+    def _report_progress(self, row: RobotRoute, route: ActiveRoute) -> None:
+        goal = self._goal
+        if row.paused and route.goal_number != goal.number:
+            # The route pauses at an earlier goal. The robot uses the rest of it to park, unless
+            # the route to a new goal may soon replace it.
+            is_idle = goal.point is None and goal.has_lasted(LINGER_S, self._now_s)
+            if goal.failure or is_idle:
+                route.onward = True
+        report = ops.RouteProgress(self.robot, row.id, route.tracker.reached, route.onward)
+        if self._is_heartbeat_due() or report != route.reported:
+            route.reported = report
+            self._effects.append(SendProgress(report))
+
+    def _plan_if_needed(self, row: RobotRoute, route: ActiveRoute) -> None:
+        """Start a search for a parking spot, for a route to the goal, or for a faster route."""
+        goal = self._goal
+        # Only a new route makes the pending proposals stale, makes way, or replaces what was cut.
+        must_replace = bool(self._pending.proposals or self._retries.askers or row.cut)
+        if goal.point is None or goal.park_next or goal.is_unreachable:
+            goal.park_next = False
+            self._park_if_needed(row, route, must_replace)
+        elif must_replace or not route.leads_to(goal):
+            self._search(route, goal.point)
+        elif self._now_s >= self._improvement.due_s:
+            if row.held < min(route.goal_index, row.reached + AHEAD_STEPS):
+                self._improvement.due_s = self._now_s + IMPROVE_S
+                self._search(route, goal.point, gain_s=GAIN_S)
+
+    def _park_if_needed(self, row: RobotRoute, route: ActiveRoute, must_replace: bool) -> None:
+        goal = self._goal
+        end = row.points[-1]
+        long_idle = goal.point is None and goal.has_lasted(CORRIDOR_S, self._now_s)
+        may_improve = long_idle and self._now_s >= self._improvement.due_s
+        leads_to_old_goal = route.tracker.reached < route.goal_index
+        if may_improve and self._planner.is_corridor_spot(end):
+            self._improvement.due_s = self._now_s + CORRIDOR_S
+            self._search(route, None, stays_long=True)
+        elif must_replace or leads_to_old_goal or not self._planner.is_parking_spot(end):
+            self._search(route, None)
+        elif goal.failure:
+            # The route already ends on a parking spot, so only the goal is left to retry.
+            self._retries.back_off(self._now_s)
+
+    def _search(
+        self, route: ActiveRoute, goal: Point | None, gain_s: float = 0.0, stays_long: bool = False
+    ) -> None:
+        """Ask for a route that begins with the points that the driver already has."""
+        tracker = route.tracker
+        query = RouteQuery(
             self.robot,
             goal,
-            work_s=self._work if goal else 0.0,
-            speed=self.speed,
+            work_s=self._goal.work_s if goal else 0.0,
+            speed=self.speed_mps,
             start=tracker.reached,
             keep=tracker.offered - tracker.reached,
-            tag=self._ticket,
-            gain_s=GAIN_S * self._optional,
-            age_s=self._now - self._changed,
-            last=self._refusals >= 2 and not self._optional,
+            tag=self._pending.new_ticket(),
+            gain_s=gain_s,
+            age_s=self._now_s - self._table.since_s,
+            last=self._retries.refusals >= LAST_AFTER_REFUSALS and not gain_s,
             stays_long=stays_long,
         )
-        self._effects.append(PlanWanted(self._ticket, self._query))
+        self._pending.await_search(query)
+        self._effects.append(PlanWanted(query.tag, query))
 
-    def _has_route(self) -> bool:
-        tracker = self._tracker
-        return self._serves == self._order and bool(tracker and self._stop < len(tracker.points))
+    def _must_yield(
+        self, failure: NoRoute, row: RobotRoute, route: ActiveRoute, last_kept: int
+    ) -> bool:
+        """Return whether the route must be replaced by its kept part, since there is no new one."""
+        if self._pending.proposals:
+            # They freeze the path until a committed operation makes them stale.
+            return True
+        ends_where_kept = last_kept >= len(route.tracker.points) - 1 and not row.cut
+        return failure.reason == NoRouteReason.STAY and not ends_where_kept
 
-    def _is_free(self, view: RouteView) -> bool:
-        return self._awaited is None and self._now >= self._retry and view.version >= self._version
+    def _propose(
+        self,
+        operation: ops.ClaimFloor | ops.ProposeRoute | ops.YieldFloor,
+        proposal: PendingProposal,
+    ) -> None:
+        self._pending.await_proposal(operation.tag, proposal)
+        self._effects.append(Propose(operation, operation.tag))
 
-    def _back_off(self) -> None:
-        self._retry = self._now + self._backoff * self._random.uniform(0.75, 1.25)
-        self._backoff = min(2 * self._backoff, RETRY_MAX_S)
+    def _may_request(self, view: RouteView) -> bool:
+        """Return whether the agent may start a search or a claim."""
+        return (
+            self._pending.awaited is None
+            and self._now_s >= self._retries.not_before_s
+            and view.version >= self._pending.committed_version
+        )
 
-    def _replace(self, operation: _Replacement, start: int, order: int = 0, stop: int = 0) -> None:
-        self._awaited = operation.tag
-        self._proposed[operation.tag] = start, order, stop
-        self._effects.append(Propose(operation.tag, operation))
+    def _is_heartbeat_due(self) -> bool:
+        return self._now_s >= self._heartbeat_due_s

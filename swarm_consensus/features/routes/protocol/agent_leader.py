@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import math
+
 from swarm_consensus.features.routes.protocol.operations import (
     LoseRobot,
     ReportProgress,
@@ -10,47 +12,70 @@ from swarm_consensus.features.routes.protocol.operations import (
 )
 from swarm_consensus.features.routes.protocol.view import RouteView
 
+# The least time between two batches, which bounds the entries that progress adds to the log.
 BATCH_S = 0.25
+# A robot that sends no report for longer is marked as lost.
 SILENCE_S = 5.0
+# A LoseRobot that has not taken effect is proposed again after this time.
+_LOSE_AGAIN_S = 1
+# While a closure has an end, an empty batch follows after this time without any other.
+_EMPTY_BATCH_S = 1
 
 
 class ProgressBatcher:
     """Collects reports during one leadership. Robots repeat them, so a batch may be lost."""
 
     def __init__(self) -> None:
+        # The most advanced report of each robot since the last batch.
         self._reports: dict[str, RouteProgress] = {}
-        self._heard: dict[str, float] = {}
-        self._due = float('-inf')
+        # The time from which each robot's silence is counted.
+        self._silent_since_s: dict[str, float] = {}
+        # The earliest time of the next batch.
+        self._due_s = -math.inf
 
-    def receive(self, now: float, report: RouteProgress) -> None:
+    def receive(self, now_s: float, report: RouteProgress) -> None:
         """Take a robot's report, which is also its heartbeat."""
-        self._heard[report.robot] = now
+        self._silent_since_s[report.robot] = now_s
+        # Reports can arrive out of order.
         old = self._reports.get(report.robot, report)
         self._reports[report.robot] = max(
             old, report, key=lambda each: (each.route, each.reached, each.onward)
         )
 
-    def step(self, now: float, view: RouteView) -> list[RouteOperation]:
+    def step(self, now_s: float, view: RouteView) -> list[RouteOperation]:
         """Return the operations to propose."""
-        if now < self._due:
+        if now_s < self._due_s:
             return []
-        news = tuple(
-            report
-            for robot, report in self._reports.items()
-            if (row := view.routes.get(robot))
-            and row.id == report.route
-            and (row.lost or report.reached > row.reached or (report.onward and row.paused))
-        )
+        reports = tuple(each for each in self._reports.values() if _changes_table(each, view))
         self._reports = {}
-        self._heard = {robot: self._heard.get(robot, now) for robot in view.routes}
-        # A closure expires by committed time, which advances only with entries.
-        tick = now >= self._due + 1 and any(each.until_ms for each in view.closures.values())
-        operations: list[RouteOperation] = [ReportProgress(news)] if news or tick else []
-        for robot, row in view.routes.items():
-            if not row.lost and now - self._heard[robot] > SILENCE_S:
-                operations.append(LoseRobot(robot))
-                # Retry after a second if the entry is lost.
-                self._heard[robot] = now - SILENCE_S + 1
+        operations: list[RouteOperation] = []
+        if reports or self._needs_empty_batch(now_s, view):
+            operations.append(ReportProgress(reports))
+        operations += self._lose_silent_robots(now_s, view)
         if operations:
-            self._due = now + BATCH_S
+            self._due_s = now_s + BATCH_S
         return operations
+
+    def _needs_empty_batch(self, now_s: float, view: RouteView) -> bool:
+        # A closure expires by committed time, which advances only with entries.
+        is_quiet = now_s >= self._due_s + _EMPTY_BATCH_S
+        return is_quiet and any(each.until_ms for each in view.closures.values())
+
+    def _lose_silent_robots(self, now_s: float, view: RouteView) -> list[LoseRobot]:
+        self._silent_since_s = {
+            robot: self._silent_since_s.get(robot, now_s) for robot in view.routes
+        }
+        operations = []
+        for robot, row in view.routes.items():
+            if not row.lost and now_s - self._silent_since_s[robot] > SILENCE_S:
+                operations.append(LoseRobot(robot))
+                self._silent_since_s[robot] = now_s - SILENCE_S + _LOSE_AGAIN_S
+        return operations
+
+
+def _changes_table(report: RouteProgress, view: RouteView) -> bool:
+    row = view.routes.get(report.robot)
+    if row is None or row.id != report.route:
+        return False
+    ends_pause = report.onward and row.paused
+    return row.lost or report.reached > row.reached or ends_pause

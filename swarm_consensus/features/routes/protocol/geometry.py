@@ -1,67 +1,136 @@
-"""Exact distances between segments (x0, y0, x1, y1), in integers: all replicas must agree."""
+"""
+Exact distances between segments, in whole mm: all replicas must get the same results.
+
+An array of segments has the four numbers of a `Segment` in each row, or in each column.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterable
+from itertools import chain
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol.operations import FloorClosure
 
 Ints = NDArray[np.int64]
 Mask = NDArray[np.bool_]
 
 
-def box_pairs(a: Ints, b: Ints, clearance: int) -> tuple[Ints, Ints]:
-    """Return the sorted index pairs of segments whose bounding boxes are within the clearance."""
+class Segment(NamedTuple):
+    """A straight piece of floor, in mm."""
+
+    start_x: int
+    start_y: int
+    end_x: int
+    end_y: int
+
+    @classmethod
+    def between(cls, start: PointMm, end: PointMm) -> Segment:
+        """Return the segment from one point to another."""
+        return cls(*start, *end)
+
+    @classmethod
+    def at(cls, point: PointMm) -> Segment:
+        """Return the segment of length 0 of a robot that stands on a point."""
+        return cls(*point, *point)
+
+
+def rows_of(segments: Iterable[Segment]) -> Ints:
+    """Return an array with one segment in each row, four times faster than `np.array` does."""
+    return np.fromiter(chain.from_iterable(segments), np.int64).reshape(-1, 4)
+
+
+def box_pairs(a: Ints, b: Ints, clearance_mm: int) -> tuple[Ints, Ints]:
+    """Return the sorted index pairs of segments (rows) whose boxes are within the clearance."""
     near = np.ones((len(a), len(b)), bool)
     for axis in (0, 1):
-        mine, theirs = (each.T[axis::2].astype(np.int32, order='C') for each in (a, b))
-        near &= (np.minimum(*mine) - clearance)[:, None] < np.maximum(*theirs)
-        near &= (np.maximum(*mine) + clearance)[:, None] > np.minimum(*theirs)
+        # Each has two rows: the coordinates of the starts and of the ends on this axis.
+        a_ends = a.T[axis::2].astype(np.int32, order='C')
+        b_ends = b.T[axis::2].astype(np.int32, order='C')
+        near &= (np.minimum(*a_ends) - clearance_mm)[:, None] < np.maximum(*b_ends)
+        near &= (np.maximum(*a_ends) + clearance_mm)[:, None] > np.minimum(*b_ends)
     return np.divmod(np.flatnonzero(near), max(1, len(b)))
 
 
-def contacts(a: Ints, b: Ints, clearance: Ints | int) -> tuple[Mask, Mask]:
+def contacts(a: Ints, b: Ints, clearance_mm: Ints | int) -> tuple[Mask, Mask]:
     """
-    Compare segments pair by pair. They are given as columns, and their boxes must be near.
+    Compare segments (columns) pair by pair. Their boxes must be near, or the products overflow.
 
-    :returns: whether they are nearer than the clearance; and whether a's start, a's end, b's start
-        and b's end are that near to the other segment.
+    Two segments are nearer than the clearance if they cross, or if an end of one is that near to
+    the other.
+
+    :returns: whether they are nearer than the clearance; and, in four rows, whether a's start,
+        a's end, b's start and b's end are that near to the other segment.
     """
-    limit = clearance * clearance
-    ends, sides = [], []
-    for points, line in ((a, b), (b, a)):
-        dx, dy = line[2:] - line[:2]
-        length = dx * dx + dy * dy
-        for point in (points[:2], points[2:]):
-            x, y = point - line[:2]
-            along, side, square = x * dx + y * dy, x * dy - y * dx, x * x + y * y
-            beside = (along > 0) & (along < length) & (side * side < limit * length)
-            ends.append(beside | (square < limit) | (square - 2 * along + length < limit))
-            sides.append(side)
-    crossed = (sides[0] * sides[1] < 0) & (sides[2] * sides[3] < 0)
-    return crossed | ends[0] | ends[1] | ends[2] | ends[3], np.array(ends)
+    clearance_squared = clearance_mm * clearance_mm
+    a_ends_near, a_straddles = _ends_against(a, b, clearance_squared)
+    b_ends_near, b_straddles = _ends_against(b, a, clearance_squared)
+    ends_near = np.array(a_ends_near + b_ends_near)
+    crossed = a_straddles & b_straddles
+    return crossed | ends_near.any(axis=0), ends_near
 
 
-def close_pairs(a: Ints, b: Ints, clearance: int) -> tuple[Ints, Ints]:
+def _ends_against(
+    segments: Ints, lines: Ints, clearance_squared: Ints | int
+) -> tuple[list[Mask], Mask]:
+    """Return whether each end of a segment is near a line, and whether it has one on each side."""
+    line_start = lines[:2]
+    dx, dy = lines[2:] - line_start
+    length_squared = dx * dx + dy * dy
+    near = []
+    sides = []
+    for point in (segments[:2], segments[2:]):
+        x, y = point - line_start
+        # These are the distances along the line and from it, multiplied by its length.
+        along = x * dx + y * dy
+        side = x * dy - y * dx
+        to_start_squared = x * x + y * y
+        to_end_squared = to_start_squared - 2 * along + length_squared
+        between_ends = (along > 0) & (along < length_squared)
+        beside = between_ends & (side * side < clearance_squared * length_squared)
+        near.append(
+            beside | (to_start_squared < clearance_squared) | (to_end_squared < clearance_squared)
+        )
+        sides.append(side)
+    start_side, end_side = sides
+    return near, start_side * end_side < 0
+
+
+def close_pairs(a: Ints, b: Ints, clearance_mm: int) -> tuple[Ints, Ints]:
     """Return the index pairs of segments (rows) that are nearer than the clearance."""
-    i, k = box_pairs(a, b, clearance)
-    close, _ = contacts(a[i].T, b[k].T, clearance)
-    return i[close], k[close]
+    in_a, in_b = box_pairs(a, b, clearance_mm)
+    close, _ = contacts(a[in_a].T, b[in_b].T, clearance_mm)
+    return in_a[close], in_b[close]
 
 
-def closed_by(closures: Iterable[FloorClosure], segments: Ints, clearance: int) -> Mask:
+def closed_by(closures: Iterable[FloorClosure], segments: Ints, clearance_mm: int) -> Mask:
     """Return which segments (rows) are a closed edge, or take the robot into a closed area."""
-    closed, start, end = np.zeros(len(segments), bool), segments[:, :2], segments[:, 2:]
+    closed = np.zeros(len(segments), bool)
     for closure in closures:
-        a, b = closure.a, closure.b
-        if not closure.area:
-            closed |= (segments == (*a, *b)).all(1) | (segments == (*b, *a)).all(1)
-            continue
-        low, high = np.minimum(a, b) - clearance // 2, np.maximum(a, b) + clearance // 2
-        overlap = ((np.minimum(start, end) <= high) & (np.maximum(start, end) >= low)).all(1)
-        (dx, dy), (x, y), (width, height) = (end - start).T, (low + high - 2 * start).T, high - low
-        closed |= overlap & (abs(x * dy - y * dx) <= width * abs(dy) + height * abs(dx))
+        if closure.area:
+            # The centre of a robot must stay half a clearance away from the area.
+            low = np.minimum(closure.a, closure.b) - clearance_mm // 2
+            high = np.maximum(closure.a, closure.b) + clearance_mm // 2
+            closed |= _touch_box(segments, low, high)
+        else:
+            closed |= (segments == (*closure.a, *closure.b)).all(axis=1)
+            closed |= (segments == (*closure.b, *closure.a)).all(axis=1)
     return closed
+
+
+def _touch_box(segments: Ints, low: Ints, high: Ints) -> Mask:
+    """Return which segments (rows) touch a box: neither x, y nor their normal separates them."""
+    start = segments[:, :2]
+    end = segments[:, 2:]
+    boxes_overlap = ((np.minimum(start, end) <= high) & (np.maximum(start, end) >= low)).all(axis=1)
+    dx, dy = (end - start).T
+    # The offset of the box's centre is doubled, so that it is an integer.
+    centre_x, centre_y = (low + high - 2 * start).T
+    width, height = high - low
+    line_touches = abs(centre_x * dy - centre_y * dx) <= width * abs(dy) + height * abs(dx)
+    touch: Mask = boxes_overlap & line_touches
+    return touch

@@ -1,4 +1,9 @@
-"""The rules for holding floor. Only its robot or `remove` takes a held step from a route."""
+"""
+The rules for holding floor, and the changes of the order that keep them.
+
+Only its robot or `remove` takes a held step from a route. view.py explains steps and their keys,
+and ordering.py explains pairs and encounters.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +14,7 @@ from math import isqrt
 import numpy as np
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.features.routes.protocol.geometry import Ints, closed_by
+from swarm_consensus.features.routes.protocol.geometry import Ints, Mask, closed_by
 from swarm_consensus.features.routes.protocol.operations import (
     ROBOTS_MAX,
     FloorClosure,
@@ -25,7 +30,9 @@ from swarm_consensus.features.routes.protocol.ordering import (
 )
 from swarm_consensus.features.routes.protocol.view import KEY, STRIDE, RobotRoute, RouteView
 
+# The most unfinished steps of all routes together. It bounds the time to apply an entry.
 STEPS_MAX = 2**15
+# The most items of the order, for the same reason.
 ORDER_MAX = 2**18
 
 
@@ -34,12 +41,16 @@ def enters(route: RobotRoute, closures: Collection[FloorClosure]) -> bool:
     if not closures or route.held == len(route.points) - 1:
         return False
     path = route.points[route.held :]
+    # The first and the last of these have the length 0, and test the ends of the path.
     steps = list(pairwise((path[0], *path, path[-1])))
-    segments, edges = np.array(steps, np.int64).reshape(-1, 4), set(steps)
+    segments = np.array(steps, np.int64).reshape(-1, 4)
+    edges = set(steps)
     for closure in closures:
         if closure.area:
-            closed = closed_by([closure], segments, route.clearance)
-            if closed[-1] or (closed[1:] & ~closed[:-1]).any():
+            inside = closed_by([closure], segments, route.clearance)
+            ends_inside = inside[-1]
+            goes_in = (inside[1:] & ~inside[:-1]).any()
+            if ends_inside or goes_in:
                 return True
         elif (closure.a, closure.b) in edges or (closure.b, closure.a) in edges:
             return True
@@ -47,23 +58,46 @@ def enters(route: RobotRoute, closures: Collection[FloorClosure]) -> bool:
 
 
 class RouteDraft:
-    """The next version of the table, while an operation is applied. Arrays are only replaced."""
+    """The next version of the table, while an operation is applied. RouteView has the fields."""
 
     def __init__(self, view: RouteView) -> None:
-        self._view, self.version = view, view.version + 1
-        self.routes, self.closures = dict(view.routes), dict(view.closures)
+        self._view = view
+        self.version = view.version + 1
+        self.routes = dict(view.routes)
+        self.closures = dict(view.closures)
+        # The old view shares these arrays, so they are replaced and never changed in place.
         self.steps, self.order = view.arrays or NO_ARRAYS
-        self.cleared, self.turn, self.turn_left = view.cleared, view.turn, view.turn_left
+        self.cleared = view.cleared
+        self.turn = view.turn
+        self.turn_left = view.turn_left
         self.manual = view.manual
 
     def finish(self, time_ms: int) -> RouteView:
         """Return the new version, or the old one if nothing has changed."""
-        names = 'manual', 'turn', 'turn_left', 'closures', 'routes'
-        if all(getattr(self, name) == getattr(self._view, name) for name in names):
+        if self._is_unchanged():
             return self._view
         self._hold_ahead(time_ms)
-        rest = (self.steps, self.order), self.cleared, self.turn, self.turn_left, self.manual
-        return RouteView(self.version, time_ms, self.routes, self.closures, *rest)
+        return RouteView(
+            version=self.version,
+            time_ms=time_ms,
+            routes=self.routes,
+            closures=self.closures,
+            arrays=(self.steps, self.order),
+            cleared=self.cleared,
+            turn=self.turn,
+            turn_left=self.turn_left,
+            manual=self.manual,
+        )
+
+    def free_slot(self) -> int | None:
+        """Return the lowest slot without a route, or None if the table is full."""
+        used = {route.slot for route in self.routes.values()}
+        return next((slot for slot in range(ROBOTS_MAX) if slot not in used), None)
+
+    def end_turn(self) -> None:
+        """Accept the proposals of all robots again."""
+        self.turn = ''
+        self.turn_left = 0
 
     def insert(self, route: RobotRoute, proposal: ProposeRoute) -> RouteOutcome:
         """Replace a robot's route, unless that is unsafe or circular."""
@@ -71,52 +105,40 @@ class RouteDraft:
             return RouteOutcome(RouteStatus.CLOSED)
         pairs = StepPairs(route, self.routes.values(), self.steps)
         encounters = pairs.encounters()
-        ahead = spread(encounters, pairs.i_hold | pairs.they_stay)
-        behind = spread(encounters, pairs.they_hold | pairs.i_stay)
-        if (ahead & behind).any():
-            return RouteOutcome(RouteStatus.BLOCKED, 0, self._names(pairs.slots[ahead & behind]))
-        named = [(other * STRIDE + its) * STRIDE + step for step, other, its in proposal.after]
-        cells = (pairs.ids * STRIDE + pairs.theirs % STRIDE) * STRIDE + pairs.mine % STRIDE
-        known = np.sort(np.array((*named, 2**63 - 1), np.int64))
-        planned = spread(encounters, known[np.searchsorted(known, cells)] == cells)
-        newer = pairs.ids > proposal.base
-        choices = [planned | (newer & spread(encounters, pairs.lateness)), planned | newer]
-        if proposal.last:
-            choices.append(np.ones_like(newer))
-        steps, order = self._without(route.slot)
-        steps = np.concatenate((steps, pairs.steps), 1)
-        choices = [behind | (choice & ~ahead) for choice in choices]
-        for choice in {choice.tobytes(): choice for choice in choices}.values():
-            merged = np.concatenate((order, pairs.order(choice)), 1)
-            if steps.shape[1] > STEPS_MAX or merged.shape[1] > ORDER_MAX:
+        # A robot goes first on floor that it holds, and last on floor that it may never leave.
+        must_lead = spread(encounters, pairs.i_hold | pairs.they_stay)
+        must_follow = spread(encounters, pairs.they_hold | pairs.i_stay)
+        impossible = must_lead & must_follow
+        if impossible.any():
+            return RouteOutcome(RouteStatus.BLOCKED, robots=self._names(pairs.slots[impossible]))
+
+        other_steps, other_order = self._without(route.slot)
+        steps = np.concatenate((other_steps, pairs.steps), axis=1)
+        unknown = pairs.ids > proposal.base
+        choices = [
+            must_follow | (preferred & ~must_lead)
+            for preferred in _preferences(proposal, pairs, encounters, unknown)
+        ]
+        distinct_choices = {choice.tobytes(): choice for choice in choices}.values()
+        for follows in distinct_choices:
+            order = np.concatenate((other_order, pairs.order(follows)), axis=1)
+            if steps.shape[1] > STEPS_MAX or order.shape[1] > ORDER_MAX:
                 return RouteOutcome(RouteStatus.FULL)
-            if not is_circular(steps, merged):
-                self.routes[route.robot], self.steps, self.order = route, steps, merged
+            if not is_circular(steps, order):
+                self.routes[route.robot] = route
+                self.steps = steps
+                self.order = order
                 return RouteOutcome(RouteStatus.DONE, route.id)
-        return RouteOutcome(RouteStatus.CIRCULAR, 0, self._names(pairs.slots[newer]))
+        return RouteOutcome(RouteStatus.CIRCULAR, robots=self._names(pairs.slots[unknown]))
 
     def cut_back(self, robots: Iterable[str]) -> None:
         """Cut routes back to what they hold, and then all routes that would wait for ever."""
         pending = set(robots)
         while pending:
+            # All replicas must cut in the same order.
             name = min(pending)
             pending.remove(name)
-            route = self.routes[name]
-            end = route.held + 1
-            if end < len(route.points):
-                route = replace(route, points=route.points[:end], times=route.times[:end], cut=True)
-            if end <= route.goal:
-                route = replace(route, goal=0, work_ms=0, paused=False)
-            pairs = StepPairs(route, self.routes.values(), self.steps)
-            conflicts = self._names(pairs.slots[pairs.they_hold])
-            pending.update(set(conflicts) - set(route.conflicts))
-            self._set_conflicts(route, conflicts)
-            endless = pairs.i_stay | route.lost | bool(conflicts)
-            pending.update(self._names(pairs.slots[endless & ~pairs.they_hold], conflicts))
-            steps, order = self._without(route.slot)
-            self.steps = np.concatenate((steps, pairs.steps), 1)
-            followers = pairs.order(np.zeros_like(endless), ~endless)
-            self.order = np.concatenate((order, followers), 1)
+            pending.update(self._cut_one(name))
 
     def remove(self, robot: str) -> None:
         """Free all floor of a robot."""
@@ -124,45 +146,135 @@ class RouteDraft:
         self.steps, self.order = self._without(self.routes.pop(robot).slot)
 
     def drop_finished(self) -> None:
-        """Forget the steps that robots have finished."""
-        done = np.zeros(ROBOTS_MAX, np.int64)
+        """Forget the steps that robots have finished, and the waits for those steps."""
+        last_finished = np.zeros(ROBOTS_MAX, np.int64)
         for route in self.routes.values():
-            done[route.slot] = route.slot * STRIDE + route.reached
-        self.steps = self.steps.compress(self.steps[KEY] > done[self.steps[KEY] // STRIDE], 1)
-        self.order = self.order.compress(self.order[1] > done[self.order[1] // STRIDE], 1)
+            last_finished[route.slot] = route.key_of(route.reached)
+        keys = self.steps[KEY]
+        _, awaited = self.order
+        self.steps = self.steps.compress(keys > last_finished[keys // STRIDE], axis=1)
+        self.order = self.order.compress(awaited > last_finished[awaited // STRIDE], axis=1)
+
+    def _is_unchanged(self) -> bool:
+        # The arrays and `cleared` change only together with a route.
+        view = self._view
+        return (
+            self.manual == view.manual
+            and self.turn == view.turn
+            and self.turn_left == view.turn_left
+            and self.closures == view.closures
+            and self.routes == view.routes
+        )
+
+    def _cut_one(self, name: str) -> set[str]:
+        """Cut one route back, and return the robots whose routes must be cut as a result."""
+        route = _held_part(self.routes[name])
+        pairs = StepPairs(route, self.routes.values(), self.steps)
+        conflicts = self._names(pairs.slots[pairs.they_hold])
+        new_conflicts = set(conflicts) - set(route.conflicts)
+        self._set_conflicts(route, conflicts)
+
+        # The robot never leaves its last point. If it is lost or in conflict, it leaves nothing.
+        is_stopped = route.lost or bool(conflicts)
+        never_left = pairs.i_stay | is_stopped
+        # On the rest of the held floor, the other robots follow this one.
+        follows_nowhere = np.zeros_like(never_left)
+        other_steps, other_order = self._without(route.slot)
+        self.steps = np.concatenate((other_steps, pairs.steps), axis=1)
+        followers = pairs.order(follows_nowhere, ~never_left)
+        self.order = np.concatenate((other_order, followers), axis=1)
+        return new_conflicts | (self._waiting_for_ever(pairs, never_left) - set(conflicts))
+
+    def _waiting_for_ever(self, pairs: StepPairs, never_left: Mask) -> set[str]:
+        """Return the robots that plan to drive on floor which another one never leaves."""
+        return set(self._names(pairs.slots[never_left & ~pairs.they_hold]))
 
     def _hold_ahead(self, time_ms: int) -> None:
         """Let each route hold further steps that wait for no other, up to its horizon."""
-        first = np.full(ROBOTS_MAX, STRIDE)
-        np.minimum.at(first, self.order[0] // STRIDE, self.order[0] % STRIDE)
-        waiting = first.tolist()
+        waiting, _ = self.order
+        # By slot. STRIDE is beyond all steps, so it does not limit a route that waits nowhere.
+        first_waiting = np.full(ROBOTS_MAX, STRIDE)
+        np.minimum.at(first_waiting, waiting // STRIDE, waiting % STRIDE)
+        first_waiting_steps = first_waiting.tolist()
         for name, route in self.routes.items():
-            end = min(waiting[route.slot], route.goal + 1 if route.paused else len(route.points))
-            if route.held + 1 >= end:
+            last_point = route.goal if route.paused else len(route.points) - 1
+            limit = min(first_waiting_steps[route.slot] - 1, last_point)
+            if route.held >= limit:
                 continue
-            held, length = route.reached, 0
-            for (ax, ay), (bx, by) in pairwise(route.points[held:end]):
-                held += 1
-                length += isqrt((bx - ax) ** 2 + (by - ay) ** 2)
-                if length >= route.horizon:
-                    break
+            held = _end_of_horizon(route, limit)
             if held > route.held:
-                since = time_ms if route.held == route.reached else route.reported_ms
-                self.routes[name] = replace(route, held=held, reported_ms=since)
+                # The estimates count the next step of a robot that had to stand from now.
+                was_standing = route.held == route.reached
+                reported_ms = time_ms if was_standing else route.reported_ms
+                self.routes[name] = replace(route, held=held, reported_ms=reported_ms)
 
     def _set_conflicts(self, route: RobotRoute, conflicts: tuple[str, ...]) -> None:
-        for name in set(conflicts) ^ set(route.conflicts):
-            others = sorted(set(self.routes[name].conflicts) ^ {route.robot})
-            self.routes[name] = replace(self.routes[name], conflicts=tuple(others))
+        """Store a route with its conflicts, and keep them mutual."""
+        began_or_ended = set(conflicts) ^ set(route.conflicts)
+        for name in began_or_ended:
+            other = self.routes[name]
+            toggled = set(other.conflicts) ^ {route.robot}
+            self.routes[name] = replace(other, conflicts=tuple(sorted(toggled)))
         self.routes[route.robot] = replace(route, conflicts=conflicts)
 
     def _without(self, slot: int) -> tuple[Ints, Ints]:
-        others = self.order // STRIDE != slot
-        return (
-            self.steps.compress(self.steps[KEY] // STRIDE != slot, 1),
-            self.order.compress(others[0] & others[1], 1),
-        )
+        """Return the steps and the order without those of one route."""
+        other_waits, other_is_awaited = self.order // STRIDE != slot
+        steps = self.steps.compress(self.steps[KEY] // STRIDE != slot, axis=1)
+        order = self.order.compress(other_waits & other_is_awaited, axis=1)
+        return steps, order
 
-    def _names(self, slots: Ints, without: tuple[str, ...] = ()) -> tuple[str, ...]:
+    def _names(self, slots: Ints) -> tuple[str, ...]:
         chosen = set(slots.tolist())
-        return tuple(sorted({n for n, r in self.routes.items() if r.slot in chosen} - {*without}))
+        return tuple(sorted(name for name, route in self.routes.items() if route.slot in chosen))
+
+
+def _preferences(
+    proposal: ProposeRoute, pairs: StepPairs, encounters: Ints, unknown: Mask
+) -> list[Mask]:
+    """
+    Return the orders to try, best first. Each has the pairs in which the new route follows.
+
+    :param unknown: the pairs with routes that were committed after the robot planned its own.
+    """
+    planned = spread(encounters, _named_pairs(proposal, pairs))
+    comes_later = spread(encounters, pairs.lateness)
+    preferences = [planned | (unknown & comes_later), planned | unknown]
+    if proposal.last:
+        preferences.append(np.ones_like(unknown))
+    return preferences
+
+
+def _named_pairs(proposal: ProposeRoute, pairs: StepPairs) -> Mask:
+    """Return the pairs that `proposal.after` names."""
+    # A route's id and two steps fit into one integer, which numpy can search for.
+    named = [
+        (other_id * STRIDE + theirs) * STRIDE + own for own, other_id, theirs in proposal.after
+    ]
+    present = (pairs.ids * STRIDE + pairs.theirs % STRIDE) * STRIDE + pairs.mine % STRIDE
+    # The largest integer at the end keeps each result of the search within the array.
+    ordered = np.sort(np.array((*named, 2**63 - 1), np.int64))
+    found: Mask = ordered[np.searchsorted(ordered, present)] == present
+    return found
+
+
+def _held_part(route: RobotRoute) -> RobotRoute:
+    """Return a route without the steps that it does not hold, and without a goal beyond them."""
+    count = route.held + 1
+    if count < len(route.points):
+        route = replace(route, points=route.points[:count], times=route.times[:count], cut=True)
+    if route.goal > route.held:
+        route = replace(route, goal=0, work_ms=0, paused=False)
+    return route
+
+
+def _end_of_horizon(route: RobotRoute, limit: int) -> int:
+    """Return the first point that is a horizon ahead of the robot, but none beyond `limit`."""
+    index = route.reached
+    length_mm = 0
+    for (start_x, start_y), (end_x, end_y) in pairwise(route.points[index : limit + 1]):
+        index += 1
+        length_mm += isqrt((end_x - start_x) ** 2 + (end_y - start_y) ** 2)
+        if length_mm >= route.horizon:
+            break
+    return index

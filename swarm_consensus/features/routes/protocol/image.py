@@ -1,73 +1,80 @@
-"""The state image of the route table, and the bounds that routes and closures must keep."""
+"""Converts the route table to its state image and back."""
 
 from __future__ import annotations
 
-from itertools import pairwise
+from collections.abc import Mapping, Sequence
 
 import numpy as np
 
 from swarm_consensus.core.base.images import ImageError
-from swarm_consensus.features.routes.protocol import operations as ops
+from swarm_consensus.features.routes.protocol.geometry import Ints
+from swarm_consensus.features.routes.protocol.operations import in_range
 from swarm_consensus.features.routes.protocol.ordering import NO_ARRAYS, is_circular, steps_of
-from swarm_consensus.features.routes.protocol.view import (
-    KEY,
-    STRIDE,
-    RobotRoute,
-    RoutesImage,
-    RouteView,
-)
-
-
-def in_range(*points: ops.Spot) -> bool:
-    """Return whether all coordinates are within their bound."""
-    return all(abs(x) <= ops.COORDINATE_MAX >= abs(y) for x, y in points)
-
-
-def is_valid(route: RobotRoute) -> bool:
-    """Return whether a route keeps all bounds."""
-    points = route.points
-    return (
-        0 <= route.reached <= route.held < len(points) == len(route.times) <= ops.POINTS_MAX
-        and 0 <= route.goal < len(points)
-        and 0 <= route.slot < ops.ROBOTS_MAX
-        and 0 < route.clearance <= ops.CLEARANCE_MAX
-        and all(0 <= n <= ops.DURATION_MAX for n in (route.horizon, route.work_ms, route.speed))
-        and 0 <= min(route.times) <= max(route.times) < 2**62
-        and in_range(*points)
-        and all(abs(a[0] - b[0]) <= ops.STEP_MAX >= abs(a[1] - b[1]) for a, b in pairwise(points))
-    )
+from swarm_consensus.features.routes.protocol.view import KEY, RobotRoute, RoutesImage, RouteView
 
 
 def image_of(view: RouteView) -> RoutesImage:
     """Return the image of a table."""
-    routes = tuple(view.routes[name] for name in sorted(view.routes))
-    closures = tuple(view.closures[name] for name in sorted(view.closures))
-    order = tuple(sorted(zip(*(view.arrays or NO_ARRAYS)[1].tolist(), strict=True)))
-    rest = view.cleared, view.turn, view.turn_left, view.manual
-    return RoutesImage(view.version, view.time_ms, routes, closures, order, *rest)
+    _, order = view.arrays or NO_ARRAYS
+    return RoutesImage(
+        version=view.version,
+        time_ms=view.time_ms,
+        routes=tuple(view.routes[name] for name in sorted(view.routes)),
+        closures=tuple(view.closures[name] for name in sorted(view.closures)),
+        order=tuple(sorted(zip(*order.tolist(), strict=True))),
+        cleared=view.cleared,
+        turn=view.turn,
+        turn_left=view.turn_left,
+        manual=view.manual,
+    )
 
 
 def view_of(image: RoutesImage) -> RouteView:
     """Return the table of an image, or raise ImageError."""
     routes = {route.robot: route for route in image.routes}
-    closures = {closure.name: closure for closure in image.closures}
-    if not len(routes) == len({route.slot for route in routes.values()}) == len(image.routes):
+    slots = {route.slot for route in image.routes}
+    if len(routes) < len(image.routes) or len(slots) < len(image.routes):
         raise ImageError('duplicate robot or slot in the route table')
     for name, route in routes.items():
-        mutual = all(n in routes and name in routes[n].conflicts for n in route.conflicts)
-        if not (is_valid(route) and route.id <= image.version and mutual):
+        if not (route.keeps_bounds() and route.id <= image.version and _is_mutual(route, routes)):
             raise ImageError(f'the route of {name} is invalid')
-    if len(closures) < len(image.closures) or not all(in_range(c.a, c.b) for c in image.closures):
+
+    closures = {closure.name: closure for closure in image.closures}
+    corners_in_range = all(in_range(closure.a, closure.b) for closure in image.closures)
+    if len(closures) < len(image.closures) or not corners_in_range:
         raise ImageError('duplicate or invalid closure in the route table')
-    steps = np.concatenate([NO_ARRAYS[0], *map(steps_of, image.routes)], 1)
+
+    no_steps, _ = NO_ARRAYS
+    steps = np.concatenate([no_steps, *map(steps_of, image.routes)], axis=1)
     order = np.array(image.order, np.int64).reshape(-1, 2).T.copy()
-    held = [r.slot * STRIDE + n + 1 for r in image.routes for n in range(r.held)]
-    stays = [r.slot * STRIDE + len(r.points) for r in image.routes]
-    if (
-        not np.isin(order, np.setdiff1d(steps[KEY], stays)).all()
-        or np.isin(order[0], held).any()
-        or is_circular(steps, order)
-    ):
+    if not _is_valid_order(image.routes, steps, order):
         raise ImageError('the order of the routes is invalid or circular')
-    rest = image.cleared, image.turn, image.turn_left, image.manual
-    return RouteView(image.version, image.time_ms, routes, closures, (steps, order), *rest)
+    return RouteView(
+        version=image.version,
+        time_ms=image.time_ms,
+        routes=routes,
+        closures=closures,
+        arrays=(steps, order),
+        cleared=image.cleared,
+        turn=image.turn,
+        turn_left=image.turn_left,
+        manual=image.manual,
+    )
+
+
+def _is_mutual(route: RobotRoute, routes: Mapping[str, RobotRoute]) -> bool:
+    """Return whether the other robot of each of a route's conflicts lists it too."""
+    return all(name in routes and route.robot in routes[name].conflicts for name in route.conflicts)
+
+
+def _is_valid_order(routes: Sequence[RobotRoute], steps: Ints, order: Ints) -> bool:
+    """Return whether only steps that can end are ordered, no held one waits, and none circle."""
+    held = [route.key_of(step) for route in routes for step in range(1, route.held + 1)]
+    stays = [route.key_of(len(route.points)) for route in routes]
+    finite_steps = np.setdiff1d(steps[KEY], stays)
+    waiting, _ = order
+    return (
+        bool(np.isin(order, finite_steps).all())
+        and not np.isin(waiting, held).any()
+        and not is_circular(steps, order)
+    )

@@ -11,45 +11,71 @@ from enum import IntEnum
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds, Kinds
+from swarm_consensus.core.base.units import MM_PER_M
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.core.state.replicated_type import OperationCommand, OperationOutcome
 
 ROBOTS_MAX = 256
+# The most points of one route.
 POINTS_MAX = 1024
 CLOSURES_MAX = 256
-# These three bounds keep all products of the geometry within 64 bits.
-COORDINATE_MAX = 10**9
+# The next three bounds keep all products of the geometry within 64 bits.
+COORDINATE_MAX_MM = 10**9
+# The longest step on each axis, in mm.
 STEP_MAX = 16_000
-CLEARANCE_MAX = 10_000
-DURATION_MAX = 2**31 - 1
+CLEARANCE_MAX_MM = 10_000
+# The bound of durations in ms, of horizons in mm and of speeds in mm/s.
+AMOUNT_MAX = 2**31 - 1
 
-Millimetres = Annotated[int, Bounds(minimum=-COORDINATE_MAX, maximum=COORDINATE_MAX)]
+# The codec enforces the bounds of these types. Code that is not encoded uses PointMm.
+Millimetres = Annotated[int, Bounds(minimum=-COORDINATE_MAX_MM, maximum=COORDINATE_MAX_MM)]
 Spot = tuple[Millimetres, Millimetres]
 Spots = Annotated[tuple[Spot, ...], Bounds(length_max=POINTS_MAX)]
 Robots = Annotated[tuple[str, ...], Bounds(length_max=ROBOTS_MAX)]
+# The x, y and arrival time of a point, as differences to the point before it.
+Move = tuple[Millimetres, Millimetres, int]
+# A step of the proposed route, the id of the route that goes first there, and that route's step.
+Precedence = tuple[int, int, int]
+
+
+def in_range(*points: PointMm) -> bool:
+    """Return whether the table accepts the coordinates of these points."""
+    return all(abs(x) <= COORDINATE_MAX_MM and abs(y) <= COORDINATE_MAX_MM for x, y in points)
+
+
+def in_range_m(*coordinates_m: float) -> bool:
+    """Return whether the table accepts these coordinates. NaN is out of range."""
+    return all(abs(each) * MM_PER_M <= COORDINATE_MAX_MM for each in coordinates_m)
 
 
 class RouteStatus(IntEnum):
     """Status of an operation. Only DONE changes a route."""
 
     DONE = 0
-    SESSION_EXPIRED = 1
-    INVALID = 2
-    STALE = 3
+    SESSION_EXPIRED = 1  # The operation may have been applied earlier.
+    INVALID = 2  # A value is out of bounds, or the route keeps floor that it does not hold.
+    STALE = 3  # The robot's route has changed since `base`, or it has passed the kept steps.
     UNKNOWN = 4  # The robot has no claim, or the closure does not exist.
-    BLOCKED = 5  # Neither robot can go first.
-    CIRCULAR = 6
-    CLOSED = 7
+    BLOCKED = 5  # Neither robot can go first, or a robot may be anywhere.
+    CIRCULAR = 6  # Robots would wait for each other in a circle.
+    CLOSED = 7  # The route enters closed floor.
     CONFLICT = 8  # The robot shares its floor, or the name belongs to another closure.
     BUSY = 9  # It is the turn of a robot that was refused repeatedly.
-    FULL = 10
-    NOT_LOST = 11
-    LOST = 12
+    FULL = 10  # The table has reached a limit of its size.
+    NOT_LOST = 11  # A robot that still reports cannot be cleared.
+    LOST = 12  # A robot at an unknown position cannot leave manual mode.
 
 
 @value
 class ClaimFloor:
-    """Hold only the point `at`, or the line to it from `dock`. Routes will hold `horizon` ahead."""
+    """
+    Hold only the point `at`, or the line to it from `dock`. Later routes inherit the other fields.
+
+    :param clearance: the distance between this robot's centre and that of any other.
+    :param horizon: how far ahead of the robot its routes hold floor.
+    :param graph: identifies the graph on which the robot plans.
+    """
 
     robot: str
     base: int
@@ -66,8 +92,11 @@ class ProposeRoute:
     """
     Replace a route from its point `start`. Held floor beyond the next `keep` steps is given up.
 
-    :param moves: x, y and arrival time of each further point, as differences to the one before.
-    :param after: (step, route id, its step) for each encounter in which that route goes first.
+    :param moves: one for each point after `start`, including those that are kept.
+    :param after: one for each encounter in which the other route goes first.
+    :param goal: the index of the goal in the new route, or 0.
+    :param work_ms: the expected stay at the goal.
+    :param speed: the robot's usual speed in mm/s, for the estimates of other robots.
     :param pause: hold nothing beyond the point `goal` until the robot reports `onward`.
     :param last: go behind all other routes if the proposed order is circular.
     """
@@ -77,10 +106,8 @@ class ProposeRoute:
     tag: int
     start: int
     keep: int
-    moves: Annotated[
-        tuple[tuple[Millimetres, Millimetres, int], ...], Bounds(length_max=POINTS_MAX)
-    ]
-    after: Annotated[tuple[tuple[int, int, int], ...], Bounds(length_max=POINTS_MAX)] = ()
+    moves: Annotated[tuple[Move, ...], Bounds(length_max=POINTS_MAX)]
+    after: Annotated[tuple[Precedence, ...], Bounds(length_max=POINTS_MAX)] = ()
     goal: int = 0
     work_ms: int = 0
     speed: int = 0
@@ -149,7 +176,12 @@ class SetManual:
 
 @value
 class FloorClosure:
-    """A closed rectangle with the corners `a` and `b` if `area` is set, else a closed edge."""
+    """
+    A closed rectangle with the corners `a` and `b` if `area` is set, else a closed edge.
+
+    :param by: the robot that found the edge blocked.
+    :param until_ms: the committed time at which it reopens, or 0 for never. The table sets it.
+    """
 
     name: str
     a: Spot

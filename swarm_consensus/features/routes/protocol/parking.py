@@ -1,4 +1,4 @@
-"""Where robots may park, and when they must make way."""
+"""Tests whether floor is free of other robots, and when a parked robot must make way."""
 
 from __future__ import annotations
 
@@ -8,43 +8,58 @@ import math
 
 import numpy as np
 
-from swarm_consensus.features.routes.protocol.geometry import box_pairs, closed_by, contacts
-from swarm_consensus.features.routes.protocol.operations import STEP_MAX, Spot
+from swarm_consensus.core.geometry.types import PointMm
+from swarm_consensus.features.routes.protocol.geometry import (
+    Segment,
+    box_pairs,
+    closed_by,
+    contacts,
+    rows_of,
+)
+from swarm_consensus.features.routes.protocol.operations import STEP_MAX
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 
-Segment = tuple[int, int, int, int]
 
+def wanted_steps(points: Sequence[PointMm]) -> list[Segment]:
+    """
+    Return the segments of a path, beginning with one of length 0 on its first point.
 
-def wanted_steps(points: Sequence[Spot]) -> list[Segment]:
-    """Return the segments of a wanted path."""
-    steps = pairwise((*points[:1], *points))
-    return [(*a, *b) if math.dist(a, b) <= STEP_MAX else (*b, *b) for a, b in steps]
+    The table does not bound the steps of a wanted path. Only the end of a step counts if it is too
+    long for the geometry.
+    """
+    return [
+        Segment.between(start, end) if math.dist(start, end) <= STEP_MAX else Segment.at(end)
+        for start, end in pairwise((*points[:1], *points))
+    ]
 
 
 def owners_near(
-    steps: Sequence[tuple[RobotRoute, Segment]], path: Sequence[Segment], clearance: int
+    steps: Sequence[tuple[RobotRoute, Segment]], path: Sequence[Segment], clearance_mm: int
 ) -> tuple[str, ...]:
-    """Return the robots that have a step which excludes a path."""
+    """Return the robots that have a step which excludes a path; each step comes with its route."""
     if not steps:
         return ()
-    a, b = np.array([step for _, step in steps]), np.array(path)
-    sizes = np.array([max(route.clearance, clearance) for route, _ in steps])
-    i, k = box_pairs(a, b, int(sizes.max()))
-    return tuple(
-        sorted({steps[each][0].robot for each in i[contacts(a[i].T, b[k].T, sizes[i])[0]]})
-    )
+    owners = [route for route, _ in steps]
+    step_rows = rows_of(step for _, step in steps)
+    path_rows = rows_of(path)
+    clearances_mm = np.array([max(route.clearance, clearance_mm) for route in owners])
+    in_steps, in_path = box_pairs(step_rows, path_rows, int(clearances_mm.max()))
+    close, _ = contacts(step_rows[in_steps].T, path_rows[in_path].T, clearances_mm[in_steps])
+    return tuple(sorted({owners[index].robot for index in in_steps[close]}))
 
 
-def can_claim(view: RouteView, robot: str, line: Segment, clearance: int) -> bool:
+def can_claim(view: RouteView, robot: str, line: Segment, clearance_mm: int) -> bool:
     """Return whether a segment is neither closed nor held by another robot."""
-    others = [each for each in view.routes.values() if each.robot != robot]
-    held = [(r, step) for r in others for step in wanted_steps(r.points[r.reached : r.held + 1])]
-    closed = closed_by(view.closures.values(), np.array([line]), clearance)[0]
-    return not (closed or owners_near(held, [line], clearance))
+    if closed_by(view.closures.values(), rows_of([line]), clearance_mm).any():
+        return False
+    others = [route for route in view.routes.values() if route.robot != robot]
+    held = [(route, step) for route in others for step in wanted_steps(route.held_points)]
+    return not owners_near(held, [line], clearance_mm)
 
 
 def in_the_way(view: RouteView, robot: str) -> tuple[str, ...]:
     """Return the robots that want the floor on which a robot's route ends."""
-    own, asking = view.routes[robot], [each for each in view.routes.values() if each.wanted]
-    steps = [(r, step) for r in asking if r is not own for step in wanted_steps(r.wanted)]
-    return owners_near(steps, [own.points[-1] * 2], own.clearance)
+    own = view.routes[robot]
+    askers = [route for route in view.routes.values() if route.wanted and route is not own]
+    wanted = [(route, step) for route in askers for step in wanted_steps(route.wanted)]
+    return owners_near(wanted, [Segment.at(own.points[-1])], own.clearance)

@@ -5,39 +5,45 @@ from __future__ import annotations
 from enum import Enum
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.types import Point, PointMm
 from swarm_consensus.features.routes.protocol.operations import POINTS_MAX, ProposeRoute
 
 
 @value
 class RouteQuery:
-    """
-    Ask for a route through `goal`, in m, to a parking spot. Without a goal, the robot only parks.
-
-    The route begins with `keep` steps from the point `start` of the present route. By default,
-    these are all steps that the robot holds. With `gain_s`, the route must reach the goal that
-    much earlier than the present one; the result is otherwise STAY.
-    """
+    """Ask for a route through `goal` to a parking spot."""
 
     robot: str
-    goal: tuple[float, float] | None = None
+    # Without a goal, the robot only parks.
+    goal: Point | None = None
+    # The expected stay at the goal.
     work_s: float = 0.0
+    # The robot's usual speed in m/s.
     speed: float = 0.5
+    # The route begins with `keep` steps from the point `start` of the present route. By default,
+    # these are all steps that the robot holds.
     start: int | None = None
     keep: int | None = None
+    # These two are copied to the ProposeRoute.
     tag: int = 0
     last: bool = False
+    # If this is set, the route must reach the goal that much earlier than the present one. The
+    # result is otherwise STAY.
     gain_s: float = 0.0
-    age_s: float = 0.0  # Since the view changed; its time stands still while all robots wait.
-    passes: tuple[str, ...] = ()  # The robots whose routes it may delay, beyond what they hold.
-    stays_long: bool = False  # Prefer a parking spot outside the corridors, however far.
+    # The time since the view changed. The view's own time stands still while all robots wait.
+    age_s: float = 0.0
+    # The robots whose routes the new one may delay, beyond what they hold.
+    passes: tuple[str, ...] = ()
+    # Prefer a parking spot outside the corridors, however far it is.
+    stays_long: bool = False
 
 
 @value
 class FoundRoute:
-    """A route in mm. It reaches its goal in `arrival_s`."""
+    """A route, and its proposal. It reaches its goal in `arrival_s`."""
 
     operation: ProposeRoute
-    points: tuple[tuple[int, int], ...]
+    points: tuple[PointMm, ...]
     arrival_s: float
 
 
@@ -58,4 +64,4 @@ class NoRoute:
 
     reason: NoRouteReason
     blockers: tuple[str, ...] = ()
-    wanted: tuple[tuple[int, int], ...] = ()
+    wanted: tuple[PointMm, ...] = ()

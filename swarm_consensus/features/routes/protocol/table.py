@@ -28,9 +28,10 @@ class RouteTable(ReplicatedType):
     def apply(
         self, index: int, time_ms: int, command: ops.RouteCommand
     ) -> tuple[RouteOutcome, bool]:
-        """Apply a command."""
+        """Apply a command, and return its outcome and whether the table has changed."""
         before = self.view
-        return self.execute(command.operation, time_ms), self.view is not before
+        outcome = self.execute(command.operation, time_ms)
+        return outcome, self.view is not before
 
     def execute(self, operation: ops.RouteOperation, time_ms: int) -> RouteOutcome:
         """Apply an operation at a committed time."""
@@ -42,7 +43,8 @@ class RouteTable(ReplicatedType):
     def elapse(self, index: int, time_ms: int) -> None:
         """Reopen the closures whose time is over."""
         for name, closure in self.view.closures.items():
-            if 0 < closure.until_ms <= time_ms:
+            has_end = closure.until_ms > 0
+            if has_end and closure.until_ms <= time_ms:
                 self.execute(ops.ReopenFloor(name), time_ms)
 
     def new_generation(self) -> None:

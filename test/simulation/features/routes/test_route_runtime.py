@@ -24,8 +24,8 @@ from swarm_consensus.core.state.snapshots import encode_state, restore_state
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.routes import messages, searches
 from swarm_consensus.features.routes.protocol import operations as ops
-from swarm_consensus.features.routes.protocol.agent import RoutePhase
 from swarm_consensus.features.routes.protocol.agent_tracker import nearest
+from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.messages import TaskRequest

@@ -7,10 +7,13 @@ import numpy as np
 import pytest
 from swarm_testing.route_world import LogModel, RouteWorld
 
-from swarm_consensus.features.routes.protocol import agent as agent_module
+from swarm_consensus.features.routes.protocol import agent_state
 from swarm_consensus.features.routes.protocol import operations as ops
-from swarm_consensus.features.routes.protocol.agent import Propose, RouteAgent, RoutePhase
+from swarm_consensus.features.routes.protocol.agent import RouteAgent
+from swarm_consensus.features.routes.protocol.agent_effects import Propose
+from swarm_consensus.features.routes.protocol.agent_position import DockLine
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker
+from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.planner import RoutePlanner
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid
@@ -68,7 +71,8 @@ LINE = tuple((round(x * 1000), round(y * 1000)) for x, y in (DOCK, CHARGER))
 
 
 def docking_fleet(*starts):
-    world = fleet(*starts, goals=[CHARGER], agent_class=partial(RouteAgent, docks=(LINE,)))
+    agent_class = partial(RouteAgent, docks=(DockLine(*LINE),))
+    world = fleet(*starts, goals=[CHARGER], agent_class=agent_class)
     world.send(0, CHARGER, work=1000)
     return world
 
@@ -369,7 +373,7 @@ def test_waiting_robot_searches_less_often_in_a_large_fleet(monkeypatch):
         return world.run(50).plans['STAY']
 
     small = searches()
-    monkeypatch.setattr(agent_module, 'LARGE_FLEET', 0.8)
+    monkeypatch.setattr(agent_state, 'LARGE_FLEET', 0.8)
     assert 2 < searches() < small / 3
 
 

@@ -175,10 +175,7 @@ def test_holding_is_safe_and_live_with_any_fault(graph):
 
 
 def test_the_search_finds_a_missing_cut_back(monkeypatch):
-    names = holding.RouteDraft._names
-    monkeypatch.setattr(
-        holding.RouteDraft, '_names', lambda *args: () if len(args) == 3 else names(*args)
-    )
+    monkeypatch.setattr(holding.RouteDraft, '_waiting_for_ever', lambda *_: set())
     with pytest.raises(AssertionError, match='shared floor'):
         Search('tee', ('lose',), 2000).run()
 

@@ -243,7 +243,7 @@ def test_the_geometry_agrees_with_sampled_distances_at_its_bounds():
     share = np.linspace(0, 1, 100)[:, None]
     p, q = ([(s[:2] + share * (s[2:] - s[:2])) @ (1, 1j) for s in each] for each in (a, b))
     distance = np.array([[abs(x[:, None] - y).min() for y in q] for x in p])
-    for clearance in (600, ops.CLEARANCE_MAX):
+    for clearance in (600, ops.CLEARANCE_MAX_MM):
         close = np.zeros((30, 30), bool)
         close[close_pairs(a + 999_000_000, b + 999_000_000, clearance)] = True
         assert close[distance < clearance].all() and not close[distance > clearance + 250].any()

@@ -1,0 +1,233 @@
+"""
+The state of a route agent, with one class for each owner. agent.py makes the decisions.
+
+Times are seconds of the agent's clock, which never runs backwards and is never negative.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from random import Random
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.types import Point, PointMm
+from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker
+from swarm_consensus.features.routes.protocol.operations import RouteProgress
+from swarm_consensus.features.routes.protocol.plans import NoRoute, NoRouteReason, RouteQuery
+from swarm_consensus.features.routes.protocol.view import RouteView
+
+# The backoff after a failed search starts at this delay, and doubles with each failure.
+RETRY_S = 0.5
+RETRY_MAX_S = 8.0
+# After a refused proposal, a robot waits a random time of up to this much per rival and refusal.
+SLOT_S = 0.05
+# After more refusals in a row, the robot uses the backoff instead.
+REFUSALS_MAX = 10
+# A robot that must wait on its route searches for a faster one at this interval.
+IMPROVE_S = 2.0
+# In a fleet of more robots, each failure doubles that interval: more robots wait there, and each
+# search costs more.
+LARGE_FLEET = 40
+
+_FINAL_REASONS = NoRouteReason.UNREACHABLE, NoRouteReason.TOO_LONG
+
+
+@dataclass(slots=True)
+class AgentGoal:
+    """One request to go to a point or to park. Each new request replaces the whole object."""
+
+    # Increases with each request, so that a route can name the request that it serves.
+    number: int
+    # None is a request to park.
+    point: Point | None = None
+    # The time for which the robot expects to stay at the point.
+    work_s: float = 0.0
+    # The time of the first step after the request; None until that step.
+    since_s: float | None = None
+    # Why the last search found no route to the point. It is None without a point.
+    failure: NoRoute | None = None
+    # The path that idle robots should leave. The agent copies it to the table.
+    wanted: tuple[PointMm, ...] = ()
+    # Whether the next search is for a parking spot, although there is a point.
+    park_next: bool = False
+
+    @property
+    def is_unreachable(self) -> bool:
+        """Whether the search failed for a reason that waiting does not remove."""
+        return self.failure is not None and self.failure.reason in _FINAL_REASONS
+
+    def has_lasted(self, duration_s: float, now_s: float) -> bool:
+        """Return whether the request is at least this old."""
+        return self.since_s is not None and now_s >= self.since_s + duration_s
+
+    def fail(self, failure: NoRoute) -> None:
+        """Record a failed search. The robot parks next, so that robots in the way can get out."""
+        self.failure = failure
+        self.wanted = failure.wanted
+        self.park_next = True
+
+    def forget_failure(self) -> None:
+        """Forget the last failed search, and stop asking other robots to make way."""
+        self.failure = None
+        self.wanted = ()
+
+
+@dataclass(slots=True)
+class ActiveRoute:
+    """
+    The robot's route in the table, while the agent follows it.
+
+    With `held` of the table, these indices of points always satisfy
+
+        tracker.reached <= tracker.offered <= held
+
+    `reached` is the last point that the robot has passed. The driver gets the points up to
+    `offered`. The table reserves the points up to `held` for this robot.
+    """
+
+    tracker: PathTracker
+    # The request whose point the route leads to. None for a claim, a yield or a route to park.
+    goal_number: int | None
+    # The index of that point, or 0. It is beyond the last point if the table has cut the route.
+    goal_index: int
+    # Whether the robot has ended the pause at the goal. It never changes back.
+    onward: bool = False
+    # The last report that was sent to the leader.
+    reported: RouteProgress | None = None
+
+    def leads_to(self, goal: AgentGoal) -> bool:
+        """Return whether the route was planned for a request, and still contains its point."""
+        return self.goal_number == goal.number and self.goal_index < len(self.tracker.points)
+
+
+@value
+class PendingProposal:
+    """An operation that replaces the robot's route, and may yet be committed."""
+
+    # The point of the present route at which the new one starts. None for a claim, which starts
+    # where the robot stands.
+    start: int | None
+    # The new route takes these two; see ActiveRoute.
+    goal_number: int | None = None
+    goal_index: int = 0
+
+    @property
+    def is_claim(self) -> bool:
+        """Whether the operation is a ClaimFloor."""
+        return self.start is None
+
+
+class PendingRequests:
+    """The agent's searches and proposals. It waits for the answer to at most one at a time."""
+
+    def __init__(self, random: Random) -> None:
+        # Tickets are the tags of proposals. They start at random, so that a route of an earlier
+        # boot is not taken for one of this boot.
+        self._last_ticket = random.getrandbits(48)
+        # The ticket whose answer is due. All other answers are ignored.
+        self.awaited: int | None = None
+        # The query of `awaited` if that is a search, else None.
+        self.search: RouteQuery | None = None
+        # By tag. A proposal stays until the table refuses it or the robot's route changes; a
+        # timeout does not remove it.
+        self.proposals: dict[int, PendingProposal] = {}
+        # The version of the table that has the last committed proposal. The agent sends no request
+        # until its replica has that version.
+        self.committed_version = 0
+
+    @property
+    def freezes_path(self) -> bool:
+        """
+        Whether the driver must get no further points.
+
+        A new route keeps only the points that were offered when its search began. A search for a
+        faster route is optional, so it does not stop the robot; its result is dropped instead.
+        """
+        return bool(self.proposals) or (self.search is not None and not self.search.gain_s)
+
+    def new_ticket(self) -> int:
+        """Return a ticket that this agent has not used."""
+        self._last_ticket += 1
+        return self._last_ticket
+
+    def await_search(self, query: RouteQuery) -> None:
+        """Wait for the result of a search, whose ticket is the tag of its query."""
+        self.awaited = query.tag
+        self.search = query
+
+    def await_proposal(self, tag: int, proposal: PendingProposal) -> None:
+        """Wait for the outcome of a proposal."""
+        self.awaited = tag
+        self.proposals[tag] = proposal
+
+    def stop_waiting(self) -> None:
+        """Expect no answer. The proposals stay, because they may yet be committed."""
+        self.awaited = None
+        self.search = None
+
+
+class RouteRetries:
+    """When the agent may send its next search or claim."""
+
+    def __init__(self, random: Random) -> None:
+        self._random = random
+        # The agent sends no request before this time.
+        self.not_before_s = 0.0
+        # The next delay, without its jitter: RETRY_S <= _backoff_s <= RETRY_MAX_S.
+        self._backoff_s = RETRY_S
+        # The proposals that were refused since the robot's route last changed.
+        self.refusals = 0
+        # The robots that want the floor on which this robot's route ends.
+        self.askers: tuple[str, ...] = ()
+
+    def allow_now(self) -> None:
+        """End the present delay."""
+        self.not_before_s = 0.0
+
+    def reset(self) -> None:
+        """End the present delay, and start the backoff again."""
+        self.allow_now()
+        self._backoff_s = RETRY_S
+
+    def back_off(self, now_s: float) -> None:
+        """Delay the next request, and double the delay after that."""
+        self.not_before_s = now_s + self._backoff_s * self._random.uniform(0.75, 1.25)
+        self._backoff_s = min(2 * self._backoff_s, RETRY_MAX_S)
+
+    def avoid_rivals(self, now_s: float, rivals: int) -> None:
+        """Delay the next request at random, so that robots which propose at once take turns."""
+        self.not_before_s = now_s + self._random.uniform(0, SLOT_S * rivals * self.refusals)
+
+    def set_askers(self, askers: tuple[str, ...]) -> None:
+        """Take the robots that ask this one to make way. A new one must not wait for a backoff."""
+        if not set(askers) <= set(self.askers):
+            self.reset()
+        self.askers = askers
+
+
+@dataclass(slots=True)
+class ImprovementTimer:
+    """When the agent may next search for a faster route or a better parking spot."""
+
+    due_s: float = 0.0
+    # The delay after the last failed search. It grows only in a large fleet.
+    interval_s: float = IMPROVE_S
+
+    def on_failure(self, now_s: float, robots: int) -> None:
+        """Search less often if the fleet is large."""
+        size = robots / LARGE_FLEET
+        if size > 1:
+            self.interval_s = min(2 * self.interval_s, IMPROVE_S * size**2)
+            self.due_s = now_s + self.interval_s
+
+
+@dataclass(slots=True)
+class SeenTable:
+    """The robot's replica of the table, as of the agent's last step."""
+
+    # None before the first step.
+    view: RouteView | None = None
+    # The time of the first step with this view.
+    since_s: float = 0.0
+    # The id of the robot's route in it, whether or not the agent follows that route.
+    route_id: int | None = None
