@@ -12,7 +12,7 @@ from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.nav2_driver import WAITING, DriveStatus
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.messages import PATH_TIMEOUT_NS, HeldPath
-from swarm_consensus.features.routes.protocol.agent import RoutePhase
+from swarm_consensus.features.routes.protocol.phase import RoutePhase
 
 _SILENT = HeldPath(reason='its consensus_node is silent')
 

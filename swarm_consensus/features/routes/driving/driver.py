@@ -25,7 +25,7 @@ from swarm_consensus.features.routes.driving.controller import (
 )
 from swarm_consensus.features.routes.driving.requests import GoalSender, PoseSender
 from swarm_consensus.features.routes.messages import HeldPath, RouteGoal, RoutePose
-from swarm_consensus.features.routes.protocol.agent import RoutePhase
+from swarm_consensus.features.routes.protocol.phase import RoutePhase
 
 # The robot stands this long after a drive or a task, since the next step of a transport follows.
 LINGER_NS = 2 * SECOND

@@ -79,7 +79,7 @@ from swarm_consensus.features.routes.protocol.agent_state import (
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker, nearest
 from swarm_consensus.features.routes.protocol.geometry import Segment
 from swarm_consensus.features.routes.protocol.parking import can_claim, in_the_way
-from swarm_consensus.features.routes.protocol.phase import RoutePhase as RoutePhase
+from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.plans import (
     FoundRoute,
     NoRoute,

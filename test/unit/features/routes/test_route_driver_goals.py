@@ -16,7 +16,7 @@ from swarm_consensus.features.routes.checks import SCHEMA
 from swarm_consensus.features.routes.driver_node.goals import ClientGoals
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.messages import HeldPath, RouteGoal
-from swarm_consensus.features.routes.protocol.agent import RoutePhase
+from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     ExecutionOutcome,

@@ -12,8 +12,8 @@ from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.messages import HeldPath, RouteGoal
-from swarm_consensus.features.routes.protocol.agent import RoutePhase
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker, nearest
+from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.simulation.nav2.course import advance
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model
 
