@@ -30,6 +30,7 @@ from typing import Annotated, Any
 from swarm_consensus.core.base.bounds import SIGNED, Bounds
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.values import replace, value
+from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     NUMBER_MAX,
     TIME_MS_MAX,
@@ -50,6 +51,7 @@ from swarm_consensus.features.tasks.protocol.itinerary import (
 )
 from swarm_consensus.features.tasks.protocol.itinerary_table import ItineraryTable
 from swarm_consensus.features.tasks.protocol.operations import (
+    REASON_CHARACTERS_MAX,
     TTL_MS_MAX,
     AddTask,
     Award,
@@ -123,6 +125,7 @@ class TaskBook:
         self._groups: dict[str, dict[str, int]] = {}
         # Live tasks that can expire in committed time.
         self._timed: set[str] = set()
+        # The log entry that is being applied: its index, its committed time and its changes.
         self._index = 0
         self._now_ms = 0
         self._changes: Changes = []
@@ -206,7 +209,8 @@ class TaskBook:
         task = record.task
         if self.step_of(task.task) not in (APPROACH, PICKUP):
             return task
-        return _transport(task, self.itineraries[task.task].places[1].position)
+        _, dropoff = self.itineraries[task.task].places
+        return _transport(task, dropoff.position)
 
     # -- operations -------------------------------------------------------------------------------
 
@@ -221,7 +225,7 @@ class TaskBook:
         :param retry: whether a failed task reopens even if it has no attempts left.
         :returns: the result and the changed tasks, in order.
         """
-        self._index, self._now_ms, self._changes = index, now_ms, []
+        self._begin_entry(index, now_ms)
         if isinstance(operation, AddTask):
             result = self._add(operation)
         elif isinstance(operation, CancelTask):
@@ -230,14 +234,15 @@ class TaskBook:
             result = self._renew(operation)
         elif isinstance(operation, Award):
             result = self._award(operation)
+        elif self.step_of(operation.task):
+            result = self._report_step(operation, retry)
         else:
-            step = self.step_of(operation.task)
-            result = (self._report_step if step else self._report)(operation, retry)
+            result = self._report(operation, retry)
         return result, self._changes
 
     def elapse(self, index: int, now_ms: int) -> Changes:
         """Advance committed time and return the changed tasks, in order."""
-        self._index, self._now_ms, self._changes = index, now_ms, []
+        self._begin_entry(index, now_ms)
         for robot, duty in sorted(self._duties.items()):
             if duty.end_ms == _NOT_BEGUN:
                 duty.end_ms = min(now_ms + duty.ttl_ms, TIME_MS_MAX)
@@ -258,7 +263,7 @@ class TaskBook:
         self, index: int, now_ms: int, moves: Iterable[TaskMove]
     ) -> tuple[TaskResult, Changes]:
         """Move tasks to new locations, ignoring tasks that have ended."""
-        self._index, self._now_ms, self._changes = index, now_ms, []
+        self._begin_entry(index, now_ms)
         for move in moves:
             record = self._live.get(move.task)
             if record is not None:
@@ -268,8 +273,9 @@ class TaskBook:
 
     def note_places(self, operation: AddTaskWithPlaces) -> None:
         """Store the itinerary of the task that this entry has added."""
-        name, priority = operation.add.task.task, operation.priority
-        self._table.put(Itinerary(name, operation.places, since=self._index, priority=priority))
+        name = operation.add.task.task
+        trip = Itinerary(name, operation.places, since=self._index, priority=operation.priority)
+        self._table.put(trip)
 
     def new_generation(self) -> None:
         """Let every live transport wait for a person, since its load may have moved."""
@@ -279,32 +285,50 @@ class TaskBook:
     def resolve(
         self, index: int, now_ms: int, operation: ResolveTransport
     ) -> tuple[TaskResult, Changes]:
-        """Apply what a person says about a load; return as `apply`."""
-        self._index, self._now_ms, self._changes = index, now_ms, []
-        name, said = operation.task, operation.resolution
+        """Apply a person's report of where a load is; the result is as for `apply`."""
+        self._begin_entry(index, now_ms)
+        name = operation.task
         if (record := self._live.get(name)) is None:
             return self._missing(name), []
         has_carrier = name in self.loads.values()
-        if not self.carried(name) or (said is LoadResolution.ON_ROBOT and not has_carrier):
+        needs_carrier = operation.resolution is LoadResolution.ON_ROBOT
+        if not self.carried(name) or (needs_carrier and not has_carrier):
             return self._result(TaskResultStatus.INVALID, name), []
         if record.holders:
             return self._result(TaskResultStatus.CONFLICT, name), []
-        trip, then = replace(self.itineraries[name], unconfirmed=False), TaskStatus.OPEN
-        if said is LoadResolution.DELIVERED:
-            load, then, text = LoadState.DELIVERED, TaskStatus.DONE, 'the load was delivered'
-        elif said is LoadResolution.GIVE_UP:
+        self._resolve(record, operation)
+        return self._result(TaskResultStatus.DONE, name), self._changes
+
+    def _resolve(self, record: TaskRecord, operation: ResolveTransport) -> None:
+        trip = replace(self.itineraries[record.name], unconfirmed=False)
+        if operation.resolution is LoadResolution.DELIVERED:
+            load = LoadState.DELIVERED
+            then = TaskStatus.DONE
+            text = 'the load was delivered'
+        elif operation.resolution is LoadResolution.GIVE_UP:
+            load = LoadState.ABANDONED
             then = TaskStatus.CANCELLED if trip.cancelled else TaskStatus.FAILED
-            load, text = LoadState.ABANDONED, 'the transport is given up'
-        elif said is LoadResolution.ON_ROBOT:
+            text = 'the transport is given up'
+        elif operation.resolution is LoadResolution.ON_ROBOT:
             trip = replace(trip, cancelled=False)
-            load, text = LoadState.ON_ROBOT, f'the load is on {trip.carrier}'
+            load = LoadState.ON_ROBOT
+            then = TaskStatus.OPEN
+            text = f'the load is on {trip.carrier}'
         else:
-            if said is LoadResolution.AT_PLACE:
-                trip = replace(trip, places=(operation.place, trip.places[1]))
-            load, text = LoadState.WAITING, f'the load is at {trip.places[0].title}'
+            pickup, dropoff = trip.places
+            if operation.resolution is LoadResolution.AT_PLACE:
+                pickup = operation.place
+                trip = replace(trip, places=(pickup, dropoff))
+            load = LoadState.WAITING
+            then = TaskStatus.OPEN
+            text = f'the load is at {pickup.title}'
         record = self._set_load(replace(record, failures=0), trip, load)
         self._stop(record, then, operation.reason or f'a person says that {text}')
-        return self._result(TaskResultStatus.DONE, name), self._changes
+
+    def _begin_entry(self, index: int, now_ms: int) -> None:
+        self._index = index
+        self._now_ms = now_ms
+        self._changes = []
 
     def _result(self, status: TaskResultStatus, name: str = '') -> TaskResult:
         record = self.record(name)
@@ -325,14 +349,14 @@ class TaskBook:
                 deadline_ms=_absolute(task.deadline_ms, now_ms),
             )
         record = TaskRecord(
-            task,
-            1,
-            TaskStatus.OPEN,
-            self._index,
-            self._index,
-            now_ms,
-            now_ms,
-            operation.attempts_max,
+            task=task,
+            revision=1,
+            status=TaskStatus.OPEN,
+            added_index=self._index,
+            changed_index=self._index,
+            added_ms=now_ms,
+            changed_ms=now_ms,
+            attempts_max=operation.attempts_max,
         )
         self._insert(record)
         self._changes.append(record)
@@ -363,8 +387,10 @@ class TaskBook:
         if duty is None:
             if len(self._duties) >= ROBOTS_MAX:
                 return self._result(TaskResultStatus.FULL)
-            duty = self._duties[robot] = _Duty(operation.incarnation, 0, _NOT_BEGUN)
-        duty.ttl_ms, duty.end_ms = operation.ttl_ms, _NOT_BEGUN
+            self._duties[robot] = _Duty(operation.incarnation, operation.ttl_ms, _NOT_BEGUN)
+        else:
+            duty.ttl_ms = operation.ttl_ms
+            duty.end_ms = _NOT_BEGUN
         return self._result(TaskResultStatus.DONE)
 
     def _award(self, operation: Award) -> TaskResult:
@@ -377,7 +403,7 @@ class TaskBook:
         robots = [robot for robot, _ in operation.robots]
         if len(robots) != record.task.robots or len(set(robots)) != len(robots):
             return self._result(TaskResultStatus.INVALID, name)
-        if not all(self.on_duty(*each) for each in operation.robots):
+        if not all(self.on_duty(robot, boot) for robot, boot in operation.robots):
             return self._result(TaskResultStatus.NOT_ON_DUTY, name)
         if any(self.loads.get(robot, name) != name for robot in robots):
             return self._result(TaskResultStatus.CONFLICT, name)
@@ -401,54 +427,70 @@ class TaskBook:
 
     def _report_step(self, report: Report, retry: bool) -> TaskResult:
         """Apply a report about a transport."""
-        name, robot, kind = report.task, report.robot, report.kind
+        name = report.task
         if (record := self._live.get(name)) is None:
             return self._missing(name)
         trip = self.itineraries[name]
-        held = record.award == report.award and robot in record.holders
-        # The carrier's report counts even after its duty has ended.
-        late = trip.carried and trip.carrier == robot and not record.holders
-        if not (held or (late and report.award >= trip.since)):
+        held = record.award == report.award and report.robot in record.holders
+        if not (held or _is_late_report_of_carrier(report, record, trip)):
             return self._result(TaskResultStatus.CONFLICT, name)
-        goes_on = held and record.status is not TaskStatus.STOPPING and not trip.unconfirmed
-        if kind is ReportKind.DONE and trip.step == APPROACH:
-            if goes_on and robot not in self.loads:
-                record = self._set_load(record, replace(trip, carrier=robot), LoadState.PICKING_UP)
-                return self._next_step(record, f'{robot} picks up the load')
-            kind = ReportKind.STOPPED
-        elif kind is ReportKind.DONE and trip.step == PICKUP:
-            record = self._set_load(record, trip, LoadState.ON_ROBOT)
-            if goes_on:
-                return self._next_step(record, f'the load is on {robot}')
-            kind = ReportKind.STOPPED
-        elif kind is ReportKind.DONE:
+
+        kind = report.kind
+        if kind is ReportKind.DONE and trip.step == DROPOFF:
             record = self._set_load(record, trip, LoadState.DELIVERED)
-        elif kind is not kind.plain and trip.step == PICKUP:
+        elif kind is ReportKind.DONE:
+            if trip.step == PICKUP:
+                record = self._set_load(record, trip, LoadState.ON_ROBOT)
+            if held and self._award_next_step(record, trip, report.robot):
+                return self._result(TaskResultStatus.DONE, name)
+            # The step is done but the transport is not, so the robot hands it back.
+            kind = ReportKind.STOPPED
+        elif kind.untouched and trip.step == PICKUP:
             record = self._set_load(record, trip, LoadState.WAITING)
         elif not held:
+            # This late report says nothing new about the load.
             return self._result(TaskResultStatus.CONFLICT, name)
+
         if held:
             return self._report(replace(report, kind=kind), retry)
         then = TaskStatus.DONE if kind is ReportKind.DONE else TaskStatus.OPEN
         self._stop(record, then, report.reason)
         return self._result(TaskResultStatus.DONE, name)
 
-    def _next_step(self, record: TaskRecord, reason: str) -> TaskResult:
+    def _award_next_step(self, record: TaskRecord, finished: Itinerary, robot: str) -> bool:
+        """
+        Let the holder of a transport continue, if it may; return whether it does.
+
+        :param finished: the itinerary at the step that the robot has finished.
+        """
+        if record.status is TaskStatus.STOPPING or finished.unconfirmed:
+            return False
+        if finished.step == PICKUP:
+            reason = f'the load is on {robot}'
+        elif robot in self.loads:
+            # A robot carries one load at a time.
+            return False
+        else:
+            record = self._set_load(record, replace(finished, carrier=robot), LoadState.PICKING_UP)
+            reason = f'{robot} picks up the load'
         self._change(replace(record, award=self._index), TaskStatus.STARTED, reason)
-        return self._result(TaskResultStatus.DONE, record.name)
+        return True
 
     def _set_load(self, record: TaskRecord, trip: Itinerary, load: LoadState) -> TaskRecord:
         """Change the state of a load, and move its task to the place of the next step."""
-        trip = trip if load is trip.load else replace(trip, load=load, since=self._index)
+        if load is not trip.load:
+            trip = replace(trip, load=load, since=self._index)
         self._table.put(trip)
         task = _at(record.task, trip.place)
         if trip.step == DROPOFF:
             task = replace(task, opens_ms=0, closes_ms=0)
-        record = self._live[record.name] = replace(record, task=task)
+        record = replace(record, task=task)
+        self._live[record.name] = record
         return record
 
     def _report(self, report: Report, retry: bool) -> TaskResult:
-        name, robot = report.task, report.robot
+        name = report.task
+        robot = report.robot
         record = self._live.get(name)
         if record is None:
             return self._missing(name)
@@ -477,10 +519,7 @@ class TaskBook:
             then = TaskStatus.FAILED if final else TaskStatus.OPEN
             self._stop(replace(record, holders=left, failures=failures), then, reason)
         else:
-            stopping = record.status is TaskStatus.STOPPING
-            reason = record.reason if stopping else report.reason or f"robot '{robot}' has stopped"
-            then = record.then if stopping else TaskStatus.OPEN
-            self._stop(replace(record, holders=left), then, reason)
+            self._release(record, robot, report.reason or f"robot '{robot}' has stopped")
         return self._result(TaskResultStatus.DONE, name)
 
     def _missing(self, name: str) -> TaskResult:
@@ -493,14 +532,16 @@ class TaskBook:
     def _end_duty(self, robot: str, reason: str) -> None:
         duty = self._duties.pop(robot)
         for name in sorted(duty.tasks):
-            record = self._live[name]
-            left = tuple([each for each in record.holders if each != robot])
-            stopping = record.status is TaskStatus.STOPPING
-            self._stop(
-                replace(record, holders=left),
-                record.then if stopping else TaskStatus.OPEN,
-                record.reason if stopping else reason,
-            )
+            self._release(self._live[name], robot, reason)
+
+    def _release(self, record: TaskRecord, robot: str, reason: str) -> None:
+        """Remove a holder; the task reopens, unless it is already stopping for another reason."""
+        left = tuple([each for each in record.holders if each != robot])
+        record = replace(record, holders=left)
+        if record.status is TaskStatus.STOPPING:
+            self._stop(record, record.then, record.reason)
+        else:
+            self._stop(record, TaskStatus.OPEN, reason)
 
     def _stop(self, record: TaskRecord, then: TaskStatus, reason: str) -> None:
         """Change a task to status `then` once it has no holders."""
@@ -515,7 +556,7 @@ class TaskBook:
             freed = replace(record, award=0, done=(), then=TaskStatus.OPEN)
             late = then is TaskStatus.OPEN and self._expires(record)
             if late:
-                reason = f'{reason}; it is too late to begin it again'[:512]
+                reason = f'{reason}; it is too late to begin it again'[:REASON_CHARACTERS_MAX]
             self._change(freed, TaskStatus.EXPIRED if late else then, reason)
 
     def _expires(self, record: TaskRecord) -> bool:
@@ -537,7 +578,8 @@ class TaskBook:
         self._remove(record)
         self._ended[record.name] = record
         if len(self._ended) > ENDED_MAX:
-            self._table.rows.pop(self._ended.popitem(last=False)[0], None)
+            evicted, _ = self._ended.popitem(last=False)
+            self._table.rows.pop(evicted, None)
 
     def _insert(self, record: TaskRecord) -> None:
         task = record.task
@@ -561,7 +603,10 @@ class TaskBook:
 
     def image(self) -> BookImage:
         """Return the state image of the book."""
-        duties = [(n, d.incarnation, d.ttl_ms, d.end_ms) for n, d in sorted(self._duties.items())]
+        duties = [
+            (robot, duty.incarnation, duty.ttl_ms, duty.end_ms)
+            for robot, duty in sorted(self._duties.items())
+        ]
         return BookImage(self.records(), tuple(duties))
 
     @classmethod
@@ -577,7 +622,8 @@ class TaskBook:
         """
         self = cls(table)
         self._restore_duties(image.duties, now_ms)
-        before, ended_before = '', 0
+        before = ''
+        ended_before = 0
         for record in image.records:
             name = record.name
             if self.record(name) is not None:
@@ -642,10 +688,23 @@ def _absolute(time_ms: int, now_ms: int) -> int:
 
 
 def _too_late(task: Task, now_ms: int) -> bool:
-    return 0 < task.closes_ms < now_ms or 0 < task.deadline_ms <= now_ms
+    closed = task.closes_ms > 0 and now_ms > task.closes_ms
+    overdue = task.deadline_ms > 0 and now_ms >= task.deadline_ms
+    return closed or overdue
+
+
+def _is_late_report_of_carrier(report: Report, record: TaskRecord, trip: Itinerary) -> bool:
+    """Return whether the carrier reports on its current step after it has lost the task."""
+    return (
+        trip.carried
+        and trip.carrier == report.robot
+        and not record.holders
+        and report.award >= trip.since
+    )
 
 
 @lru_cache(256)
-def _transport(task: Task, destination: tuple[float, float, float]) -> PlannedTask:
+def _transport(task: Task, destination: Point3) -> PlannedTask:
+    """Return a transport as robots bid for it; its work is done at both ends."""
     fields: dict[str, Any] = asdict(task) | {'work': min(2 * task.work, NUMBER_MAX)}
     return PlannedTask(**fields, destination=destination)

@@ -42,11 +42,13 @@ def apply_with_places(
 ) -> tuple[TaskResult, Sequence[TaskRecord], Sequence[Event]]:
     """Apply an operation on an itinerary; return as `add_with_keys`."""
     if not isinstance(operation, AddTaskWithPlaces):
-        return *book.resolve(index, store.leases.time_ms, operation), ()
-    add, events = placed(operation), list[Event]()
+        result, resolved = book.resolve(index, store.leases.time_ms, operation)
+        return result, resolved, ()
+    add = placed(operation)
+    events: Sequence[Event] = []
     if operation.data:
         keys = {data_key(add.task.task): operation.data}
-        result, changes, events[:] = add_with_keys(book, store, index, add, keys)
+        result, changes, events = add_with_keys(book, store, index, add, keys)
     else:
         result, changes = book.apply(index, store.leases.time_ms, add)
     if changes:
@@ -60,7 +62,11 @@ def forget_data(
     """Delete the keys of finished tasks and return the events."""
     if format_ < TASK_DATA_FORMAT:
         return ()
-    names = [record.name for record in changed if record.status.ended]
-    ended = [key(name) for name in names for key in (data_key, object_key)]
-    # Deleting a missing key produces no event.
-    return [event for key in ended for event in store.apply(index, Delete(key))[1]]
+    events: list[Event] = []
+    for record in changed:
+        if record.status.ended:
+            for key in (data_key(record.name), object_key(record.name)):
+                # Deleting a missing key produces no event.
+                _, deleted = store.apply(index, Delete(key))
+                events += deleted
+    return events

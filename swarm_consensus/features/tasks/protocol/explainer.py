@@ -7,7 +7,8 @@ from collections.abc import Collection, Iterable
 import difflib
 from functools import cached_property
 
-from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.base.units import MS_PER_S
+from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.features.tasks.protocol.allocation.distances import (
     STRAIGHT,
     DistancesPending,
@@ -24,18 +25,46 @@ from swarm_consensus.features.tasks.protocol.explanations import (
     WorkerActivity,
     WorkerSummary,
 )
-from swarm_consensus.features.tasks.protocol.itinerary import PICKUP, Itinerary, shown_capabilities
+from swarm_consensus.features.tasks.protocol.itinerary import (
+    PICKUP,
+    TRANSPORT,
+    Itinerary,
+    shown_capabilities,
+)
 from swarm_consensus.features.tasks.protocol.priorities import priority_of, task_ranks
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.protocol.roster import WorkerRoster
-from swarm_consensus.features.tasks.protocol.roster_values import Availability, RosterRow
+from swarm_consensus.features.tasks.protocol.roster_values import (
+    Availability,
+    DescribeAward,
+    RosterRow,
+)
 
 # Reason code of a robot that is on duty, but held by a mission.
 MISSION_CODE = 'mission'
+# A text lists at most this many names.
 NAMED_MAX = 5
 
-_Cause = tuple[TaskCause, str, Collection[str]]
+# Reason codes of a robot that charges, or is about to.
 _CHARGING = ('charger_queue', 'to_charger', 'charging')
+
+
+@value
+class _Cause:
+    """Why a task is in its state, and the robots that this concerns."""
+
+    code: TaskCause
+    text: str
+    robots: Collection[str] = ()
+
+
+@value
+class _Activity:
+    """The state of a worker, with the code and the text of its reason."""
+
+    state: WorkerActivity
+    code: str
+    reason: str
 
 
 class WorkExplainer:
@@ -55,6 +84,7 @@ class WorkExplainer:
         self,
         book: TaskBook,
         roster: WorkerRoster,
+        *,
         now_ms: int,
         alive: Collection[str],
         members: Collection[str],
@@ -62,9 +92,13 @@ class WorkExplainer:
         distances: TaskDistances = STRAIGHT,
         aging_ms: int = 0,
     ) -> None:
-        self._distances, self._aging_ms = distances, aging_ms
-        self._book, self._roster, self._now_ms = book, roster, now_ms
-        self._alive, self._complete = alive, complete
+        self._book = book
+        self._roster = roster
+        self._now_ms = now_ms
+        self._alive = alive
+        self._complete = complete
+        self._distances = distances
+        self._aging_ms = aging_ms
         rows = {name: row for name, row in roster.rows.items() if name in members or name in alive}
         robots = sorted({*rows, *book.robots_on_duty})
         self._summaries = {robot: self._summary(robot) for robot in robots}
@@ -73,16 +107,25 @@ class WorkExplainer:
         self._described = [worker for worker in described if worker is not None]
         self._contested = roster.contested()
 
+    # -- workers -----------------------------------------------------------------------------------
+
     def _summary(self, robot: str) -> WorkerSummary:
-        row, tasks = self._roster.rows.get(robot), self._book.tasks_of(robot)
+        row = self._roster.rows.get(robot)
+        tasks = self._book.tasks_of(robot)
         if row is None:
             state = WorkerActivity.BUSY if tasks else WorkerActivity.UNKNOWN
             reason = 'it is on duty, but has not described its worker'
-            return WorkerSummary(robot, state.value, '', reason, tasks=tasks)
-        state, code, reason = self._activity(row, busy=bool(tasks))
-        since = (self._now_ms - row.since_ms) / 1000
-        summary = WorkerSummary(robot, state.value, code, reason, tasks=tasks, since=since)
-        if state is not WorkerActivity.SILENT and robot in self._alive:
+            return WorkerSummary(robot, state.value, reason=reason, tasks=tasks)
+        activity = self._activity(row, busy=bool(tasks))
+        summary = WorkerSummary(
+            robot=robot,
+            state=activity.state.value,
+            code=activity.code,
+            reason=activity.reason,
+            tasks=tasks,
+            since=(self._now_ms - row.since_ms) / MS_PER_S,
+        )
+        if activity.state is not WorkerActivity.SILENT and robot in self._alive:
             summary = replace(summary, battery=row.description.battery)
         worker = row.description.worker
         if worker is None:
@@ -94,22 +137,23 @@ class WorkExplainer:
             payload=worker.payload_kg,
         )
 
-    def _activity(self, row: RosterRow, busy: bool) -> tuple[WorkerActivity, str, str]:
-        told = row.description
-        if told.availability is Availability.OFF_DUTY:
-            return WorkerActivity.OFF_DUTY, told.code, told.reason
-        if told.robot not in self._alive:
-            return WorkerActivity.SILENT, 'unreachable', 'the robot is unreachable'
-        if told.availability is Availability.SILENT:
-            return WorkerActivity.SILENT, 'silent', 'its worker has stopped publishing'
+    def _activity(self, row: RosterRow, busy: bool) -> _Activity:
+        description = row.description
+        if description.availability is Availability.OFF_DUTY:
+            return _Activity(WorkerActivity.OFF_DUTY, description.code, description.reason)
+        if description.robot not in self._alive:
+            return _Activity(WorkerActivity.SILENT, 'unreachable', 'the robot is unreachable')
+        if description.availability is Availability.SILENT:
+            return _Activity(WorkerActivity.SILENT, 'silent', 'its worker has stopped publishing')
         if row.suspensions:
-            return WorkerActivity.SUSPECT, 'suspect', self._suspicion(row)
-        if told.availability is Availability.PAUSED:
-            return WorkerActivity.PAUSED, told.code, told.reason
-        if told.robot not in self._book.robots_on_duty:
-            return WorkerActivity.UNKNOWN, 'no_duty', 'it has no duty in the log'
-        busy = busy or told.code == MISSION_CODE
-        return WorkerActivity.BUSY if busy else WorkerActivity.IDLE, told.code, told.reason
+            return _Activity(WorkerActivity.SUSPECT, 'suspect', self._suspicion(row))
+        if description.availability is Availability.PAUSED:
+            return _Activity(WorkerActivity.PAUSED, description.code, description.reason)
+        if description.robot not in self._book.robots_on_duty:
+            return _Activity(WorkerActivity.UNKNOWN, 'no_duty', 'it has no duty in the log')
+        if busy or description.code == MISSION_CODE:
+            return _Activity(WorkerActivity.BUSY, description.code, description.reason)
+        return _Activity(WorkerActivity.IDLE, description.code, description.reason)
 
     def charges(self, robot: str) -> bool:
         """Return whether a robot is reachable, and charges or is about to."""
@@ -121,7 +165,10 @@ class WorkExplainer:
         text = f'it could not do {done[-1] if done else "tasks"}, which another robot then did'
         if not row.suspended_until_ms:
             return f'{text}; it is on probation until it completes a task'
-        return f'{text}; it gets no task for {(row.suspended_until_ms - self._now_ms) / 1000:.0f} s'
+        left_s = (row.suspended_until_ms - self._now_ms) / MS_PER_S
+        return f'{text}; it gets no task for {left_s:.0f} s'
+
+    # -- tasks -------------------------------------------------------------------------------------
 
     def explain(self, record: TaskRecord) -> TaskExplanation:
         """Explain a task that has not ended."""
@@ -129,149 +176,215 @@ class WorkExplainer:
         award = self._roster.awards.get(record.name)
         if award is not None and award.award != record.award:
             award = None
-        robots: Collection[str] = record.holders
-        if self._book.carried(record.name) and record.status is not TaskStatus.STOPPING:
-            code, text, robots = self._load(record, self._book.itineraries[record.name])
+        if record.status is TaskStatus.STOPPING:
+            text = f'{_listed(record.holders)} must stop: {record.reason}'
+            cause = _Cause(TaskCause.STOPPING, text, record.holders)
+        elif self._book.carried(record.name):
+            cause = self._load(record, self._book.itineraries[record.name])
         elif record.status is TaskStatus.OPEN:
-            try:
-                code, text, robots = self._wait(record)
-            except DistancesPending:
-                code, text, robots = TaskCause.UNKNOWN, 'its path is not computed yet', ()
-            if code in (TaskCause.BUSY, TaskCause.BIDDING):
-                text += self._order(record.name)
-            text += f'; it has failed on {_listed(failed_by)}' if failed_by else ''
-        elif record.status is TaskStatus.STOPPING:
-            code, text = TaskCause.STOPPING, f'{_listed(robots)} must stop: {record.reason}'
-        elif award is None:
-            code, text = TaskCause.AWARDED, f'{_listed(robots)} got it; the bids are unknown'
+            cause = self._open(record, failed_by)
         else:
-            code = TaskCause.AWARDED
-            text = f'{record.robots[0][0]} bid {award.bid:.4g} from {award.distance_m:.1f} m away; '
-            if award.runner_up:
-                text += f'the best other bid was {award.runner_up_bid:.4g} by {award.runner_up}'
-            else:
-                text += 'it received no other bid'
-        since = (self._now_ms - record.changed_ms) / 1000
-        head = record.name, record.status, code.value, text[:TEXT_CHARACTERS_MAX]
+            cause = _Cause(TaskCause.AWARDED, _award_text(record, award), record.holders)
+        explanation = TaskExplanation(
+            task=record.name,
+            status=record.status,
+            code=cause.code.value,
+            text=cause.text[:TEXT_CHARACTERS_MAX],
+            robots=tuple(cause.robots),
+            failed_by=failed_by,
+            since=(self._now_ms - record.changed_ms) / MS_PER_S,
+        )
         if award is None:
-            return TaskExplanation(*head, tuple(robots), failed_by, since)
-        bids = award.bid, award.distance_m, award.runner_up, award.runner_up_bid
-        return TaskExplanation(*head, tuple(robots), failed_by, since, *bids)
-
-    @cached_property
-    def _ranks(self) -> tuple[dict[str, float], list[float]]:
-        book = self._book
-        waiting = [x for x in book.live.values() if not (x.holders or book.carried(x.name))]
-        names = [each.name for each in waiting if not book.blocked(each.task)]
-        ranks = task_ranks(book, names, self._now_ms, self._aging_ms)
-        return ranks, sorted(ranks.values())
-
-    def _order(self, name: str) -> str:
-        ranks, ascending = self._ranks
-        rank = ranks.get(name, 0)
-        text = '; it has a turn ahead of urgent work' * (rank >= priority_of(self._book, name) + 1)
-        ahead = len(ascending) - bisect_right(ascending, rank)
-        return text + f'; open tasks that go first: {ahead}' * bool(ahead)
+            return explanation
+        return replace(
+            explanation,
+            bid=award.bid,
+            distance=award.distance_m,
+            runner_up=award.runner_up,
+            runner_up_bid=award.runner_up_bid,
+        )
 
     def _load(self, record: TaskRecord, trip: Itinerary) -> _Cause:
-        robot, place = trip.carrier, trip.place.title
+        """Explain a transport whose load is, or may be, on a robot."""
+        robot = trip.carrier
+        place = trip.place.title
         if trip.unconfirmed:
             last = f'on {robot}' if trip.carried else f'at {place}'
             text = f'the load may have moved before a restore or a recovery; it was last {last}'
-            return TaskCause.LOAD_WAITING, text, (robot,) * trip.carried
+            return _Cause(TaskCause.LOAD_WAITING, text, (robot,) if trip.carried else ())
         if record.holders:
             doing = 'picks up the load at' if trip.step == PICKUP else 'carries the load to'
-            return TaskCause.AWARDED, f'{robot} {doing} {place}', (robot,)
+            return _Cause(TaskCause.AWARDED, f'{robot} {doing} {place}', (robot,))
         row = self._roster.rows.get(robot)
-        at = None if row is None else row.description.worker
-        seen = f'last seen near ({at.x_m:.1f}, {at.y_m:.1f})' if at else 'whose place is unknown'
-        text = f'the load is on {robot}, {seen}'
+        worker = None if row is None else row.description.worker
+        if worker is None:
+            where = 'whose place is unknown'
+        else:
+            where = f'last seen near ({worker.x_m:.1f}, {worker.y_m:.1f})'
         if trip.step == PICKUP:
-            text = f'the pickup was interrupted: the load is at {place}, or on {robot}, {seen}'
-        text += '; the transport is cancelled' * trip.cancelled
-        text += f'; {record.reason}' * bool(record.reason)
-        return TaskCause.LOAD_WAITING, text, (robot,)
+            text = f'the pickup was interrupted: the load is at {place}, or on {robot}, {where}'
+        else:
+            text = f'the load is on {robot}, {where}'
+        if trip.cancelled:
+            text += '; the transport is cancelled'
+        if record.reason:
+            text += f'; {record.reason}'
+        return _Cause(TaskCause.LOAD_WAITING, text, (robot,))
+
+    def _open(self, record: TaskRecord, failed_by: Collection[str]) -> _Cause:
+        """Explain an open task, with its place in the queue and its failures."""
+        try:
+            cause = self._wait(record)
+        except DistancesPending:
+            cause = _Cause(TaskCause.UNKNOWN, 'its path is not computed yet')
+        text = cause.text
+        if cause.code in (TaskCause.BUSY, TaskCause.BIDDING):
+            text += self._queue_text(record.name)
+        if failed_by:
+            text += f'; it has failed on {_listed(failed_by)}'
+        return replace(cause, text=text)
+
+    @cached_property
+    def _ranks(self) -> dict[str, float]:
+        """The ranks above 0 of the tasks that robots may bid for."""
+        book = self._book
+        names = [
+            record.name
+            for record in book.live.values()
+            if not (record.holders or book.carried(record.name) or book.blocked(record.task))
+        ]
+        return task_ranks(book, names, self._now_ms, self._aging_ms)
+
+    @cached_property
+    def _ascending_ranks(self) -> list[float]:
+        return sorted(self._ranks.values())
+
+    def _queue_text(self, name: str) -> str:
+        rank = self._ranks.get(name, 0)
+        text = ''
+        # Waiting adds less than 1 to a priority, so only a turn lifts a rank this high.
+        if rank >= priority_of(self._book, name) + 1:
+            text += '; it has a turn ahead of urgent work'
+        ahead = len(self._ascending_ranks) - bisect_right(self._ascending_ranks, rank)
+        if ahead:
+            text += f'; open tasks that go first: {ahead}'
+        return text
 
     def _wait(self, record: TaskRecord) -> _Cause:
+        """Return why an open task waits; a permanent cause goes before a temporary one."""
         task = self._book.planned(record)
+        if obstacle := self._distances.obstacle(task):
+            return _Cause(TaskCause.UNREACHABLE, f'unreachable: {obstacle}')
         capable = [worker for worker in self._described if worker.suits(task)]
-        unknown = [each.robot for each in self.workers if not each.described]
-        lacking = len(capable) < task.robots
-        if text := self._distances.obstacle(task):
-            return TaskCause.UNREACHABLE, f'unreachable: {text}', ()
         goal = position(task)
         cut_off = [each for each in capable if not self._distances.connected(position(each), goal)]
-        if len(capable) - len(cut_off) < task.robots <= len(capable) and not unknown:
-            starts = _listed(f'{each.robot} at {shown(position(each))}' for each in cut_off)
-            text = f'unreachable: the site has no path to {shown(goal)} from {starts}'
-            return TaskCause.UNREACHABLE, text, [each.robot for each in cut_off]
-        if lacking and self._complete and not unknown:
-            return self._lack(task, capable)
-        if self._book.blocked(task):
-            return TaskCause.BLOCKED, f"earlier tasks of group '{task.group}' have not ended", ()
-        if task.opens_ms > self._now_ms:
-            wait_s = (task.opens_ms - self._now_ms) / 1000
-            return TaskCause.NOT_OPEN, f'it opens in {wait_s:.0f} s', ()
+        connected = [each for each in capable if each not in cut_off]
+        undescribed = [each.robot for each in self.workers if not each.described]
+        too_few_capable = len(capable) < task.robots
+        # A task is impossible only if no undescribed robot might do it.
+        if not undescribed:
+            if too_few_capable and self._complete:
+                return self._lack(task, capable)
+            if not too_few_capable and len(connected) < task.robots:
+                return _no_path(task, cut_off)
+        if cause := self._not_due(task):
+            return cause
         if not self._complete:
-            return TaskCause.UNKNOWN, 'unknown until all robots run a release that reports it', ()
-        if lacking:
-            text = f'the capabilities of {_listed(unknown)} are unknown: {self._states(unknown)}'
-            if self._described:
-                text += f'; among the others, {self._lack(task, capable)[1]}'
-            idle = any(robot in self._book.robots_on_duty for robot in unknown)
-            return TaskCause.UNKNOWN if idle else TaskCause.UNAVAILABLE, text, unknown
-        return self._wait_for(record, [each for each in capable if each not in cut_off])
+            return _Cause(
+                TaskCause.UNKNOWN, 'unknown until all robots run a release that reports it'
+            )
+        if too_few_capable:
+            return self._undescribed(task, capable, undescribed)
+        return self._wait_for(task, self._preferred(record, connected))
+
+    def _not_due(self, task: Task) -> _Cause | None:
+        """Return why no robot may start a task yet, or None."""
+        if self._book.blocked(task):
+            return _Cause(
+                TaskCause.BLOCKED, f"earlier tasks of group '{task.group}' have not ended"
+            )
+        if task.opens_ms > self._now_ms:
+            wait_s = (task.opens_ms - self._now_ms) / MS_PER_S
+            return _Cause(TaskCause.NOT_OPEN, f'it opens in {wait_s:.0f} s')
+        return None
+
+    def _undescribed(self, task: Task, capable: list[Worker], robots: list[str]) -> _Cause:
+        """Explain a task that depends on `robots`, whose capabilities are unknown."""
+        text = f'the capabilities of {_listed(robots)} are unknown: {self._states(robots)}'
+        if self._described:
+            text += f'; among the others, {self._lack(task, capable).text}'
+        any_on_duty = any(robot in self._book.robots_on_duty for robot in robots)
+        return _Cause(TaskCause.UNKNOWN if any_on_duty else TaskCause.UNAVAILABLE, text, robots)
 
     def _lack(self, task: Task, capable: list[Worker]) -> _Cause:
+        """Return what the described workers lack for a task."""
         if not self._described:
-            return TaskCause.NO_WORKER, 'no robot has a worker', ()
+            return _Cause(TaskCause.NO_WORKER, 'no robot has a worker')
         if capable:
             robots = [worker.robot for worker in capable]
             text = f'it needs {task.robots} robots, and only {_listed(robots)} can do it'
-            return TaskCause.TEAM_TOO_SMALL, text, robots
+            return _Cause(TaskCause.TEAM_TOO_SMALL, text, robots)
         needed = set(task.capabilities)
         payloads = [each.payload_kg for each in self._described if needed <= {*each.capabilities}]
         if payloads:
             text = f'it needs a payload of {task.payload_kg:g} kg; the most is {max(payloads):g} kg'
-            return TaskCause.PAYLOAD, text, ()
+            return _Cause(TaskCause.PAYLOAD, text)
         known = sorted({name for worker in self._described for name in worker.capabilities})
         named = shown_capabilities(task.capabilities)
         for name in named:
             if name not in known:
-                nearest = difflib.get_close_matches(name, shown_capabilities(known), 1, 0.0)
+                nearest = difflib.get_close_matches(
+                    name, shown_capabilities(known), n=1, cutoff=0.0
+                )
                 hint = f"the nearest name is '{nearest[0]}'" if nearest else 'no robot has any'
-                return TaskCause.NO_CAPABILITY, f"no robot has the capability '{name}'; {hint}", ()
-        needs = [*named, *['a worker that takes transports'] * (named != task.capabilities)]
-        return TaskCause.NO_CAPABILITY, f'no single robot has {_listed(needs)}', ()
+                return _Cause(
+                    TaskCause.NO_CAPABILITY, f"no robot has the capability '{name}'; {hint}"
+                )
+        needs = list(named)
+        if TRANSPORT in task.capabilities:
+            needs.append('a worker that takes transports')
+        return _Cause(TaskCause.NO_CAPABILITY, f'no single robot has {_listed(needs)}')
 
-    def _wait_for(self, record: TaskRecord, capable: list[Worker]) -> _Cause:
-        task = self._book.planned(record)
-        if record.name in self._contested and (
-            preferred := self._roster.preferred(self._book, record, self._now_ms, self._distances)
-        ):
-            capable = [worker for worker in capable if worker.robot in preferred] or capable
+    def _preferred(self, record: TaskRecord, capable: list[Worker]) -> list[Worker]:
+        """Return the capable workers for which a task is reserved; all of them if it is not."""
+        if record.name not in self._contested:
+            return capable
+        preferred = self._roster.preferred(self._book, record, self._now_ms, self._distances)
+        return [worker for worker in capable if worker.robot in preferred] or capable
+
+    def _wait_for(self, task: Task, capable: list[Worker]) -> _Cause:
+        """Return why the capable workers have not taken a task."""
         near = [worker for worker in capable if self._distances.in_range(worker, task)]
         ready = [worker for worker in near if self._takes_tasks(worker.robot)]
-        if len(ready) < task.robots:
-            # The range of a robot that is away, for example to charge, is out of date.
-            robots = [each.robot for each in capable if not self._takes_tasks(each.robot)]
-            if len(ready) + len(robots) >= task.robots:
-                return TaskCause.UNAVAILABLE, self._states(robots), robots
-            far = [worker for worker in capable if worker not in near]
-            text = _listed(
-                f'{each.robot} is {self._distances.total_m(each, task):.0f} m away '
-                f'with a range of {each.range_m:.0f} m'
-                for each in far
-            )
-            return TaskCause.OUT_OF_RANGE, f'out of range: {text}', [each.robot for each in far]
+        if len(ready) >= task.robots:
+            return self._wait_for_ready(task, capable, ready)
+        # The range of a robot that is away, for example to charge, is out of date.
+        away = [worker.robot for worker in capable if not self._takes_tasks(worker.robot)]
+        if len(ready) + len(away) >= task.robots:
+            return _Cause(TaskCause.UNAVAILABLE, self._states(away), away)
+        return self._out_of_range(task, [worker for worker in capable if worker not in near])
+
+    def _out_of_range(self, task: Task, far: list[Worker]) -> _Cause:
+        text = _listed(
+            f'{each.robot} is {self._distances.total_m(each, task):.0f} m away '
+            f'with a range of {each.range_m:.0f} m'
+            for each in far
+        )
+        return _Cause(TaskCause.OUT_OF_RANGE, f'out of range: {text}', [each.robot for each in far])
+
+    def _wait_for_ready(self, task: Task, capable: list[Worker], ready: list[Worker]) -> _Cause:
+        """Return why a task waits although enough workers are on duty and in range."""
         free = [worker for worker in ready if not self._busy(worker.robot)]
         if len(free) < task.robots:
             robots = [worker.robot for worker in capable]
-            return TaskCause.BUSY, self._states(robots), robots
+            return _Cause(TaskCause.BUSY, self._states(robots), robots)
         robots = [worker.robot for worker in free]
-        if sum(self._distances.in_time(each, task, self._now_ms) for each in free) < task.robots:
-            return TaskCause.TOO_LATE, f'{_listed(robots)} cannot get there in time', robots
-        return TaskCause.BIDDING, f'free to take it, but not yet awarded: {_listed(robots)}', robots
+        in_time = [each for each in free if self._distances.in_time(each, task, self._now_ms)]
+        if len(in_time) < task.robots:
+            return _Cause(TaskCause.TOO_LATE, f'{_listed(robots)} cannot get there in time', robots)
+        return _Cause(
+            TaskCause.BIDDING, f'free to take it, but not yet awarded: {_listed(robots)}', robots
+        )
 
     def _takes_tasks(self, robot: str) -> bool:
         on_duty = self._roster.rows[robot].description.availability is Availability.ON_DUTY
@@ -286,11 +399,28 @@ class WorkExplainer:
         )
 
     def _states(self, robots: Iterable[str]) -> str:
-        return _listed(
-            f'{each.robot} is {each.state.replace("_", " ")}'
-            + (f' ({each.reason})' if each.reason else '')
-            for each in map(self._summaries.__getitem__, robots)
-        )
+        return _listed(_state_text(self._summaries[robot]) for robot in robots)
+
+
+def _state_text(summary: WorkerSummary) -> str:
+    text = f'{summary.robot} is {summary.state.replace("_", " ")}'
+    return f'{text} ({summary.reason})' if summary.reason else text
+
+
+def _award_text(record: TaskRecord, award: DescribeAward | None) -> str:
+    if award is None:
+        return f'{_listed(record.holders)} got it; the bids are unknown'
+    best_bidder, _ = record.robots[0]
+    text = f'{best_bidder} bid {award.bid:.4g} from {award.distance_m:.1f} m away'
+    if award.runner_up:
+        return f'{text}; the best other bid was {award.runner_up_bid:.4g} by {award.runner_up}'
+    return f'{text}; it received no other bid'
+
+
+def _no_path(task: Task, cut_off: list[Worker]) -> _Cause:
+    starts = _listed(f'{each.robot} at {shown(position(each))}' for each in cut_off)
+    text = f'unreachable: the site has no path to {shown(position(task))} from {starts}'
+    return _Cause(TaskCause.UNREACHABLE, text, [each.robot for each in cut_off])
 
 
 def _listed(names: Iterable[str]) -> str:

@@ -14,6 +14,7 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     CAPABILITIES_MAX,
@@ -22,12 +23,19 @@ from swarm_consensus.features.tasks.protocol.allocation.values import (
 )
 from swarm_consensus.features.tasks.protocol.operations import REASON_CHARACTERS_MAX, AddTask
 
-ITINERARY_FORMAT, PRIORITY_FORMAT = 20, 22
+# Format that introduced itineraries.
+ITINERARY_FORMAT = 20
+# Format that introduced priorities.
+PRIORITY_FORMAT = 22
 PRIORITY_MAX = 9
 # The capability that every transport needs; workers of older releases do not have it.
 TRANSPORT = 'swarm_consensus/transport'
-APPROACH, PICKUP, DROPOFF = 'approach', 'pickup', 'dropoff'
-# Why a worker refuses a pickup whose approach it has not made: its predecessor may have begun it.
+# The steps of a transport, in order.
+APPROACH = 'approach'
+PICKUP = 'pickup'
+DROPOFF = 'dropoff'
+# A worker refuses a pickup with this reason if it has not made the approach itself, because the
+# worker process before it may have begun the pickup.
 REPEATED_PICKUP = 'the worker was restarted during the pickup'
 
 _Id = Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)]
@@ -67,7 +75,7 @@ class TaskPlace:
             raise AllocationError(f'a location has at most {ID_CHARACTERS_MAX} characters')
 
     @property
-    def position(self) -> tuple[float, float, float]:
+    def position(self) -> Point3:
         """The coordinates."""
         return self.x, self.y, self.z
 
@@ -116,12 +124,16 @@ class Itinerary:
     @property
     def step(self) -> str:
         """The current step of a transport; empty for other tasks."""
-        return (APPROACH, PICKUP, DROPOFF)[min(self.load, 2)] if self.transport else ''
+        if not self.transport:
+            return ''
+        if self.load == LoadState.WAITING:
+            return APPROACH
+        return PICKUP if self.load == LoadState.PICKING_UP else DROPOFF
 
     @property
     def place(self) -> TaskPlace:
         """The place of the current step."""
-        return self.places[self.step == DROPOFF]
+        return self.places[-1] if self.step == DROPOFF else self.places[0]
 
     @property
     def resumable(self) -> bool:
@@ -144,7 +156,8 @@ class AddTaskWithPlaces:
 
     def __post_init__(self) -> None:
         check_priority(self.priority)
-        task, count = self.add.task, len(self.places)
+        task = self.add.task
+        count = len(self.places)
         if count not in (1, 2):
             raise AllocationError(f"task '{task.task}' has {count} places, give 1 or 2")
         if count == 2 and (task.robots != 1 or len(task.capabilities) >= CAPABILITIES_MAX):
@@ -155,7 +168,7 @@ class AddTaskWithPlaces:
 
 
 class LoadResolution(IntEnum):
-    """What a person says about a load; see srv/ResolveTransport.srv."""
+    """A person's report of where a load is; see srv/ResolveTransport.srv."""
 
     AT_PICKUP = 1
     AT_PLACE = 2

@@ -50,14 +50,18 @@ def apply_with_keys(
         result, changes = book.move(index, store.leases.time_ms, operation.moves)
         events: list[Event] = []
         for move in operation.moves:
-            key, content = object_key(move.task), move.object.encode()
+            key = object_key(move.task)
+            content = move.object.encode()
             item = store.get(key)
             # An object that was named in two partitions can change its ID when they merge.
             if item is not None and item.value != content:
-                events += store.apply(index, Put(key, content))[1]
+                _, put_events = store.apply(index, Put(key, content))
+                events += put_events
         return result, changes, events
     name = operation.add.task.task
-    keys = {data_key(name): operation.data}
+    keys: dict[str, bytes] = {}
     if isinstance(operation, AddTaskAtObject):
-        keys = {object_key(name): operation.object.encode(), **(keys if operation.data else {})}
+        keys[object_key(name)] = operation.object.encode()
+    if isinstance(operation, AddTaskWithData) or operation.data:
+        keys[data_key(name)] = operation.data
     return add_with_keys(book, store, index, operation.add, keys)

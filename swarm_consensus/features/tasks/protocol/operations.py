@@ -9,6 +9,7 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.reasons import EXPIRED
+from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 from swarm_consensus.features.tasks.protocol.allocation.values import (
@@ -65,7 +66,15 @@ def new_task(
     :raises AllocationError: a field is invalid; the message says what to change.
     """
     return Task(
-        *(task, x, y, z, work, worth, payload, tuple(capabilities), robots),
+        task=task,
+        x_m=x,
+        y_m=y,
+        z_m=z,
+        work=work,
+        worth=worth,
+        payload_kg=payload,
+        capabilities=tuple(capabilities),
+        robots=robots,
         opens_ms=_milliseconds('opens_in', opens_in),
         closes_ms=_milliseconds('closes_in', closes_in),
         deadline_ms=_milliseconds('deadline_in', deadline_in),
@@ -78,7 +87,7 @@ def _milliseconds(name: str, seconds: float) -> int:
     if not (math.isfinite(seconds) and 0 <= seconds <= 1e9):
         raise AllocationError(f'{name} is {seconds:g} s, give 0..1e+09')
     # Round up so that a positive duration never becomes 0.
-    return math.ceil(seconds * 1e3)
+    return math.ceil(seconds * MS_PER_S)
 
 
 @value
@@ -181,7 +190,16 @@ class ReportKind(IntEnum):
     @property
     def plain(self) -> ReportKind:
         """The kind without its statement about the load."""
-        return {5: ReportKind.STOPPED, 6: ReportKind.FAILED}.get(self, self)
+        if self is ReportKind.STOPPED_UNTOUCHED:
+            return ReportKind.STOPPED
+        if self is ReportKind.FAILED_UNTOUCHED:
+            return ReportKind.FAILED
+        return self
+
+    @property
+    def untouched(self) -> bool:
+        """Whether the report states that the robot has not touched the load."""
+        return self in (ReportKind.STOPPED_UNTOUCHED, ReportKind.FAILED_UNTOUCHED)
 
 
 @value

@@ -14,7 +14,8 @@ from swarm_consensus.features.tasks.protocol.record import TaskRecord
 
 # A task gets a turn after this many tasks of a higher priority went ahead of it.
 TURN_AFTER = 4
-# Above all priorities, even after a log index is subtracted; exact as a float.
+# The rank of a task that has a turn. It stays above all priorities after a log index is subtracted,
+# and is exact as a float.
 TURN_RANK = 2**53
 # A robot gives way to urgent routes only during this first part of its task or step.
 GIVE_WAY_MS = 120_000
@@ -39,6 +40,7 @@ def task_ranks(
     """
 
     def aged(record: TaskRecord) -> float:
+        """Return the part of a rank that comes from waiting; it is below 1."""
         since_ms = max(record.added_ms, record.task.opens_ms)
         periods = max(0, now_ms // aging_ms - since_ms // aging_ms - 1) if aging_ms else 0
         return periods / (periods + 1)
@@ -51,9 +53,10 @@ def task_ranks(
         elif record.task.opens_ms <= now_ms:
             waiting.setdefault(priority_of(book, name), []).append(record)
     highest = max(waiting, default=0)
-    if not (top := highest + max(map(aged, waiting.get(highest, ())), default=0.0)):
+    top_rank = highest + max(map(aged, waiting.get(highest, ())), default=0.0)
+    if not top_rank:
         return {}
-    ranks = dict.fromkeys(searches, top)
+    ranks = dict.fromkeys(searches, top_rank)
     # The retries of a task that keeps failing must not use up all turns.
     held = [each for each in book.live.values() if each.award and not each.failures]
     held.sort(key=_served_at, reverse=True)
@@ -68,20 +71,32 @@ def task_ranks(
 
 
 def _served_at(record: TaskRecord) -> int:
+    """Return the log index of a task's end, or else of its award."""
     return record.changed_index if record.status.ended else record.award
 
 
 def _turn_before(book: TaskBook, held: Sequence[TaskRecord], priority: int, highest: int) -> int:
-    """Return the log index before which the tasks of a priority were added that have a turn."""
-    ahead, before = 0, TURN_RANK
+    """
+    Return a log index: the waiting tasks of `priority` that were added before it have a turn.
+
+    :param held: the tasks that robots hold, latest award first.
+    :param highest: the highest priority among the waiting tasks.
+    :returns: 0 if fewer than TURN_AFTER tasks of a higher priority were served.
+    """
+    went_ahead = 0
+    before_index = TURN_RANK
     for record in heapq.merge(held, book.newest_ended(), key=_served_at, reverse=True):
         if not record.robots:
+            # The task ended without an award.
             continue
-        if (served := priority_of(book, record.name)) < highest:
-            # It has used the turn of all tasks that were added after it.
-            before = min(before, record.added_index)
-        if served > priority and (ahead := ahead + 1) == TURN_AFTER:
-            return min(before, _served_at(record))
+        served_priority = priority_of(book, record.name)
+        if served_priority < highest:
+            # This task has used the turn of all tasks that were added after it.
+            before_index = min(before_index, record.added_index)
+        if served_priority > priority:
+            went_ahead += 1
+            if went_ahead == TURN_AFTER:
+                return min(before_index, _served_at(record))
     return 0
 
 
@@ -91,10 +106,13 @@ def giving_way(book: TaskBook, robot: str, now_ms: int) -> tuple[str, ...]:
     def urgency(holder: str) -> int:
         return max((priority_of(book, name) for name in book.tasks_of(holder)), default=0)
 
+    def began_recently(holder: str) -> bool:
+        records = [book.live[name] for name in book.tasks_of(holder)]
+        return any(now_ms - record.changed_ms < GIVE_WAY_MS for record in records)
+
     own = urgency(robot)
     return tuple(
         other
         for other in sorted(book.robots_on_duty)
-        if urgency(other) < own
-        and any(now_ms - book.live[x].changed_ms < GIVE_WAY_MS for x in book.tasks_of(other))
+        if urgency(other) < own and began_recently(other)
     )

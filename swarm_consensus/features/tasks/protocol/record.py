@@ -79,9 +79,14 @@ class TaskRecord:
 
     def state_fields(self) -> dict[str, object]:
         """Return the fields of msg/TaskState.msg that are not fields of the record."""
-        task, robots = self.task, tuple([robot for robot, _ in self.robots])
-        place = {'x': task.x_m, 'y': task.y_m, 'z': task.z_m}
-        return {'task': task.task, 'index': self.changed_index, 'robots': robots, **place}
+        return {
+            'task': self.name,
+            'index': self.changed_index,
+            'robots': tuple([robot for robot, _ in self.robots]),
+            'x': self.task.x_m,
+            'y': self.task.y_m,
+            'z': self.task.z_m,
+        }
 
 
 def data_key(task: str) -> str:

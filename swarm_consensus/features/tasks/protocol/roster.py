@@ -15,6 +15,7 @@ import math
 from typing import Self
 
 from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.state.replicated_type import ReplicatedType
 from swarm_consensus.features.tasks.protocol.allocation.distances import TaskDistances
@@ -29,23 +30,33 @@ from swarm_consensus.features.tasks.protocol.operations import (
 )
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.protocol.roster_values import (
+    NOT_ABSENT,
     STOP_CODE,
     CountHandBack,
     DescribeAward,
     DescribeWorker,
     RosterCommand,
     RosterImage,
+    RosterOperation,
     RosterOutcome,
     RosterRow,
     Setback,
 )
 
+# Format that introduced the roster.
 ROSTER_FORMAT = 19
-# These limits are part of the state machine, so they are identical on every robot.
+
+# The limits below are part of the state machine, so they are identical on every robot.
+# Number of setbacks that are kept for each robot.
 SETBACKS_MAX = 8
 # Two failures or three hand-backs in a row make a robot suspect.
-FAILURE_WEIGHT, HAND_BACK_WEIGHT, SUSPECT_WEIGHT = 3, 2, 6
-SUSPENSION_MS, SUSPENSION_MS_MAX = 30_000, 600_000
+FAILURE_WEIGHT = 3
+HAND_BACK_WEIGHT = 2
+SUSPECT_WEIGHT = 6
+# The first suspension has this length, and each further one doubles it up to the maximum.
+SUSPENSION_MS = 30_000
+SUSPENSION_MS_MAX = 600_000
+_DOUBLINGS_MAX = 16
 # How long a task without attempts left waits for a robot that is not on duty.
 ABSENCE_MS = 300_000
 
@@ -83,13 +94,7 @@ class WorkerRoster(ReplicatedType):
         return [
             robot
             for robot, row in sorted(self.rows.items())
-            if robot not in failed
-            and not row.suspensions
-            and (row.absent_ms < 0 or now_ms - row.absent_ms < ABSENCE_MS)
-            and (worker := row.description.worker) is not None
-            and worker.suits(task)
-            and distance_m(worker, task) <= worker.range_m
-            and in_time(worker, task, now_ms)
+            if robot not in failed and _could_do(row, task, now_ms)
         ]
 
     def preferred(
@@ -106,11 +111,15 @@ class WorkerRoster(ReplicatedType):
             and distances.in_range(worker, book.planned(record))
             and distances.in_time(worker, book.planned(record), now_ms)
         ]
-        sound = [robot for robot in present if not self.rows[robot].setbacks]
-        exhausted = record.failures >= record.attempts_max
-        for robots in (sound, present, untried if exhausted else []):
-            if len(robots) >= record.task.robots:
-                return tuple(robots)
+        without_setbacks = [robot for robot in present if not self.rows[robot].setbacks]
+        team_size = record.task.robots
+        if len(without_setbacks) >= team_size:
+            return tuple(without_setbacks)
+        if len(present) >= team_size:
+            return tuple(present)
+        if record.failures >= record.attempts_max and len(untried) >= team_size:
+            # A task without attempts left waits for the absent robots that have not tried it.
+            return tuple(untried)
         return ()
 
     # -- the task book -----------------------------------------------------------------------------
@@ -121,29 +130,39 @@ class WorkerRoster(ReplicatedType):
         """Apply an operation to the task book, and record its effect on the workers."""
         retry = False
         if self.rows and isinstance(operation, Report):
-            record, robot = book.live.get(operation.task), operation.robot
-            if record is not None and record.award == operation.award and robot in record.holders:
-                kind, last = operation.kind.plain, book.step_of(record.name) in ('', DROPOFF)
-                if kind is ReportKind.DONE and last and robot in self.rows:
-                    row = self.rows[robot]
-                    self.rows[robot] = RosterRow(row.description, row.since_ms, row.absent_ms)
-                elif kind is ReportKind.FAILED and record.status != TaskStatus.STOPPING:
-                    failed = self.failures.get(record.name, ())
-                    self.failures[record.name] = tuple(sorted({*failed, robot}))
-                    self._add_setback(robot, Setback(record.name, True), now_ms)
-                    retry = self._deserves_retry(record, now_ms)
+            retry = self._note_report(book, operation, now_ms)
         result, changes = book.apply(index, now_ms, operation, retry=retry)
         self.note_ends(changes, now_ms)
         return result, changes
+
+    def _note_report(self, book: TaskBook, report: Report, now_ms: int) -> bool:
+        """Record a holder's success or failure; return whether a failed task deserves a retry."""
+        robot = report.robot
+        record = book.live.get(report.task)
+        if record is None or record.award != report.award or robot not in record.holders:
+            return False
+        kind = report.kind.plain
+        if kind is ReportKind.FAILED and record.status != TaskStatus.STOPPING:
+            failed_by = self.failures.get(record.name, ())
+            self.failures[record.name] = tuple(sorted({*failed_by, robot}))
+            self._add_setback(robot, Setback(record.name, failed=True), now_ms)
+            return self._deserves_retry(record, now_ms)
+        is_last_step = book.step_of(record.name) in ('', DROPOFF)
+        if kind is ReportKind.DONE and is_last_step and robot in self.rows:
+            # A completed task clears the robot's setbacks and suspensions.
+            row = self.rows[robot]
+            self.rows[robot] = RosterRow(row.description, row.since_ms, row.absent_ms)
+        return False
 
     def elapse_with_book(self, book: TaskBook, index: int, now_ms: int) -> Changes:
         """Advance committed time in the task book and here; return the changed tasks."""
         changes = book.elapse(index, now_ms)
         for robot, row in self.rows.items():
             present = robot in book.robots_on_duty or row.description.code == STOP_CODE
-            if present != (row.absent_ms < 0):
-                row = self.rows[robot] = replace(row, absent_ms=-1 if present else now_ms)
-            if 0 < row.suspended_until_ms <= now_ms:
+            if present != row.present:
+                row = replace(row, absent_ms=NOT_ABSENT if present else now_ms)
+                self.rows[robot] = row
+            if row.suspended_until_ms > 0 and now_ms >= row.suspended_until_ms:
                 self.rows[robot] = replace(row, suspended_until_ms=0)
         for name in sorted(self.failures.keys() & book.live.keys()):
             record = book.live[name]
@@ -155,7 +174,8 @@ class WorkerRoster(ReplicatedType):
 
     def _deserves_retry(self, record: TaskRecord, now_ms: int) -> bool:
         """Return whether a task stays open even if it has no attempts left."""
-        # A single attempt forbids repetition. The limit spares a large swarm an impossible task.
+        # A task with a single attempt must never be repeated. The limit on the number of robots
+        # keeps a large swarm from trying an impossible task on every one of them.
         return (
             record.attempts_max > 1
             and len(self.failures[record.name]) < 2 * record.attempts_max
@@ -172,19 +192,13 @@ class WorkerRoster(ReplicatedType):
             self.awards.pop(name, None)
             for robot, row in self.rows.items():
                 if any(each.task == name for each in row.setbacks):
-                    # A task that no robot has done is no evidence against any.
-                    setbacks = [
-                        replace(each, confirmed=True) if each.task == name else each
-                        for each in row.setbacks
-                        if each.task != name or record.status is TaskStatus.DONE
-                    ]
-                    self.rows[robot] = _judged(replace(row, setbacks=tuple(setbacks)), now_ms)
+                    self.rows[robot] = _judged(_after_end(row, record), now_ms)
 
     def _add_setback(self, robot: str, setback: Setback, now_ms: int) -> None:
         row = self.rows.get(robot)
         if row is not None:
             row = replace(row, setbacks=(*row.setbacks, setback)[-SETBACKS_MAX:])
-            on_probation = row.suspensions and not row.suspended_until_ms
+            on_probation = row.suspensions > 0 and not row.suspended_until_ms
             self.rows[robot] = _suspended(row, now_ms) if on_probation else _judged(row, now_ms)
 
     # -- commands and images -----------------------------------------------------------------------
@@ -193,16 +207,23 @@ class WorkerRoster(ReplicatedType):
         self, book: TaskBook, now_ms: int, command: RosterCommand
     ) -> tuple[RosterOutcome, bool]:
         """Apply a command; it replaces `apply`, which has no access to the task book."""
-        operation, applied = command.operation, True
-        if isinstance(operation, DescribeWorker):
-            applied = self._describe(operation, now_ms)
-        elif (record := book.live.get(operation.task)) is None:
-            applied = False
-        elif isinstance(operation, CountHandBack):
-            self._add_setback(operation.robot, Setback(operation.task, False), now_ms)
-        elif applied := record.award == operation.award:
-            self.awards[operation.task] = operation
+        applied = self._apply_operation(book, now_ms, command.operation)
         return RosterOutcome(applied), applied
+
+    def _apply_operation(self, book: TaskBook, now_ms: int, operation: RosterOperation) -> bool:
+        """Return whether the operation was applied."""
+        if isinstance(operation, DescribeWorker):
+            return self._describe(operation, now_ms)
+        record = book.live.get(operation.task)
+        if record is None:
+            return False
+        if isinstance(operation, CountHandBack):
+            self._add_setback(operation.robot, Setback(operation.task, failed=False), now_ms)
+            return True
+        if record.award != operation.award:
+            return False
+        self.awards[operation.task] = operation
+        return True
 
     def _describe(self, description: DescribeWorker, now_ms: int) -> bool:
         row = self.rows.get(description.robot)
@@ -248,23 +269,52 @@ class WorkerRoster(ReplicatedType):
 def distance_m(worker: Worker, task: Task) -> float:
     """Return the straight distance from a worker to a task."""
     # Unlike `math.dist`, these operations round identically on all platforms.
-    x, y, z = worker.x_m - task.x_m, worker.y_m - task.y_m, worker.z_m - task.z_m
-    return math.sqrt(x * x + y * y + z * z)
+    x_m = worker.x_m - task.x_m
+    y_m = worker.y_m - task.y_m
+    z_m = worker.z_m - task.z_m
+    return math.sqrt(x_m * x_m + y_m * y_m + z_m * z_m)
 
 
 def in_time(worker: Worker, task: Task, now_ms: int) -> bool:
     """Return whether a worker that sets off now meets a task's closing time and deadline."""
-    begin_ms = now_ms + 1000 * distance_m(worker, task) / worker.speed_mps
-    end_ms = begin_ms + 1000 * task.work / worker.rate
-    return not (0 < task.closes_ms < begin_ms or 0 < task.deadline_ms < end_ms)
+    begin_ms = now_ms + MS_PER_S * distance_m(worker, task) / worker.speed_mps
+    end_ms = begin_ms + MS_PER_S * task.work / worker.rate
+    return task.allows(begin_ms, end_ms)
+
+
+def _could_do(row: RosterRow, task: Task, now_ms: int) -> bool:
+    """Return whether a robot is not suspect, not long absent, and able to do a task."""
+    worker = row.description.worker
+    if worker is None or row.suspensions:
+        return False
+    if not row.present and now_ms - row.absent_ms >= ABSENCE_MS:
+        return False
+    return (
+        worker.suits(task)
+        and distance_m(worker, task) <= worker.range_m
+        and in_time(worker, task, now_ms)
+    )
+
+
+def _after_end(row: RosterRow, ended: TaskRecord) -> RosterRow:
+    """Confirm the setbacks with a task that is done; drop them if no robot could do it."""
+    setbacks = []
+    for setback in row.setbacks:
+        if setback.task != ended.name:
+            setbacks.append(setback)
+        elif ended.status is TaskStatus.DONE:
+            setbacks.append(replace(setback, confirmed=True))
+    return replace(row, setbacks=tuple(setbacks))
 
 
 def _judged(row: RosterRow, now_ms: int) -> RosterRow:
+    """Return the row, suspended if its setbacks make the robot suspect for the first time."""
     weight = sum(FAILURE_WEIGHT if each.failed else HAND_BACK_WEIGHT for each in row.setbacks)
     suspect = weight >= SUSPECT_WEIGHT and any(each.confirmed for each in row.setbacks)
     return _suspended(row, now_ms) if suspect and not row.suspensions else row
 
 
 def _suspended(row: RosterRow, now_ms: int) -> RosterRow:
-    length_ms = min(SUSPENSION_MS << min(row.suspensions, 16), SUSPENSION_MS_MAX)
+    doublings = min(row.suspensions, _DOUBLINGS_MAX)
+    length_ms = min(SUSPENSION_MS << doublings, SUSPENSION_MS_MAX)
     return replace(row, suspensions=row.suspensions + 1, suspended_until_ms=now_ms + length_ms)

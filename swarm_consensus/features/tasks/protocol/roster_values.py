@@ -14,6 +14,8 @@ from swarm_consensus.features.tasks.protocol.operations import REASON_CHARACTERS
 
 # Reason code of a worker that is paused by a stop of the swarm.
 STOP_CODE = 'stop'
+# The stored value of `RosterRow.absent_ms` for a worker that is not absent.
+NOT_ABSENT = -1
 
 _Id = Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)]
 
@@ -101,7 +103,8 @@ class RosterRow:
     A worker in the roster. Times are in committed time.
 
     :param since_ms: time of the last change of its availability.
-    :param absent_ms: time since which it has not been on duty; -1 if it is, or is in a stop.
+    :param absent_ms: time since which it has not been on duty; NOT_ABSENT if it is on duty, or
+        paused by a stop.
     :param setbacks: its latest setbacks since it last completed a task.
     :param suspensions: how often it was suspended since then; it is suspect if this is not 0.
     :param suspended_until_ms: end of its suspension; 0 if it may take tasks.
@@ -109,10 +112,15 @@ class RosterRow:
 
     description: DescribeWorker
     since_ms: int
-    absent_ms: Annotated[int, SIGNED] = -1
+    absent_ms: Annotated[int, SIGNED] = NOT_ABSENT
     setbacks: tuple[Setback, ...] = ()
     suspensions: int = 0
     suspended_until_ms: int = 0
+
+    @property
+    def present(self) -> bool:
+        """Whether the worker is on duty, or paused by a stop."""
+        return self.absent_ms < 0
 
 
 @value

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from functools import lru_cache
 import math
+from typing import NamedTuple
 
 import numpy as np
 from scipy.sparse import csr_matrix
@@ -26,28 +27,54 @@ from swarm_consensus.features.tasks.protocol.allocation.field import Floats, Ind
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.execution.arrival import standing_place
 
-# Work is counted in searched waypoints: the limit of one step, and the cost of linking a position.
-STEP_WORK, LINK_WORK = 60_000, 5_000
+# Work is counted in searched waypoints. One step of bidding may do this much.
+STEP_WORK = 60_000
+# Linking a position to the graph takes as long as searching this many waypoints.
+LINK_WORK = 5_000
 # Each position has this many links to waypoints; they repeat if there are fewer.
 LINKS = 8
-POSITIONS_CACHED, SEARCH_BYTES_CACHED = 2**15, 2**25
-# `trim` empties a cache above this many entries, plus some for each task.
-TRIM_ABOVE, TRIM_PER_TASK = 2000, 20
+# Maximum number of entries in the cache of links, and in that of distances.
+POSITIONS_CACHED = 2**15
+# The cache of searches is limited both by count and by size.
+SEARCHES_CACHED = 1024
+SEARCH_BYTES_CACHED = 2**25
+_FLOAT_BYTES = 8
+# `trim` empties a cache that has more entries than TRIM_ABOVE, plus TRIM_PER_TASK for each task.
+TRIM_ABOVE = 2000
+TRIM_PER_TASK = 20
+
+
+class _Links(NamedTuple):
+    """
+    The waypoints at which a position enters the graph, nearest first, and its distances from them.
+
+    All distances are NO_PATH_M if the position is not on the floor.
+    """
+
+    waypoints: Indexes
+    lengths_m: Floats
 
 
 class SiteDistances(TaskDistances):
     """One search of the graph gives the distances between a position and all tasks."""
 
     def __init__(self, roadmap: Roadmap) -> None:
-        self._roadmap, self.digest = roadmap, roadmap.digest
-        graph, self._size = roadmap.graph, len(roadmap.graph.points)
-        edges = csr_matrix((graph.lengths, tuple(graph.edges.T)), shape=(self._size,) * 2)
-        self._edges = edges, edges.T.tocsr()
-        self._regions = connected_components(edges, connection='strong')[1]
-        self._two_way = connected_components(edges, connection='weak')[0] > self._regions.max()
+        self.digest = roadmap.digest
+        self._roadmap = roadmap
+        graph = roadmap.graph
+        self._size = len(graph.points)
+        edges = csr_matrix((graph.lengths, tuple(graph.edges.T)), shape=(self._size, self._size))
+        self._edges = edges
+        self._reversed_edges = edges.T.tocsr()
+        # The region of each waypoint. Within a region, each waypoint has a path to each other.
+        region_count, self._regions = connected_components(edges, connection='strong')
+        island_count, _ = connected_components(edges, connection='weak')
+        # Whether a one-way edge leads from one region to another.
+        self._regions_joined = island_count < region_count
         self._work_left = math.inf
+        searches_max = min(SEARCHES_CACHED, SEARCH_BYTES_CACHED // _FLOAT_BYTES // self._size)
         self._links = lru_cache(POSITIONS_CACHED)(self._link)
-        self._searches = lru_cache(min(1024, SEARCH_BYTES_CACHED // 8 // self._size))(self._search)
+        self._searches = lru_cache(searches_max)(self._search)
         self._distances = lru_cache(POSITIONS_CACHED)(self._distance)
 
     @contextmanager
@@ -71,31 +98,35 @@ class SiteDistances(TaskDistances):
 
     def connected(self, start: Point3, goal: Point3) -> bool:
         """See `TaskDistances`; only one-way edges may need a search."""
-        (here, to_here), (there, to_there) = self._links(start), self._links(goal)
-        if max(to_here[0], to_there[0]) >= NO_PATH_M:
+        here = self._links(start)
+        there = self._links(goal)
+        if max(here.lengths_m[0], there.lengths_m[0]) >= NO_PATH_M:
             return False
-        same = bool(self._regions[here[0]] == self._regions[there[0]])
-        return same or (not self._two_way and self.between(start, goal) < NO_PATH_M)
+        if self._regions[here.waypoints[0]] == self._regions[there.waypoints[0]]:
+            return True
+        return self._regions_joined and self.between(start, goal) < NO_PATH_M
 
     def rows(self, positions: Floats, inbound: bool) -> DistanceRow:
         """See `TaskDistances`."""
         links = [self._links(tuple(each)) for each in positions.tolist()]
-        waypoints = np.array([each[0] for each in links], np.intp).reshape(-1, LINKS)
-        lengths = np.array([each[1] for each in links]).reshape(-1, LINKS)
+        waypoints = np.array([each.waypoints for each in links], np.intp).reshape(-1, LINKS)
+        lengths_m = np.array([each.lengths_m for each in links]).reshape(-1, LINKS)
 
         def row(point: Point3) -> Floats:
-            found = (self._searches(point, inbound)[waypoints] + lengths).min(axis=1)
+            found_m = (self._searches(point, inbound)[waypoints] + lengths_m).min(axis=1)
             # Positions with the same nearest waypoint need no detour over it.
-            near = (waypoints[:, 0] == self._links(point)[0][0]) & (found < NO_PATH_M)
-            found[near] = np.hypot(*(positions[near, :2] - point[:2]).T)
-            result: Floats = np.minimum(found, NO_PATH_M)
+            nearest = self._links(point).waypoints[0]
+            near = (waypoints[:, 0] == nearest) & (found_m < NO_PATH_M)
+            found_m[near] = np.hypot(*(positions[near, :2] - point[:2]).T)
+            result: Floats = np.minimum(found_m, NO_PATH_M)
             return result
 
         return row
 
     def obstacle(self, task: Task) -> str:
         """See `TaskDistances`."""
-        start, end = position(task), end_position(task)
+        start = position(task)
+        end = end_position(task)
         for each in (start, end):
             if not self.connected(each, each):
                 return f'the site has no floor for a robot at or near {shown(each)}'
@@ -109,25 +140,27 @@ class SiteDistances(TaskDistances):
         self._work_left -= work
 
     def _distance(self, start: Point3, goal: Point3) -> float:
-        return float(self.rows(np.array([goal]), False)(start)[0])
+        return float(self.rows(np.array([goal]), inbound=False)(start)[0])
 
-    def _link(self, point: Point3) -> tuple[Indexes, Floats]:
-        """Return the nearest waypoints of a position, and its distances from them."""
+    def _link(self, point: Point3) -> _Links:
         self._spend(LINK_WORK)
         place = standing_place(self._roadmap, point[:2])
         if place is None or not (entries := self._roadmap.entries(place)):
-            return np.zeros(LINKS, np.intp), np.full(LINKS, NO_PATH_M)
+            return _Links(np.zeros(LINKS, np.intp), np.full(LINKS, NO_PATH_M))
         waypoints = np.resize(entries, LINKS)
-        return waypoints, np.hypot(*(self._roadmap.graph.points[waypoints] - place).T)
+        return _Links(waypoints, np.hypot(*(self._roadmap.graph.points[waypoints] - place).T))
 
     def _search(self, point: Point3, inbound: bool) -> Floats:
         """Return the distances from a position to all waypoints, or from them if `inbound`."""
-        (waypoints, lengths), edges = self._links(point), self._edges[inbound]
+        links = self._links(point)
+        edges = self._reversed_edges if inbound else self._edges
         self._spend(self._size)
-        # The position is an additional, last waypoint.
-        waypoints, first = np.unique(waypoints, return_index=True)
-        ends = np.concatenate((edges.indptr, [edges.nnz + len(first)]))
-        parts = np.append(edges.data, lengths[first]), np.append(edges.indices, waypoints), ends
-        graph = csr_matrix(parts, shape=(self._size + 1,) * 2)
+        # The position becomes an additional waypoint: a last row of the matrix, with its links.
+        waypoints, first_links = np.unique(links.waypoints, return_index=True)
+        lengths_m = np.append(edges.data, links.lengths_m[first_links])
+        targets = np.append(edges.indices, waypoints)
+        row_starts = np.concatenate((edges.indptr, [edges.nnz + len(waypoints)]))
+        size = self._size + 1
+        graph = csr_matrix((lengths_m, targets, row_starts), shape=(size, size))
         found: Floats = dijkstra(graph, indices=self._size)
         return found

@@ -16,21 +16,27 @@ from swarm_consensus.features.tasks.protocol.roster import ROSTER_FORMAT
 from swarm_consensus.features.tasks.runtime.distances import distances_of
 from swarm_consensus.features.tasks.settings import TaskSettings
 
+# Explanations are rare, so they may compute as many paths as this many steps of bidding.
+EXPLAIN_STEPS = 4
+
 
 def explainer(core: Core, now_ns: int) -> WorkExplainer:
     """Return an explainer that is valid until the next log entry is applied."""
     state = core.state
-    alive = {core.config.robot, *core.members.alive(now_ns)}
-    now_ms = state.keyvalue.leases.time_ms
-    members, complete = core.log_members.robots, state.format >= ROSTER_FORMAT
-    aging_ms = core.config.of(TaskSettings).aging_ns // MILLISECOND
     return WorkExplainer(
-        state.tasks, state.roster, now_ms, alive, members, complete, distances_of(core), aging_ms
+        state.tasks,
+        state.roster,
+        now_ms=state.keyvalue.leases.time_ms,
+        alive={core.config.robot, *core.members.alive(now_ns)},
+        members=core.log_members.robots,
+        complete=state.format >= ROSTER_FORMAT,
+        distances=distances_of(core),
+        aging_ms=core.config.of(TaskSettings).aging_ns // MILLISECOND,
     )
 
 
 class _WarningKinds(dict[OperationKind, OperationKind]):
-    """Proposals compare kinds by identity, so a robot derives each kind once."""
+    """Cache of `with_warning`; it is needed because proposals compare kinds by identity."""
 
 
 def with_warning(core: Core, kind: OperationKind) -> OperationKind:
@@ -41,7 +47,8 @@ def with_warning(core: Core, kind: OperationKind) -> OperationKind:
             live = core.state.tasks.live.values()
             if record := next((x for x in live if x.added_index == result.index), None):
                 why = explainer(core, core.sender.now_ns).explain(record)
-                reason = why.text if why.code == TaskCause.UNREACHABLE else reason
+                if why.code == TaskCause.UNREACHABLE:
+                    reason = why.text
         return kind.response(key, status, reason, result)
 
     if not distances_of(core).digest:

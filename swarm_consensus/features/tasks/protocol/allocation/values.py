@@ -13,6 +13,7 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
 
 ID_CHARACTERS_MAX = 128
@@ -23,7 +24,8 @@ ORDER_MAX = 10_000
 # enough for sums of squares to keep their precision.
 NUMBER_MAX = 1e9
 TIME_MS_MAX = 2**53
-# A task whose group is this and a robot's name is for that robot only, after all other tasks.
+# Prefix of the group of spare-time tasks. Only the robot whose name follows the prefix may take
+# such a task, and it ranks below all other tasks.
 SPARE_TIME = 'swarm_consensus/spare_time/'
 
 _Id = Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)]
@@ -92,6 +94,12 @@ class Task:
         if self.order and not self.group:
             raise AllocationError(f'{where}: an order of {self.order} needs a group')
 
+    def allows(self, begin_ms: float, end_ms: float) -> bool:
+        """Return whether work between these times meets the closing time and the deadline."""
+        begins_late = self.closes_ms > 0 and begin_ms > self.closes_ms
+        ends_late = self.deadline_ms > 0 and end_ms > self.deadline_ms
+        return not (begins_late or ends_late)
+
 
 @value
 class PlannedTask(Task):
@@ -102,11 +110,11 @@ class PlannedTask(Task):
     :param rank: a robot takes tasks of a higher rank first, whatever their gains.
     """
 
-    destination: tuple[float, float, float] | None = None
+    destination: Point3 | None = None
     rank: float = 0
 
 
-def destination_of(task: Task) -> tuple[float, float, float] | None:
+def destination_of(task: Task) -> Point3 | None:
     """Return where a transport ends; None for a task with one place."""
     return task.destination if isinstance(task, PlannedTask) else None
 
