@@ -91,8 +91,8 @@ from swarm_consensus.features.stop.client import FleetMotion, ReleasedStops
 from swarm_consensus.features.stop.protocol.messages import Motion, RobotMotion
 from swarm_consensus.features.tasks.client.duty import DutyReason
 from swarm_consensus.features.tasks.client.explanations import WorkExplanation
-from swarm_consensus.features.tasks.client.methods import TaskList, TaskOutcome
-from swarm_consensus.features.tasks.client.state import TaskState
+from swarm_consensus.features.tasks.client.methods import TaskOutcome
+from swarm_consensus.features.tasks.client.state import TaskList, TaskState
 from swarm_consensus.features.tasks.client.waiting import TaskRun
 from swarm_consensus.features.tasks.client.worker import AssignedTask, TaskEnd
 from swarm_consensus.features.tasks.protocol.explanations import (

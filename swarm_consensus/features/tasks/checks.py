@@ -24,15 +24,15 @@ WORKER = RobotSection(
 
 
 def _settings_have_a_worker(draft: SwarmDraft) -> Iterator[Problem]:
-    said = set()
+    reported = set()
     for robot in draft.robots:
         worker = robot.sections[WORKER.key]
         if 'type' in worker or not worker:
             continue
         first = min(worker.values(), key=lambda setting: setting.line)
         place = first.path.rpartition('.')[0]
-        if place not in said and f'{place}.type' not in draft.unread:
-            said.add(place)
+        if place not in reported and f'{place}.type' not in draft.unread:
+            reported.add(place)
             yield Problem(first.line, f'{place} has no effect without `type: nav2`')
 
 

@@ -20,6 +20,12 @@ if TYPE_CHECKING:
     from swarm_consensus.features.tasks.client.methods import AsyncioTasks, TaskOutcome
     from swarm_consensus.features.tasks.client.state import TaskState
 
+# Exit codes, besides 0 for success.
+_EXIT_FAILED = 1
+_EXIT_MISUSE = 2
+_EXIT_NOT_DONE = 3
+_EXIT_END_UNKNOWN = 4
+
 _LOADS = {
     'at-pickup': LoadResolution.AT_PICKUP,
     'at': LoadResolution.AT_PLACE,
@@ -112,9 +118,11 @@ def row(state: TaskState, why: str = '', itinerary: Itinerary | None = None) -> 
     """Format a task and its explanation as one line."""
     who = ', '.join(state.holders or state.robots) or '-'
     places = itinerary_text(itinerary) if itinerary else ''
-    texts = (places, *(each for each in (why, state.reason) if not places.endswith(each)))
-    reasons = '; '.join(filter(None, texts))
-    return f'{state.status.name:<9} {state.task}  {who}' + (reasons and f'  {reasons}')
+    # The text of the places ends with where the load is, which a reason may repeat.
+    reasons = [each for each in (why, state.reason) if not places.endswith(each)]
+    details = '; '.join(each for each in (places, *reasons) if each)
+    line = f'{state.status.name:<9} {state.task}  {who}'
+    return f'{line}  {details}' if details else line
 
 
 def _misuse(arguments: argparse.Namespace) -> str:
@@ -124,7 +132,8 @@ def _misuse(arguments: argparse.Namespace) -> str:
         return ''
     if bool(arguments.pickup) != bool(arguments.to):
         return 'a transport needs both --from and --to'
-    if sum(map(bool, (arguments.at, arguments.pickup, arguments.y is not None))) != 1:
+    places_given = [bool(arguments.at), bool(arguments.pickup), arguments.y is not None]
+    if places_given.count(True) != 1:
         return 'give x and y, or --at with a location or the id of an object, or --from and --to'
     return ''
 
@@ -133,16 +142,16 @@ def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
     if problem := _misuse(arguments):
         print(problem, file=sys.stderr)
-        return 2
+        return _EXIT_MISUSE
     question = _QUESTIONS[arguments.action]
     return ask(arguments, lambda client: question(arguments, client.tasks))
 
 
-def _tell(outcome: TaskOutcome) -> int:
+def _report(outcome: TaskOutcome) -> int:
     if outcome.done:
         return 0
     print(escaped(f'{outcome.status.name}: {outcome.reason}'), file=sys.stderr)
-    return 1
+    return _EXIT_FAILED
 
 
 async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
@@ -171,41 +180,58 @@ async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
         )
     except ValueError as error:
         print(error, file=sys.stderr)
-        return 2
-    if outcome.done and outcome.reason:
-        print(escaped(f'the task was added, but waits: {outcome.reason}'), file=sys.stderr)
-    elif outcome.done and (arguments.capability or arguments.payload or arguments.robots > 1):
-        found = await if_available(client.explain(arguments.task, timeout=arguments.timeout))
-        if why := obstacle(found):
-            print(escaped(f'the task was added, but waits: {why}'), file=sys.stderr)
-    limit = arguments.wait_timeout
-    if not outcome.done or not (arguments.wait or limit is not None):
-        return _tell(outcome)
+        return _EXIT_MISUSE
+    if not outcome.done:
+        return _report(outcome)
+    if why := outcome.reason or await _missing_equipment(arguments, client):
+        print(escaped(f'the task was added, but waits: {why}'), file=sys.stderr)
+    if arguments.wait_timeout is not None:
+        return await _wait(client, arguments.task, arguments.wait_timeout)
+    if arguments.wait:
+        return await _wait(client, arguments.task, math.inf)
+    return 0
+
+
+async def _missing_equipment(arguments: argparse.Namespace, client: AsyncioTasks) -> str:
+    """Return why no known robot meets the special needs of the added task, or ''."""
+    if not (arguments.capability or arguments.payload or arguments.robots > 1):
+        return ''
+    return obstacle(await if_available(client.explain(arguments.task, timeout=arguments.timeout)))
+
+
+async def _wait(client: AsyncioTasks, task: str, timeout_s: float) -> int:
     try:
-        run = await client.wait(arguments.task, timeout=math.inf if limit is None else limit)
+        run = await client.wait(task, timeout=timeout_s)
     except RobotNotFoundError as error:
         print(f'the task was added, but its end is unknown: {error}', file=sys.stderr)
-        return 4
+        return _EXIT_END_UNKNOWN
     if run.task is None or not run.task.status.ended:
         print(escaped(f'{run.status.name}: {run.reason}'), file=sys.stderr)
-        return 4
+        return _EXIT_END_UNKNOWN
     print(escaped(row(run.task)))
-    return 0 if run.done else 3
+    return 0 if run.done else _EXIT_NOT_DONE
 
 
 async def _cancel(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
-    return _tell(await client.cancel(arguments.task, arguments.why, timeout=arguments.timeout))
+    return _report(await client.cancel(arguments.task, arguments.why, timeout=arguments.timeout))
 
 
 async def _resolve(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
-    where = _LOADS[arguments.load], arguments.place
-    return _tell(
-        await client.resolve(arguments.task, *where, why=arguments.why, timeout=arguments.timeout)
+    outcome = await client.resolve(
+        arguments.task,
+        _LOADS[arguments.load],
+        arguments.place,
+        why=arguments.why,
+        timeout=arguments.timeout,
     )
+    return _report(outcome)
 
 
 async def _list(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
-    after, more, explains = '', True, True
+    after = ''
+    more = True
+    # Once the robot has failed to explain a page, the later pages do not ask again.
+    explains = True
     while more:
         page = await client.list(
             arguments.task,
@@ -217,14 +243,16 @@ async def _list(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
         page.raise_for_status()
         if arguments.task and not page.tasks:
             print(f"there is no task '{arguments.task}'", file=sys.stderr)
-            return 1
-        texts, itineraries = TaskTexts({}), {}
+            return _EXIT_FAILED
+        texts = TaskTexts({})
+        itineraries: dict[str, Itinerary] = {}
         if explains and (arguments.task or not all(state.status.ended for state in page.tasks)):
             asked = client.explain(
                 arguments.task, prefix=arguments.prefix, after=after, timeout=arguments.timeout
             )
             found = await if_available(asked)
-            texts, explains = TaskTexts.of(found.tasks), found.status.answered
+            explains = found.status.answered
+            texts = TaskTexts.of(found.tasks)
             itineraries = {each.task: each for each in found.itineraries}
             if not explains:
                 print(escaped(f'tasks are not explained: {found.reason}'), file=sys.stderr)

@@ -110,11 +110,12 @@ class TaskSettings(FeatureSettings):
     def bidder(self, robot: str, incarnation: int, tick_ns: int) -> BidderConfig:
         """Return the configuration of the bidding protocol."""
         return BidderConfig(
-            robot,
-            incarnation,
-            self.method,
-            self.bundle_max,
-            relay_ticks=-(-self.relay_ns // tick_ns),
+            robot=robot,
+            incarnation=incarnation,
+            method=self.method,
+            bundle_max=self.bundle_max,
+            # Round up, so that a short window does not become no delay at all.
+            relay_ticks=(self.relay_ns + tick_ns - 1) // tick_ns,
             relay_heard=self.relay_heard,
             compare_ticks=max(1, self.compare_ns // tick_ns),
             patience_ticks=self.patience_ns // tick_ns,

@@ -10,8 +10,8 @@ from typing import Any
 
 from rcl_interfaces.srv import GetParameters
 
-from swarm_consensus.core.base.values import value
-from swarm_consensus.core.client.answers import Answer, Outcome
+from swarm_consensus.core.base.values import replace, value
+from swarm_consensus.core.client.answers import Outcome
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.follow import followed
 from swarm_consensus.core.client.given import as_bytes, carried, octets
@@ -37,7 +37,7 @@ from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.tasks.client.duty import DutyReason, condition_message
 from swarm_consensus.features.tasks.client.explanations import WorkExplanation
 from swarm_consensus.features.tasks.client.places import PlaceOrName, task_place
-from swarm_consensus.features.tasks.client.state import TaskState
+from swarm_consensus.features.tasks.client.state import TaskList, TaskState
 from swarm_consensus.features.tasks.client.waiting import TaskRun, wait_for_task
 from swarm_consensus.features.tasks.client.worker import (
     AssignedTask,
@@ -48,6 +48,7 @@ from swarm_consensus.features.tasks.client.worker import (
 )
 from swarm_consensus.features.tasks.messages import (
     ExplainRequest,
+    ExplainResponse,
     TaskAtObjectRequest,
     TaskRequest,
     TasksRequest,
@@ -59,6 +60,7 @@ from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACT
 from swarm_consensus.features.tasks.protocol.itinerary import (
     TRANSPORT,
     LoadResolution,
+    TaskPlace,
     check_priority,
 )
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces as AddWithPlaces
@@ -115,23 +117,21 @@ class TaskOutcome(Outcome):
 
 
 @value
-class TaskList(Answer):
+class _Addition:
     """
-    A page of tasks from one robot's local state.
+    The arguments that all services for adding a task have in common.
 
-    :param status: DECIDED if the robot has answered.
-    :param index: log index of this state.
-    :param tasks: the tasks, sorted by name.
-    :param more: whether more tasks follow; pass the last name as `after` to read them.
+    :param fields: the fields of msg/Task.msg.
     """
 
-    _asked = 'the tasks'
+    fields: dict[str, Any]
+    data: bytes | str
+    attempts_max: int
+    request_id: str
 
-    status: Status
-    reason: str
-    index: int = 0
-    tasks: tuple[TaskState, ...] = ()
-    more: bool = False
+    def operation(self) -> operations.AddTask:
+        """Return the operation that adds the task, without its data."""
+        return operations.AddTask(operations.new_task(**self.fields), self.attempts_max)
 
 
 class Tasks(ClientMethods):
@@ -186,16 +186,8 @@ class Tasks(ClientMethods):
             the priority is invalid, or not exactly one place is given.
         """
         check_priority(priority)
-        if bool(len(at)) == (x is not None or y is not None) or (x is None) != (y is None):
-            raise ValueError('give x and y, or a location, or the id of an object')
-        at_object = at if isinstance(at, str) and _OBJECT_ID.fullmatch(at) else ''
-        if at_object and len(to):
-            raise ValueError(f'a transport starts at a location or at x and y, not at {at_object}')
-        if at_object and priority:
-            raise ValueError(f'a task at {at_object} cannot have a priority; give its x and y')
-        if isinstance(at, str) and len(at) > NAME_CHARACTERS_MAX:
-            # No location has such a name, so skip the lookup; the size limit refuses it at once.
-            at_object = at
+        _check_one_place(x, y, at)
+        at_object = _object_id(at, to, priority)
         fields: dict[str, Any] = {
             'task': carried(task),
             'x': float(x or 0.0),
@@ -212,61 +204,70 @@ class Tasks(ClientMethods):
             'group': carried(group),
             'order': order,
         }
-        request_id = self._connection.request_id(request_id)
+        addition = _Addition(fields, data, attempts_max, self._connection.request_id(request_id))
         if at_object or not (len(at) or len(to) or priority):
-            return self._add(fields, at_object, data, attempts_max, request_id, timeout)
-        given = [at if len(at) else (fields['x'], fields['y'], z), *([to] if len(to) else [])]
+            return self._add(addition, at_object, timeout)
+        places = [at if len(at) else (fields['x'], fields['y'], z)]
+        if len(to):
+            places.append(to)
 
         def send(locations: Sequence[Location]) -> PollingFuture[TaskOutcome]:
-            places = tuple(task_place(each, locations) for each in given)
-            fields.update(x=places[0].x, y=places[0].y, z=places[0].z)
-            if len(places) == 1 and not (places[0].location or priority):
-                return self._add(fields, '', data, attempts_max, request_id, timeout)
+            resolved = tuple(task_place(each, locations) for each in places)
+            return self._add_at_places(addition, resolved, priority, timeout)
 
-            def value(timeout_ns: int) -> TaskRequest:
-                add = operations.AddTask(operations.new_task(**fields), attempts_max)
-                operation = AddWithPlaces(add, places, as_bytes(data), priority)
-                return TaskRequest(0, operation, request_id, timeout_ns)
+        return with_locations(self._connection, places, send, TaskOutcome, timeout)
 
-            def message() -> Any:
-                return AddTaskWithPlaces.Request(
-                    task=TaskMessage(**fields),
-                    places=[to_message(TaskPlaceMessage(), each) for each in places],
-                    data=octets(data),
-                    priority=priority,
-                    attempts_max=attempts_max,
-                    request_id=request_id,
-                )
+    def _add_at_places(
+        self, addition: _Addition, places: tuple[TaskPlace, ...], priority: int, timeout: float
+    ) -> PollingFuture[TaskOutcome]:
+        """Add a task at the first of its places, with an itinerary if it needs one."""
+        first = places[0]
+        fields = addition.fields | {'x': first.x, 'y': first.y, 'z': first.z}
+        addition = replace(addition, fields=fields)
+        if len(places) == 1 and not (first.location or priority):
+            return self._add(addition, '', timeout)
 
-            return self._change(AddTaskWithPlaces, 'add_task_with_places', message, value, timeout)
+        def value(timeout_ns: int) -> TaskRequest:
+            add = addition.operation()
+            operation = AddWithPlaces(add, places, as_bytes(addition.data), priority)
+            return TaskRequest(0, operation, addition.request_id, timeout_ns)
 
-        return with_locations(self._connection, given, send, TaskOutcome, timeout)
+        def message() -> Any:
+            return AddTaskWithPlaces.Request(
+                task=TaskMessage(**fields),
+                places=[to_message(TaskPlaceMessage(), each) for each in places],
+                data=octets(addition.data),
+                priority=priority,
+                attempts_max=addition.attempts_max,
+                request_id=addition.request_id,
+            )
+
+        return self._change(AddTaskWithPlaces, 'add_task_with_places', message, value, timeout)
 
     def _add(
-        self,
-        fields: dict[str, Any],
-        at: str,
-        data: bytes | str,
-        attempts_max: int,
-        request_id: str,
-        timeout: float,
+        self, addition: _Addition, object_id: str, timeout: float
     ) -> PollingFuture[TaskOutcome]:
         """Add a task at coordinates or at an object, with the services that all releases have."""
-        has_data = bool(data or at)
+        data = addition.data
+        request_id = addition.request_id
+        has_data = bool(data or object_id)
         kind = AddTaskWithData if has_data else AddTask
 
         def value(timeout_ns: int) -> TaskRequest | TaskAtObjectRequest:
-            add = operations.AddTask(operations.new_task(**fields), attempts_max)
-            if at:
-                at_object = operations.AddTaskAtObject(add, at, as_bytes(data))
+            add = addition.operation()
+            if object_id:
+                at_object = operations.AddTaskAtObject(add, object_id, as_bytes(data))
                 return TaskAtObjectRequest(0, at_object, request_id, timeout_ns)
             operation = operations.AddTaskWithData(add, as_bytes(data)) if data else add
             return TaskRequest(0, operation, request_id, timeout_ns)
 
         def message() -> Any:
-            more = {'data': octets(data), 'object': carried(at)} if has_data else {}
+            more = {'data': octets(data), 'object': carried(object_id)} if has_data else {}
             return kind.Request(
-                task=TaskMessage(**fields), attempts_max=attempts_max, request_id=request_id, **more
+                task=TaskMessage(**addition.fields),
+                attempts_max=addition.attempts_max,
+                request_id=request_id,
+                **more,
             )
 
         service = 'add_task_with_data' if has_data else 'add_task'
@@ -336,14 +337,17 @@ class Tasks(ClientMethods):
         :param why: recorded as the reason.
         :raises ValueError: `at` is missing with AT_PLACE, or is given without it.
         """
-        load, task, why = LoadResolution(load), carried(task), carried(why)
+        load = LoadResolution(load)
+        task = carried(task)
+        why = carried(why)
         if bool(len(at)) != (load is LoadResolution.AT_PLACE):
             raise ValueError('give a place with AT_PLACE, and only with it')
         request_id = self._connection.request_id(request_id)
-        given = at if len(at) else (0.0, 0.0)
+        # The request always has a place, which only AT_PLACE uses.
+        where = at if len(at) else (0.0, 0.0)
 
         def send(locations: Sequence[Location]) -> PollingFuture[TaskOutcome]:
-            place = task_place(given, locations)
+            place = task_place(where, locations)
             return self._change(
                 ResolveTransport,
                 'resolve_transport',
@@ -358,7 +362,7 @@ class Tasks(ClientMethods):
                 timeout,
             )
 
-        return with_locations(self._connection, [given], send, TaskOutcome, timeout)
+        return with_locations(self._connection, [where], send, TaskOutcome, timeout)
 
     def _change(
         self,
@@ -404,7 +408,14 @@ class Tasks(ClientMethods):
         :raises ValueError: a name contains a NUL character, or a number is out of the range of its
             type.
         """
-        request = TasksRequest(0, carried(task), ended, carried(prefix), carried(after), count_max)
+        request = TasksRequest(
+            key=0,
+            name=carried(task),
+            ended=ended,
+            prefix=carried(prefix),
+            after=carried(after),
+            count_max=count_max,
+        )
         return self._connection.ask(
             ListTasks,
             'list_tasks',
@@ -434,15 +445,19 @@ class Tasks(ClientMethods):
         :returns: the `WorkExplanation`.
         :raises ValueError: as for `list`.
         """
-        request = ExplainRequest(0, carried(task), carried(prefix), carried(after), count_max)
+        request = ExplainRequest(
+            key=0,
+            name=carried(task),
+            prefix=carried(prefix),
+            after=carried(after),
+            count_max=count_max,
+        )
         return self._connection.ask(
             ExplainWork,
             'explain_work',
             lambda: to_message(ExplainWork.Request(), request, task=task),
             value=lambda _: request,
-            result=lambda x: WorkExplanation(
-                Status.DECIDED, '', x.applied_index, x.tasks, x.workers, x.more, x.itineraries
-            ),
+            result=_explanation_of,
             convert=partial(from_message, WorkExplanation),
             otherwise=lambda why: WorkExplanation(Status.UNKNOWN, why),
             timeout=timeout,
@@ -530,9 +545,10 @@ class Tasks(ClientMethods):
         """
 
         def state() -> tuple[WorkerState, WorkerCondition]:
-            if why := paused is not None and paused():
+            why: object = None
+            if paused is not None and (why := paused()):
                 message = pause_to_message()
-            elif why := off_duty is not None and off_duty():
+            elif off_duty is not None and (why := off_duty()):
                 message = WorkerState(on_duty=False)
             else:
                 message = located()
@@ -542,16 +558,19 @@ class Tasks(ClientMethods):
             at = position() if callable(position) else position
             if at is None:
                 return WorkerState(on_duty=False)
-            x, y, z = (*at, 0.0)[:3]
+            x, y, *rest = at
+            names = [carried(name) for name in capabilities]
+            if transports:
+                names.append(TRANSPORT)
             message = WorkerState(
                 on_duty=True,
                 x=x,
                 y=y,
-                z=z,
+                z=rest[0] if rest else 0.0,
                 speed=speed,
                 rate=rate,
                 payload=payload,
-                capabilities=[*map(carried, capabilities), *[TRANSPORT] * transports],
+                capabilities=names,
                 range=range() if callable(range) else range,
             )
             fit(message)
@@ -590,7 +609,7 @@ class Tasks(ClientMethods):
             GetParameters,
             'consensus_node/get_parameters',
             GetParameters.Request(names=['tasks_stop_time']),
-            convert=lambda found: found.values[0].double_value or None if found.values else None,
+            convert=_stop_time_of,
             otherwise=lambda _: None,
             timeout=REPORT_TIMEOUT_S,
             retry=Resend.READ,
@@ -639,9 +658,56 @@ class AsyncioTasks(Twin):
     _report = awaited(Tasks._report)
 
 
+def _check_one_place(x: float | None, y: float | None, at: PlaceOrName) -> None:
+    """Raise ValueError unless a task has either both coordinates or `at`."""
+    if len(at):
+        valid = x is None and y is None
+    else:
+        valid = x is not None and y is not None
+    if not valid:
+        raise ValueError('give x and y, or a location, or the id of an object')
+
+
+def _object_id(at: PlaceOrName, to: PlaceOrName, priority: int) -> str:
+    """
+    Return `at` if it is sent as the id of a map object, and otherwise ''.
+
+    :raises ValueError: a task at an object is a transport, or has a priority.
+    """
+    if not isinstance(at, str):
+        return ''
+    if not _OBJECT_ID.fullmatch(at):
+        # No location has an overlong name, so skip the lookup; the size limit refuses it at once.
+        return at if len(at) > NAME_CHARACTERS_MAX else ''
+    if len(to):
+        raise ValueError(f'a transport starts at a location or at x and y, not at {at}')
+    if priority:
+        raise ValueError(f'a task at {at} cannot have a priority; give its x and y')
+    return at
+
+
 def _list_of(response: TasksResponse) -> TaskList:
     tasks = [from_message(TaskState, each, **each.state_fields()) for each in response.records]
     return TaskList(Status.DECIDED, '', response.applied_index, tuple(tasks), response.more)
+
+
+def _explanation_of(response: ExplainResponse) -> WorkExplanation:
+    return WorkExplanation(
+        status=Status.DECIDED,
+        reason='',
+        index=response.applied_index,
+        tasks=response.tasks,
+        workers=response.workers,
+        more=response.more,
+        itineraries=response.itineraries,
+    )
+
+
+def _stop_time_of(response: GetParameters.Response) -> float | None:
+    """Return the value of the parameter; None if it is missing, which reads as 0."""
+    if not response.values:
+        return None
+    return float(response.values[0].double_value) or None
 
 
 def _outcome(status: Status, reason: str, index: int) -> TaskOutcome:

@@ -15,35 +15,41 @@ _LOADS = {
     LoadState.PICKING_UP: 'the load may be on {}',
     LoadState.ON_ROBOT: 'the load is on {}',
     LoadState.DELIVERED: 'delivered',
-    LoadState.ABANDONED: 'given up',
+    LoadState.ABANDONED: 'place up',
 }
 
 
-def task_place(given: PlaceOrName, locations: Sequence[Location]) -> TaskPlace:
+def task_place(place: PlaceOrName, locations: Sequence[Location]) -> TaskPlace:
     """
     Return the place for a name or for coordinates.
 
     :raises ValueError: the name is unknown, or the number of coordinates is wrong.
     """
-    if isinstance(given, str):
-        at = find_location(locations, given)
-        return TaskPlace(at.x, at.y, 0.0, at.name, at.heading is not None, at.heading or 0.0)
-    if len(given) not in (2, 3):
-        raise ValueError(f'the place is {given!r}; give a location, or x and y in m')
-    x, y, z = (*map(float, given), 0.0)[:3]
-    return TaskPlace(x, y, z)
+    if isinstance(place, str):
+        at = find_location(locations, place)
+        return TaskPlace(
+            at.x,
+            at.y,
+            location=at.name,
+            has_heading=at.heading is not None,
+            heading=at.heading or 0.0,
+        )
+    if len(place) not in (2, 3):
+        raise ValueError(f'the place is {place!r}; give a location, or x and y in m')
+    x_m, y_m, *rest = map(float, place)
+    return TaskPlace(x_m, y_m, rest[0] if rest else 0.0)
 
 
 def load_text(itinerary: Itinerary) -> str:
     """Return where the load of a transport is; '' for another task."""
     text = _LOADS[itinerary.load].format(itinerary.carrier) if itinerary.transport else ''
-    return text + ' (unconfirmed)' * itinerary.unconfirmed
+    return f'{text} (unconfirmed)' if itinerary.unconfirmed else text
 
 
 def itinerary_text(itinerary: Itinerary) -> str:
     """Return a task's priority, places and load, such as `from inbound to 3, 4`."""
     names = [each.location or f'{each.x:g}, {each.y:g}' for each in itinerary.places]
-    urgent = f'priority {itinerary.priority}; ' * bool(itinerary.priority)
+    urgent = f'priority {itinerary.priority}; ' if itinerary.priority else ''
     if not itinerary.transport:
         return f'{urgent}at {names[0]}'
     return f'{urgent}from {names[0]} to {names[1]}; {load_text(itinerary)}'

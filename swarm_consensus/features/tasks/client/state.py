@@ -1,8 +1,10 @@
-"""A task as clients see it."""
+"""Tasks as clients see them."""
 
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.client.answers import Answer
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 
 
@@ -22,3 +24,23 @@ class TaskState:
     x: float = 0.0
     y: float = 0.0
     z: float = 0.0
+
+
+@value
+class TaskList(Answer):
+    """
+    A page of tasks from one robot's local state.
+
+    :param status: DECIDED if the robot has answered.
+    :param index: log index of this state.
+    :param tasks: the tasks, sorted by name.
+    :param more: whether more tasks follow; pass the last name as `after` to read them.
+    """
+
+    _asked = 'the tasks'
+
+    status: Status
+    reason: str
+    index: int = 0
+    tasks: tuple[TaskState, ...] = ()
+    more: bool = False

@@ -9,10 +9,12 @@ from swarm_consensus.core.client.answers import Answer
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.client.loops import Deadline, Loop
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.features.tasks.client.state import TaskState
+from swarm_consensus.features.keyvalue.client.values import KeyRange
+from swarm_consensus.features.tasks.client.state import TaskList, TaskState
 from swarm_consensus.features.tasks.protocol.operations import REASONS, TaskResultStatus
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 
+# Time between two reads of the task.
 POLL_S = 0.25
 
 
@@ -40,39 +42,77 @@ class TaskRun(Answer):
 
 async def wait_for_task(calls: Any, loop: Loop, task: str, timeout: float) -> TaskRun:
     """Poll a task until it has ended; see `Tasks.wait`."""
-    deadline, page = Deadline(timeout), await calls.list(task)
+    deadline = Deadline(timeout)
+    page = await calls.list(task)
     if page.status is Status.REFUSED:
         return TaskRun(page.status, page.reason)
-    state = page.tasks[0] if page.tasks else None
-    while state is None or not state.status.ended:
-        last, read = not deadline.left, None
+    watch = _TaskWatch(task, timeout)
+    run = watch.note(page)
+    while run is None:
+        last = not deadline.left
         try:
             # An end is final on any robot. Everything else may be stale without a quorum read.
             read = await calls.data(task) if last or not page.tasks else None
             page = await calls.list(task)
         except RobotNotFoundError as error:
-            status, why = Status.UNKNOWN, str(error)
+            if last:
+                run = watch.unknown(str(error))
         else:
-            state = page.tasks[0] if page.tasks else state
-            if state is not None and state.status.ended:
-                break
-            failed = next((x for x in (read, page) if x and x.status is not Status.DECIDED), None)
-            cause = failed.status if failed else None
-            status = Status.NO_QUORUM if cause is Status.NO_QUORUM else Status.UNKNOWN
-            # Such as on a guest, which will never list the task.
-            last = last or (state is None and cause is Status.REFUSED)
-            why = failed.reason if failed else 'the robot is catching up'
-            if read is not None and not failed and page.index >= read.applied_index:
-                if state is None:
-                    return TaskRun(Status.REFUSED, REASONS[TaskResultStatus.NOT_FOUND])
-                if not page.tasks:
-                    return TaskRun(
-                        status, f"task '{task}' has ended, but its record is gone", state
-                    )
-                if last:
-                    why = f"task '{task}' is still {state.status.name} after {timeout:g} s"
-                    return TaskRun(status, f'{why}; it goes on', state)
-        if last:
-            return TaskRun(status, f"it is unknown whether task '{task}' has ended: {why}", state)
-        await loop.sleep(min(POLL_S, deadline.left))
-    return TaskRun(Status.DECIDED, state.reason, state)
+            run = watch.note(page) or watch.without_end(read, page, last=last)
+        if run is None:
+            await loop.sleep(min(POLL_S, deadline.left))
+    return run
+
+
+class _TaskWatch:
+    """Derives the result of a wait from the reads of a task."""
+
+    def __init__(self, task: str, timeout_s: float) -> None:
+        self._task = task
+        self._timeout_s = timeout_s
+        # The last known state; None until a read has found the task.
+        self._state: TaskState | None = None
+
+    def note(self, page: TaskList) -> TaskRun | None:
+        """Record the task's state from a read; return the result if the task has ended."""
+        if page.tasks:
+            self._state = page.tasks[0]
+            if self._state.status.ended:
+                return TaskRun(Status.DECIDED, self._state.reason, self._state)
+        return None
+
+    def without_end(self, read: KeyRange | None, page: TaskList, *, last: bool) -> TaskRun | None:
+        """
+        Return the result for a task whose end was not seen, or None to keep waiting.
+
+        :param read: the quorum read that preceded `page`, if there was one.
+        :param last: whether the timeout has passed.
+        """
+        for answer in (read, page):
+            if answer is not None and answer.status is not Status.DECIDED:
+                return self._after_failure(answer.status, answer.reason, last=last)
+        if read is None or page.index < read.applied_index:
+            return self.unknown('the robot is catching up') if last else None
+        # The page is at least as new as the quorum read, so it is not stale.
+        if self._state is None:
+            return TaskRun(Status.REFUSED, REASONS[TaskResultStatus.NOT_FOUND])
+        if not page.tasks:
+            reason = f"task '{self._task}' has ended, but its record is gone"
+            return TaskRun(Status.UNKNOWN, reason, self._state)
+        if not last:
+            return None
+        status = self._state.status.name
+        reason = f"task '{self._task}' is still {status} after {self._timeout_s:g} s; it goes on"
+        return TaskRun(Status.UNKNOWN, reason, self._state)
+
+    def unknown(self, why: str, status: Status = Status.UNKNOWN) -> TaskRun:
+        """Return the result for a task whose current state could not be read."""
+        reason = f"it is unknown whether task '{self._task}' has ended: {why}"
+        return TaskRun(status, reason, self._state)
+
+    def _after_failure(self, status: Status, why: str, *, last: bool) -> TaskRun | None:
+        # A robot that refuses the read and lacks the task, such as a guest, will never list it.
+        hopeless = status is Status.REFUSED and self._state is None
+        if not (last or hopeless):
+            return None
+        return self.unknown(why, Status.NO_QUORUM if status is Status.NO_QUORUM else Status.UNKNOWN)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TypeAlias
 
+from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.ros.same_fields import fields_of, from_message, to_message
 from swarm_consensus.features.tasks.messages import (
     TaskEnded,
@@ -105,15 +106,15 @@ def worker_from_message(robot: str, message: WorkerState) -> Worker | None:
     if not message.on_duty:
         return None
     return Worker(
-        robot,
-        message.x,
-        message.y,
-        message.z,
-        message.speed,
-        message.rate,
-        message.payload,
-        tuple(message.capabilities),
-        message.range,
+        robot=robot,
+        x_m=message.x,
+        y_m=message.y,
+        z_m=message.z,
+        speed_mps=message.speed,
+        rate=message.rate,
+        payload_kg=message.payload,
+        capabilities=tuple(message.capabilities),
+        range_m=message.range,
     )
 
 
@@ -159,7 +160,7 @@ def go_to_message(go: TaskRenewal, valid_s: float) -> TaskOrder:
 
     def from_now(time_ms: int) -> float:
         # A time in the past must not become 0, which means no limit.
-        return max(0.001, (time_ms - go.clock_ms) / 1000) if time_ms else 0.0
+        return max(0.001, (time_ms - go.clock_ms) / MS_PER_S) if time_ms else 0.0
 
     message = TaskMessage(
         task=task.task,
@@ -171,7 +172,7 @@ def go_to_message(go: TaskRenewal, valid_s: float) -> TaskOrder:
         payload=task.payload_kg,
         capabilities=list(task.capabilities),
         robots=task.robots,
-        opens_in=max(0.0, (task.opens_ms - go.clock_ms) / 1000),
+        opens_in=max(0.0, (task.opens_ms - go.clock_ms) / MS_PER_S),
         closes_in=from_now(task.closes_ms),
         deadline_in=from_now(task.deadline_ms),
         group=task.group,
@@ -182,7 +183,8 @@ def go_to_message(go: TaskRenewal, valid_s: float) -> TaskOrder:
 
 def step_to_message(go: TaskStepRenewal) -> TaskStep:
     """Return the order to start or continue a step of an itinerary."""
-    order, trip = go_to_message(go, go.valid_ns * 1e-9), go.itinerary
+    order = go_to_message(go, go.valid_ns * 1e-9)
+    trip = go.itinerary
     if trip.step == itinerary.APPROACH:
         order.task.work = 0.0
     return TaskStep(order=order, step=trip.step, place=to_message(TaskPlace(), trip.place))

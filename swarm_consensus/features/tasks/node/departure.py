@@ -20,13 +20,15 @@ class DepartureDeadline:
 
     def __init__(self, seconds: float, node_time: Callable[[], object]) -> None:
         self._node_time = node_time
-        self._last = node_time()
+        self._last_node_time = node_time()
         self._advanced_s = time.monotonic()
         self._until_s = self._advanced_s + seconds
 
     def expired(self) -> bool:
         """Return whether to stop waiting."""
-        now_s, node_time = time.monotonic(), self._node_time()
-        if node_time != self._last:
-            self._last, self._advanced_s = node_time, now_s
+        now_s = time.monotonic()
+        node_time = self._node_time()
+        if node_time != self._last_node_time:
+            self._last_node_time = node_time
+            self._advanced_s = now_s
         return now_s > min(self._until_s, self._advanced_s + STALL_S)

@@ -65,9 +65,12 @@ class TaskServices(NodePart):
         # Whether this robot's tasks have been handed back, and the deadline for that.
         self._handed_back = threading.Event()
         self._deadline: DepartureDeadline | None = None
+        # Why the last message on `worker` was dropped; the same warning is not repeated.
         self._worker_refused = ''
         self._positions = context.positions
-        self._events, self._orders, self._steps = events, orders, steps
+        self._events = events
+        self._orders = orders
+        self._steps = steps
 
     def begin(self, driver: Driver) -> None:
         """Start accepting task reports and worker states."""
@@ -157,11 +160,17 @@ class TaskServices(NodePart):
         """Serve `list_tasks`."""
         answer = await self._ask(
             lambda key: TasksRequest(
-                key, request.task, request.ended, request.prefix, request.after, request.count_max
+                key=key,
+                name=request.task,
+                ended=request.ended,
+                prefix=request.prefix,
+                after=request.after,
+                count_max=request.count_max,
             )
         )
         if answer is None:
-            response.status, response.reason = int(Status.REFUSED), INACTIVE
+            response.status = int(Status.REFUSED)
+            response.reason = INACTIVE
             return response
         response.status = int(Status.DECIDED)
         response.index = answer.applied_index
@@ -175,14 +184,20 @@ class TaskServices(NodePart):
         """Serve `explain_work`."""
         answer = await self._ask(
             lambda key: ExplainRequest(
-                key, request.task, request.prefix, request.after, request.count_max
+                key=key,
+                name=request.task,
+                prefix=request.prefix,
+                after=request.after,
+                count_max=request.count_max,
             )
         )
         if answer is None:
-            response.status, response.reason = int(Status.REFUSED), INACTIVE
+            response.status = int(Status.REFUSED)
+            response.reason = INACTIVE
             return response
         response.status = int(Status.DECIDED)
-        response.index, response.more = answer.applied_index, answer.more
+        response.index = answer.applied_index
+        response.more = answer.more
         response.tasks = [to_message(TaskExplanation(), each) for each in answer.tasks]
         response.workers = [to_message(WorkerSummary(), each) for each in answer.workers]
         response.itineraries = [task_convert.itinerary_to_message(x) for x in answer.itineraries]
@@ -207,6 +222,7 @@ class TaskServices(NodePart):
 
 
 def _fill(response: Any, answer: TaskResponse) -> Any:
-    response.status, response.reason = int(answer.status), answer.reason
+    response.status = int(answer.status)
+    response.reason = answer.reason
     response.index = 0 if answer.result is None else answer.result.index
     return response
