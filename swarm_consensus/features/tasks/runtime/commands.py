@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.state.commands import (
     AnyCommand,
@@ -25,35 +26,55 @@ from swarm_consensus.features.tasks.protocol.operations import (
 )
 from swarm_consensus.features.tasks.protocol.roster_values import RosterCommand, RosterOutcome
 
-TASKS = OperationKind(task_command, TaskResponse, TaskResult, TaskResultStatus.DONE, REASONS)
-
 
 def _command(kind: Callable[..., AnyCommand]) -> Callable[[str, object, int, int], AnyCommand]:
     """Return a factory for a command whose last field is its operation."""
     return lambda request_id, operation, acked, base: kind(request_id, acked, base, operation)
 
 
+def _itinerary_response(
+    key: int, status: Status, reason: str, outcome: ItineraryOutcome | None
+) -> TaskResponse:
+    return TaskResponse(key, status, reason, None if outcome is None else outcome.result)
+
+
+TASKS = OperationKind(
+    command=task_command,
+    response=TaskResponse,
+    outcome=TaskResult,
+    done=TaskResultStatus.DONE,
+    reasons=REASONS,
+)
+
+TASKS_WITH_DATA = OperationKind(
+    command=_command(TaskWithDataCommand),
+    response=TaskResponse,
+    outcome=TaskResult,
+    done=TaskResultStatus.DONE,
+    reasons=REASONS_WITH_DATA,
+)
+
+TASKS_AT_OBJECTS = OperationKind(
+    command=_command(ObjectTaskCommand),
+    response=TaskResponse,
+    outcome=TaskResult,
+    done=TaskResultStatus.DONE,
+    reasons=REASONS_WITH_DATA,
+)
+
 TASKS_WITH_PLACES = OperationKind(
-    _command(ItineraryCommand),
-    lambda key, status, why, outcome: TaskResponse(key, status, why, outcome and outcome.result),
-    ItineraryOutcome,
-    TaskResultStatus.DONE,
-    REASONS_WITH_PLACES,
+    command=_command(ItineraryCommand),
+    response=_itinerary_response,
+    outcome=ItineraryOutcome,
+    done=TaskResultStatus.DONE,
+    reasons=REASONS_WITH_PLACES,
 )
 
 # Only the runtime proposes these commands, so they have no responses.
 ROSTER = OperationKind(
-    _command(RosterCommand), TaskResponse, RosterOutcome, TaskResultStatus.DONE, {}
-)
-
-TASKS_WITH_DATA = OperationKind(
-    _command(TaskWithDataCommand),
-    TaskResponse,
-    TaskResult,
-    TaskResultStatus.DONE,
-    REASONS_WITH_DATA,
-)
-
-TASKS_AT_OBJECTS = OperationKind(
-    _command(ObjectTaskCommand), TaskResponse, TaskResult, TaskResultStatus.DONE, REASONS_WITH_DATA
+    command=_command(RosterCommand),
+    response=TaskResponse,
+    outcome=RosterOutcome,
+    done=TaskResultStatus.DONE,
+    reasons={},
 )

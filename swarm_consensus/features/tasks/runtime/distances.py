@@ -8,12 +8,15 @@ from swarm_consensus.features.tasks.protocol.allocation.distances import STRAIGH
 
 
 class _Shared:
+    """Holds the one instance of a robot, so that all users share its caches."""
+
     distances: TaskDistances | None = None
 
 
 def distances_of(core: Core) -> TaskDistances:
     """Return a robot's distances. Its map may differ from others, so the log must not use them."""
-    site, shared = core.config.of(SiteSettings).site, core.shared(_Shared)
+    site = core.config.of(SiteSettings).site
+    shared = core.shared(_Shared)
     if site is not None and shared.distances is None:
         # Import lazily: SciPy is slow to load.
         from swarm_consensus.features.tasks.protocol.site_distances import SiteDistances

@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
-from swarm_consensus.core.runtime.proposals import Proposals
+from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.features.tasks.protocol.operations import Renew, TaskResult, TaskResultStatus
 from swarm_consensus.features.tasks.runtime.commands import TASKS
@@ -39,22 +39,24 @@ class TaskDuty:
     :ivar due_ns: time of the next request to renew or end the duty.
     """
 
-    def __init__(
-        self, robot: str, incarnation: int, settings: TaskSettings, proposals: Proposals
-    ) -> None:
-        self._robot = robot
-        self._incarnation = incarnation
-        self._settings = settings
-        self._proposals = proposals
+    def __init__(self, core: Core) -> None:
+        self._robot = core.config.robot
+        self._incarnation = core.incarnation
+        self._settings = core.config.of(TaskSettings)
+        self._proposals = core.proposals
         self.until_ns = 0
         self.leaving = False
         self.paused = False
         self.due_ns = 0
         # Whether the local log is applied up to where the swarm's log was at boot.
         self._caught_up = False
-        # Time until which an earlier boot's duty is renewed; 0 until its worker has been heard
-        # from.
-        self._former_until_ns = 0
+        # Time until which an earlier boot's duty is renewed; None until the worker has reported.
+        self._former_until_ns: int | None = None
+
+    @property
+    def stop_at_ns(self) -> int:
+        """The time at which running tasks must stop, so that the robot rests when its duty ends."""
+        return self.until_ns - self._settings.stop_ns
 
     def leave(self, now_ns: int) -> None:
         """Go off duty as soon as no task is running."""
@@ -62,33 +64,35 @@ class TaskDuty:
             self.due_ns = now_ns
         self.leaving = True
 
-    def keep(self, heard: bool, on_duty: bool, held: Collection[HeldTask], now_ns: int) -> None:
+    def keep(
+        self, worker_alive: bool, on_duty: bool, held: Collection[HeldTask], now_ns: int
+    ) -> None:
         """
         Renew or end the duty in the log when due.
 
-        :param heard: whether the worker program is alive.
+        :param worker_alive: whether the worker program is alive.
         :param on_duty: whether the robot accepts tasks.
         :param held: tasks that the log has awarded to the robot.
         """
         if now_ns < self.due_ns:
             return
         ttl_ms = self._settings.duty_ns // MILLISECOND
-        former = max([mine.former for mine in held], default=0)
-        if former:
-            if heard and not self._former_until_ns:
+        former_boots = [task.former_boot for task in held if task.former_boot is not None]
+        if former_boots:
+            if worker_alive and self._former_until_ns is None:
                 self._former_until_ns = now_ns + self._settings.duty_ns
-            if now_ns < self._former_until_ns:
-                self._renew(former, ttl_ms, now_ns)
+            if self._former_until_ns is not None and now_ns < self._former_until_ns:
+                self._renew(max(former_boots), ttl_ms, now_ns)
         elif self.leaving or on_duty:
             if not self._caught_up:
                 self._catch_up(now_ns)
             elif not self.leaving:
                 self._renew(self._incarnation, ttl_ms, now_ns)
-            elif not any(mine.going for mine in held):
+            elif not any(task.going for task in held):
                 # Wait until the log shows all started tasks as ended. Otherwise ending the duty
                 # could reopen a just-finished task before its report is committed.
                 self._renew(self._incarnation, 0, now_ns)
-            elif heard and self.paused:
+            elif worker_alive and self.paused:
                 # The robot may still be moving: an expired duty would give its task to another.
                 self._renew(self._incarnation, ttl_ms, now_ns)
 
@@ -97,12 +101,15 @@ class TaskDuty:
 
         def ended(outcome: Outcome | None) -> None:
             if isinstance(outcome, TaskResult):
-                self._caught_up, self.due_ns = True, 0
+                self._caught_up = True
+                self.due_ns = 0
 
         self.due_ns = now_ns + RETRY_NS
         self._proposals.propose(TASKS, Renew(self._robot, NO_BOOT, 0), ended)
 
     def _renew(self, incarnation: int, ttl_ms: int, now_ns: int) -> None:
+        """Propose to renew the duty of a boot; a `ttl_ms` of 0 ends it."""
+
         def ended(outcome: Outcome | None) -> None:
             done = isinstance(outcome, TaskResult) and outcome.status is TaskResultStatus.DONE
             if not done or incarnation != self._incarnation:

@@ -1,41 +1,55 @@
-"""The findings about the swarm's tasks, and about this robot's worker."""
+"""The findings about the swarm's tasks."""
 
 from __future__ import annotations
 
-from collections import deque
 from collections.abc import Iterator
 from itertools import islice, takewhile
+from typing import NamedTuple
 
-from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import acknowledged, and_more, first_seen
 from swarm_consensus.features.tasks.protocol.explainer import WorkExplainer
-from swarm_consensus.features.tasks.protocol.explanations import (
-    TaskCause,
-    WorkerActivity,
-    WorkerSummary,
-)
+from swarm_consensus.features.tasks.protocol.explanations import TaskCause
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 
-# How long a cause must last until it is reported.
+# The causes that make a task impossible, and how long each must last until it is reported.
 _IMPOSSIBLE_S: dict[str, int] = {
-    **dict.fromkeys((TaskCause.NO_CAPABILITY, TaskCause.PAYLOAD, TaskCause.TEAM_TOO_SMALL), 10),
-    **dict.fromkeys((TaskCause.NO_WORKER, TaskCause.OUT_OF_RANGE), 30),
     TaskCause.UNREACHABLE: 0,
+    TaskCause.NO_CAPABILITY: 10,
+    TaskCause.PAYLOAD: 10,
+    TaskCause.TEAM_TOO_SMALL: 10,
+    TaskCause.NO_WORKER: 30,
+    TaskCause.OUT_OF_RANGE: 30,
 }
+# A task that could be done is reported after this long without progress.
 STALLED_S = 60
+# A robot has this long to resume its transport before a person is called.
 LOAD_WAIT_S = 20
+# A task that has failed this often counts as stalled.
 FAILURES_MAX = 5
-# An explanation costs a pass over the robots, so each call explains at most three times as many.
+# An explanation costs a pass over the robots, so each call explains only three samples of at most
+# this many tasks; see `_sample`.
 SAMPLE = 20
+# The reason of a failed task is cut to this length.
+_REASON_CHARACTERS = 200
 
-PAUSE_LONG_S = 30
-PAUSES_MAX, PAUSES_WINDOW_S = 3, 300
-# A Nav2 that restarts every minute stays reported between its restarts.
-NAV2_LOSS_S = 120
-_INTENDED = ('stop', 'charging')
-_LOST = (TaskStatus.FAILED, TaskStatus.EXPIRED)
+_FAILED_OR_EXPIRED = (TaskStatus.FAILED, TaskStatus.EXPIRED)
+
+
+class _Watched(NamedTuple):
+    """A task that has a cause for the finding with this code."""
+
+    code: str
+    task: str
+
+
+class _Cause(NamedTuple):
+    """Why a task waits, and how long that must last until it is reported."""
+
+    text: str
+    grace_s: int
 
 
 class TaskFindings:
@@ -43,156 +57,152 @@ class TaskFindings:
 
     def __init__(self, core: Core) -> None:
         self._core = core
-        # Since when each watched task has had a cause for a finding, by the finding's code.
-        self._since_ns: dict[tuple[str, str], int] = {}
+        # Since when each watched task has had its cause without interruption.
+        self._since_ns: dict[_Watched, int] = {}
+        # The live tasks that the current round of sampling has not reached yet.
         self._unvisited: Iterator[str] = iter(())
         # The log index of the newest award or completion.
-        self._progress = 0
+        self._progress_index = 0
         # For each carried load, the log time at which its robot was last stopped or charging.
         self._away_ms: dict[str, int] = {}
 
     def failed(self) -> Iterator[Finding]:
         """Yield the finding about the failed and expired tasks that are not acknowledged."""
         state = self._core.state
-        seen = acknowledged(state, 'tasks-failed')
-        new = takewhile(lambda x: x.changed_index > seen, state.tasks.newest_ended())
-        if lost := [each for each in new if each.status in _LOST]:
-            yield Finding(
-                'tasks-failed',
-                f"task '{lost[0].name}' {lost[0].status.name.lower()}: {lost[0].reason[:200]}"
-                + and_more(len(lost), 'failed or expired task'),
-                'see `swarm tasks list --ended`; then run `swarm acknowledge tasks-failed`',
-                shared=True,
-                event=lost[0].changed_index,
-            )
+        seen_index = acknowledged(state, 'tasks-failed')
+        unseen = takewhile(lambda each: each.changed_index > seen_index, state.tasks.newest_ended())
+        failed = [record for record in unseen if record.status in _FAILED_OR_EXPIRED]
+        if not failed:
+            return
+        newest = failed[0]
+        reason = newest.reason[:_REASON_CHARACTERS]
+        yield Finding(
+            'tasks-failed',
+            f"task '{newest.name}' {newest.status.name.lower()}: {reason}"
+            + and_more(len(failed), 'failed or expired task'),
+            'see `swarm tasks list --ended`; then run `swarm acknowledge tasks-failed`',
+            shared=True,
+            event=newest.changed_index,
+        )
 
     def loads(self, explainer: WorkExplainer) -> Iterator[Finding]:
         """Yield the finding about the transports whose loads are waiting."""
-        state, found = self._core.state, {}
-        now_ms = state.keyvalue.leases.time_ms
-        carried = filter(state.tasks.carried, state.tasks.live)
+        book = self._core.state.tasks
+        now_ms = self._core.state.keyvalue.leases.time_ms
+        carried = [name for name in book.live if book.carried(name)]
         self._away_ms = {name: self._away_ms.get(name, 0) for name in carried}
-        for name in self._away_ms:
-            record, trip = state.tasks.live[name], state.tasks.itineraries[name]
-            if self._core.interlock.stopped or explainer.charges(trip.carrier):
+        texts: dict[str, str] = {}
+        for name in carried:
+            if self._core.interlock.stopped or explainer.charges(book.itineraries[name].carrier):
                 self._away_ms[name] = now_ms
-            # The award that follows a charge or a stop takes a moment.
-            waited_s = (now_ms - max(record.changed_ms, self._away_ms[name])) / 1000
-            excused = trip.resumable and waited_s < LOAD_WAIT_S
-            if record.failures >= record.attempts_max or not (record.holders or excused):
-                failed = f'; it has failed {record.failures} times' * (record.failures > 1)
-                found[name] = explainer.explain(record).text + failed
-        if found:
-            fix = f'find the load and run `swarm tasks resolve {min(found)}`'
-            if not state.tasks.itineraries[min(found)].unconfirmed:
+            record = book.live[name]
+            if self._needs_person(record, now_ms):
+                texts[name] = explainer.explain(record).text
+                if record.failures > 1:
+                    texts[name] += f'; it has failed {record.failures} times'
+        if texts:
+            first = min(texts)
+            fix = f'find the load and run `swarm tasks resolve {first}`'
+            if not book.itineraries[first].unconfirmed:
                 fix = f'bring the robot back, or {fix}'
-            yield Finding('load-waiting', _text('needs a person', found), fix, shared=True)
+            yield Finding('load-waiting', _text('needs a person', texts), fix, shared=True)
+
+    def _needs_person(self, record: TaskRecord, now_ms: int) -> bool:
+        """Return whether a transport with a carried load is unlikely to continue by itself."""
+        if record.failures >= record.attempts_max:
+            return True
+        if record.holders:
+            return False
+        if not self._core.state.tasks.itineraries[record.name].resumable:
+            return True
+        # The award that follows a charge or a stop takes a moment.
+        waited_ms = now_ms - max(record.changed_ms, self._away_ms[record.name])
+        return waited_ms >= LOAD_WAIT_S * MS_PER_S
 
     def waiting(self, explainer: WorkExplainer, now_ns: int) -> Iterator[Finding]:
         """Yield the findings about live tasks."""
-        state = self._core.state
         if self._core.interlock.stopped:
             self._since_ns = {}
             return
-        live = state.tasks.live.values()
-        award = max([x.award for x in live if x.award], default=0)
-        # A short task is awarded and done between two calls.
-        ended = islice(state.tasks.newest_ended(), 1)
-        newest = max([award, *[x.changed_index for x in ended if x.status is TaskStatus.DONE]])
-        progress, self._progress = newest > self._progress, max(newest, self._progress)
-        causes: dict[tuple[str, str], tuple[int, str]] = {}
+        causes = self._causes(explainer)
+        self._since_ns = first_seen(self._since_ns, causes, now_ns)
+        texts: dict[str, dict[str, str]] = {'task-impossible': {}, 'tasks-stalled': {}}
+        for watched, cause in causes.items():
+            if now_ns - self._since_ns[watched] >= cause.grace_s * SECOND:
+                texts[watched.code][watched.task] = cause.text
+        for record in self._core.state.tasks.live.values():
+            if record.failures >= FAILURES_MAX:
+                texts['tasks-stalled'][record.name] = f'it has failed {record.failures} times'
+        hint = '`swarm tasks list` says why each task waits'
+        if impossible := texts['task-impossible']:
+            fix = f'start a robot that can, or cancel the task; {hint}'
+            yield Finding('task-impossible', _text('cannot be done', impossible), fix, shared=True)
+        if stalled := texts['tasks-stalled']:
+            yield Finding('tasks-stalled', _text('makes no progress', stalled), hint, shared=True)
+
+    def _causes(self, explainer: WorkExplainer) -> dict[_Watched, _Cause]:
+        """Return the sampled tasks that are impossible or stalled at present."""
+        now_ms = self._core.state.keyvalue.leases.time_ms
+        stalling = self._stalling_causes()
+        causes: dict[_Watched, _Cause] = {}
         for record in self._sample():
-            if record.task.opens_ms > state.keyvalue.leases.time_ms:
+            if record.task.opens_ms > now_ms:
                 continue
             why = explainer.explain(record)
             if why.code in _IMPOSSIBLE_S:
-                causes['task-impossible', record.name] = _IMPOSSIBLE_S[why.code], why.text
-            elif (
-                why.code == TaskCause.UNAVAILABLE
-                or (why.code == TaskCause.BIDDING and not progress)
-                or (why.code == TaskCause.UNKNOWN and not (progress or award))
-            ):
-                causes['tasks-stalled', record.name] = STALLED_S, why.text
-        self._since_ns = first_seen(self._since_ns, causes, now_ns)
-        found: dict[str, dict[str, str]] = {'task-impossible': {}, 'tasks-stalled': {}}
-        for (code, name), (grace_s, text) in causes.items():
-            if now_ns - self._since_ns[code, name] >= grace_s * SECOND:
-                found[code][name] = text
-        for record in [each for each in live if each.failures >= FAILURES_MAX]:
-            found['tasks-stalled'][record.name] = f'it has failed {record.failures} times'
-        fix = '`swarm tasks list` says why each task waits'
-        if tasks := found['task-impossible']:
-            fix_it = f'start a robot that can, or cancel the task; {fix}'
-            yield Finding('task-impossible', _text('cannot be done', tasks), fix_it, shared=True)
-        if tasks := found['tasks-stalled']:
-            yield Finding('tasks-stalled', _text('makes no progress', tasks), fix, shared=True)
+                causes[_Watched('task-impossible', record.name)] = _Cause(
+                    why.text, _IMPOSSIBLE_S[why.code]
+                )
+            elif why.code in stalling:
+                causes[_Watched('tasks-stalled', record.name)] = _Cause(why.text, STALLED_S)
+        return causes
+
+    def _stalling_causes(self) -> set[str]:
+        """Record the swarm's progress since the last call; return the causes that mean a stall."""
+        book = self._core.state.tasks
+        newest_award = max([record.award for record in book.live.values()], default=0)
+        newest_index = newest_award
+        # A short task is awarded and done between two calls.
+        newest_ended = next(iter(book.newest_ended()), None)
+        if newest_ended is not None and newest_ended.status is TaskStatus.DONE:
+            newest_index = max(newest_index, newest_ended.changed_index)
+        if newest_index > self._progress_index:
+            self._progress_index = newest_index
+            return {TaskCause.UNAVAILABLE}
+        if newest_award:
+            # A robot is at work, so a task with an unknown cause may just be waiting for it.
+            return {TaskCause.UNAVAILABLE, TaskCause.BIDDING}
+        return {TaskCause.UNAVAILABLE, TaskCause.BIDDING, TaskCause.UNKNOWN}
 
     def _sample(self) -> list[TaskRecord]:
-        """Return the watched open tasks, the next ones in turn, and one of each kind."""
+        """Return open tasks: those watched longest, the next in turn, and one of each kind."""
         live = self._core.state.tasks.live
-        watched = sorted(self._since_ns, key=self._since_ns.__getitem__)
-        names = [
-            name
-            for code in ('task-impossible', 'tasks-stalled')
-            for name in [name for each, name in watched if each == code][: SAMPLE // 2]
-        ]
-        if not (in_turn := list(islice(self._unvisited, SAMPLE))):
-            self._unvisited = iter(list(live))
-            in_turn = list(islice(self._unvisited, SAMPLE))
-        kinds = {x.task.capabilities: x.name for x in live.values() if x.status is TaskStatus.OPEN}
-        chosen = dict.fromkeys((*names, *in_turn, *islice(kinds.values(), SAMPLE)))
-        return [live[x] for x in chosen if x in live and live[x].status is TaskStatus.OPEN]
+        longest_first = sorted(self._since_ns, key=lambda watched: self._since_ns[watched])
+        names: list[str] = []
+        for code in ('task-impossible', 'tasks-stalled'):
+            with_code = [watched.task for watched in longest_first if watched.code == code]
+            names += with_code[: SAMPLE // 2]
+        names += self._next_in_turn()
+        by_capabilities = {
+            record.task.capabilities: record.name
+            for record in live.values()
+            if record.status is TaskStatus.OPEN
+        }
+        names += islice(by_capabilities.values(), SAMPLE)
+        records = [live[name] for name in dict.fromkeys(names) if name in live]
+        return [record for record in records if record.status is TaskStatus.OPEN]
+
+    def _next_in_turn(self) -> list[str]:
+        """Return the next names of the current round over all live tasks, or of a new round."""
+        names = list(islice(self._unvisited, SAMPLE))
+        if not names:
+            self._unvisited = iter(list(self._core.state.tasks.live))
+            names = list(islice(self._unvisited, SAMPLE))
+        return names
 
 
-def _text(what: str, tasks: dict[str, str]) -> str:
-    first = min(tasks)
-    return f"task '{first}' {what}: {tasks[first]}" + ' (and other tasks)' * (len(tasks) > 1)
-
-
-class WorkerFindings:
-    """Finds what keeps this robot's worker from working."""
-
-    def __init__(self) -> None:
-        self._available = False
-        self._paused_ns: int | None = None
-        # The starts of the newest pauses that interrupted the worker.
-        self._pauses_ns: deque[int] = deque(maxlen=PAUSES_MAX)
-        self._reason = ''
-        self._nav2_lost: tuple[int, str] | None = None
-
-    def note(self, available: bool, paused: bool, code: str, reason: str, now_ns: int) -> None:
-        """Record a state of the worker; one that is neither available nor paused is off duty."""
-        self._available = available or (paused and self._available)
-        if not paused or code in _INTENDED:
-            self._paused_ns = None
-            return
-        if self._paused_ns is None:
-            self._paused_ns = now_ns
-            if self._available:
-                self._pauses_ns.append(now_ns)
-        self._reason = reason or code or 'it gives no reason'
-        if self._available and code.startswith('nav2'):
-            self._nav2_lost = now_ns, self._reason
-
-    def findings(self, own: WorkerSummary | None, now_ns: int) -> Iterator[Finding]:
-        """Yield at most one finding, given the swarm's view of the worker."""
-        if own is not None and own.state == WorkerActivity.OFF_DUTY:
-            return
-        if own is not None and own.state == WorkerActivity.SILENT:
-            self._paused_ns = None
-            text = 'the worker has stopped reporting, without going off duty'
-            yield Finding('worker-silent', text, 'restart it, and see its log')
-        elif own is not None and own.state == WorkerActivity.SUSPECT:
-            text = f'the robot is suspect: {own.reason}'
-            yield Finding('worker-suspect', text, 'inspect it; a completed task clears this')
-        elif text := self._pauses(now_ns):
-            yield Finding('worker-paused', text)
-
-    def _pauses(self, now_ns: int) -> str:
-        if self._paused_ns is not None and now_ns - self._paused_ns >= PAUSE_LONG_S * SECOND:
-            return f'the worker is paused for over {PAUSE_LONG_S} s: {self._reason}'
-        if sum(now_ns - x < PAUSES_WINDOW_S * SECOND for x in self._pauses_ns) >= PAUSES_MAX:
-            return f'the worker is paused repeatedly, most recently because: {self._reason}'
-        if self._nav2_lost and now_ns - self._nav2_lost[0] < NAV2_LOSS_S * SECOND:
-            return f'the worker lost its Nav2 in the last {NAV2_LOSS_S} s: {self._nav2_lost[1]}'
-        return ''
+def _text(problem: str, reasons: dict[str, str]) -> str:
+    """Return a text that names the first task of `reasons`, which are given by task."""
+    first = min(reasons)
+    text = f"task '{first}' {problem}: {reasons[first]}"
+    return f'{text} (and other tasks)' if len(reasons) > 1 else text

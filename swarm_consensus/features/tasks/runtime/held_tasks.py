@@ -7,6 +7,7 @@ from dataclasses import dataclass
 import math
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.values import value
 from swarm_consensus.features.tasks.protocol.allocation.distances import TaskDistances, end_position
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX, Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import ReportKind
@@ -17,60 +18,73 @@ from swarm_consensus.features.tasks.protocol.record import TaskRecord
 OVERDUE_S = 10.0
 
 
+@value
+class FinalReport:
+    """How a robot's work on a task, or on a step of a transport, has ended."""
+
+    kind: ReportKind
+    reason: str
+
+
 @dataclass(slots=True)
 class HeldTask:
-    """
-    A task that the log has awarded to this robot.
-
-    :ivar going: whether the user's node was told to start.
-    :ivar stop_told: whether the user's node was told to stop.
-    :ivar stop_reason: reason for the stop request.
-    :ivar imposed: whether the stop request had a cause other than the worker.
-    :ivar report: final report to submit; None until it is known.
-    :ivar said: whether a report for the task is in flight.
-    :ivar end_ns: estimated completion time, from distance and work; 0 if the task has not started.
-    :ivar former: earlier boot of this robot that was awarded the task; 0 for the current boot.
-    :ivar step: the step of a transport that the award is for; empty for other tasks.
-    """
+    """A task that the log has awarded to this robot."""
 
     record: TaskRecord
-    going: bool = False
-    stop_told: bool = False
-    stop_reason: str = ''
-    imposed: bool = False
-    report: tuple[ReportKind, str] | None = None
-    said: bool = False
-    started: bool = False
-    retry_ns: int = 0
-    end_ns: int = 0
-    former: int = 0
-    step: str = ''
+    # The remaining work as robots bid for it; see `TaskBook.planned`.
     planned: Task | None = None
+    # The step of a transport that the award is for; empty for other tasks.
+    step: str = ''
+    # The earlier boot of this robot that was awarded the task; None for the current boot.
+    former_boot: int | None = None
+
+    # Whether the worker was ordered to start, by this boot or possibly by an earlier one.
+    going: bool = False
+    # Estimated completion time, from distance and work; 0 unless this boot has started the task.
+    end_ns: int = 0
+
+    # Whether the task must stop. The worker has received a STOP only if `going` is true as well.
+    stopping: bool = False
+    stop_reason: str = ''
+    # Whether the stop had a cause other than the worker, so that it does not count against it.
+    stop_imposed: bool = False
+
+    # Whether the log needs no report of the start, since it has one or the boot is an earlier one.
+    start_reported: bool = False
+    # The report that ends the award; None until the outcome is known.
+    report: FinalReport | None = None
+    # Whether a report is in flight. There is at most one.
+    reporting: bool = False
+    # Earliest time of the next report.
+    retry_ns: int = 0
 
 
 def worker_to_come(
-    worker: Worker | None, held: Iterable[HeldTask], now_ns: int, distances: TaskDistances
+    worker: Worker | None, tasks: Iterable[HeldTask], now_ns: int, distances: TaskDistances
 ) -> Worker | None:
     """Return the predicted state of a robot after it completes all its held tasks."""
     if worker is None:
         return None
-    for mine in sorted(held, key=lambda each: each.record.award):
-        task = mine.planned or mine.record.task
-        if mine.end_ns:
-            late_s = (now_ns - mine.end_ns) / SECOND
+    for held in sorted(tasks, key=lambda each: each.record.award):
+        task = held.planned or held.record.task
+        if held.end_ns:
+            late_s = (now_ns - held.end_ns) / SECOND
             left_s = late_s if late_s > OVERDUE_S else max(0.0, -late_s)
         else:
             left_s = worker.free_in_s + needs_s(worker, task, distances)
+        x_m, y_m, z_m = end_position(task)
         worker = Worker(
-            worker.robot,
-            *end_position(task),
-            worker.speed_mps,
-            worker.rate,
-            worker.payload_kg,
-            worker.capabilities,
-            max(0.0, worker.range_m - distances.total_m(worker, task)),
+            robot=worker.robot,
+            x_m=x_m,
+            y_m=y_m,
+            z_m=z_m,
+            speed_mps=worker.speed_mps,
+            rate=worker.rate,
+            payload_kg=worker.payload_kg,
+            capabilities=worker.capabilities,
+            range_m=max(0.0, worker.range_m - distances.total_m(worker, task)),
             # Round up to whole seconds so that bids are not recomputed on every tick.
-            min(NUMBER_MAX, float(math.ceil(left_s))),
+            free_in_s=min(NUMBER_MAX, float(math.ceil(left_s))),
         )
     return worker
 

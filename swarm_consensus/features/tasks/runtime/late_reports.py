@@ -9,33 +9,29 @@ reports the result.
 from __future__ import annotations
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.runtime.proposals import Proposals
-from swarm_consensus.core.state.replicated import Outcome, ReplicatedState
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.features.tasks.messages import TaskEnded
 from swarm_consensus.features.tasks.protocol.itinerary import PICKUP, Itinerary
 from swarm_consensus.features.tasks.protocol.operations import Award, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.runtime.commands import TASKS
+from swarm_consensus.features.tasks.runtime.held_tasks import FinalReport
 
+# Maximum number of stored reports; the oldest is dropped first.
 REPORTS_MAX = 100
 # Delay before retrying an award that was not committed.
 RETRY_NS = SECOND // 4
 
 
 class LateReports:
-    """
-    Late task reports of one robot.
+    """Late task reports of one robot."""
 
-    :param incarnation: boot of the robot.
-    """
-
-    def __init__(
-        self, robot: str, incarnation: int, state: ReplicatedState, proposals: Proposals
-    ) -> None:
-        self._robot = robot
-        self._incarnation = incarnation
-        self._state = state
-        self._proposals = proposals
+    def __init__(self, core: Core) -> None:
+        self._robot = core.config.robot
+        self._incarnation = core.incarnation
+        self._state = core.state
+        self._proposals = core.proposals
         # Latest report for each task.
         self._reports: dict[str, TaskEnded] = {}
         self._claim_at_ns = 0
@@ -58,21 +54,22 @@ class LateReports:
         """Forget a task that has ended."""
         self._reports.pop(task, None)
 
-    def find(self, record: TaskRecord) -> tuple[ReportKind, str] | None:
+    def find(self, record: TaskRecord) -> FinalReport | None:
         """Return the stored outcome of a newly awarded task, or None if it must be run."""
         report = self._reports.get(record.name)
         if report is not None and (report.award == record.award or self._done(report, record)):
-            return report.kind, report.reason
+            return FinalReport(report.kind, report.reason)
         book = self._state.tasks
         return self.settled(book.itineraries[record.name]) if book.carried(record.name) else None
 
-    def settled(self, trip: Itinerary) -> tuple[ReportKind, str] | None:
-        """Return the stored outcome of the current step with a load, if it says where that is."""
+    def settled(self, trip: Itinerary) -> FinalReport | None:
+        """Return the stored outcome of a transport's current step, if it locates the load."""
         report = self._reports.get(trip.task)
         if report is None or report.award < trip.since:
             return None
-        untouched = trip.step == PICKUP and report.kind is not report.kind.plain
-        return (report.kind, report.reason) if untouched or report.kind is ReportKind.DONE else None
+        if report.kind is ReportKind.DONE or (trip.step == PICKUP and report.kind.untouched):
+            return FinalReport(report.kind, report.reason)
+        return None
 
     def claim(self, now_ns: int) -> None:
         """Claim an open task that this robot has already completed; call only while on duty."""
@@ -90,8 +87,10 @@ class LateReports:
     def _done(self, report: TaskEnded, record: TaskRecord) -> bool:
         """Return whether a report from an earlier award shows that the whole task is done."""
         # Award numbers are log indexes; this rules out an earlier task with the same name.
-        same = record.added_index < report.award and not self._state.tasks.step_of(record.name)
-        return same and report.kind is ReportKind.DONE and record.task.robots == 1
+        same_task = record.added_index < report.award
+        # A report covers only one step of a transport, or one robot's part of a team's task.
+        whole_task = record.task.robots == 1 and not self._state.tasks.step_of(record.name)
+        return same_task and whole_task and report.kind is ReportKind.DONE
 
 
 def _nothing(outcome: Outcome | None) -> None:

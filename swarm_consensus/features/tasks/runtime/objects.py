@@ -31,10 +31,12 @@ from swarm_consensus.features.tasks.protocol.operations import (
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.runtime.commands import TASKS, TASKS_AT_OBJECTS
 from swarm_consensus.features.tasks.runtime.explain import with_warning
+from swarm_consensus.features.tasks.runtime.requests import size_refusal
 
 # Minimum displacement that moves a task, since every move makes the robots rebid.
 MOVED_M = 0.25
-LOOK_NS = SECOND
+# Time between two checks of the positions while the map does not change.
+CHECK_NS = SECOND
 # Minimum time between two checks while objects move.
 FOLLOW_NS = SECOND // 10
 # Grace period, since an object may be missing from the map briefly.
@@ -57,8 +59,9 @@ class TaskObjectFeature(Feature):
         self._places: dict[str, ObjectPlace] = {}
         # When this robot last knew the position of each task's object.
         self._known_ns: dict[str, int] = {}
-        self._look_at_ns = 0
-        self._looked_ns = 0
+        self._check_at_ns = 0
+        self._checked_ns = 0
+        # Whether a `MoveTasks` is in flight.
         self._moving = False
 
     def handle(
@@ -69,22 +72,22 @@ class TaskObjectFeature(Feature):
             self._objects = request.objects
             self._places = {name: each for each in request.objects for name in each.aliases}
             self._places |= {each.id: each for each in request.objects}
-            self._look_at_ns = min(self._look_at_ns, self._looked_ns + FOLLOW_NS)
+            self._check_at_ns = min(self._check_at_ns, self._checked_ns + FOLLOW_NS)
         else:
             self._add(request, now_ns, outputs)
 
     def _add(self, request: TaskAtObjectRequest, now_ns: int, outputs: list[Output]) -> None:
-        operation, refusal_reason = request.operation, ''
-        asked, add = operation.object, operation.add
+        operation = request.operation
+        asked = operation.object
+        add = operation.add
+        refusal_reason = ''
         place = self._places.get(asked)
         if place is not None:
             task = replace(add.task, x_m=place.x_m, y_m=place.y_m, z_m=place.z_m)
             operation = replace(operation, add=replace(add, task=task), object=place.id)
         elif not request.request_id or not self._state.knows(request.request_id):
             refusal_reason = self._missing(asked)
-        size, size_max = len(operation.data), self._config.value_bytes_max
-        if size > size_max:
-            refusal_reason = f'the data has {size} bytes, value_bytes_max allows {size_max}'
+        refusal_reason = size_refusal(self._core, operation.data) or refusal_reason
         if place is not None and place.id != asked:
             text = f"'{asked}' is {place.id} now, and task '{add.task.task}' refers to that object"
             outputs.append(Notice(text))
@@ -103,21 +106,25 @@ class TaskObjectFeature(Feature):
 
     def idle_ticks(self, now_ns: int) -> int:
         """Return the number of ticks, at least 1, until the next position check."""
-        return ticks_until(self._look_at_ns, now_ns, self._config.tick_ns)
+        return ticks_until(self._check_at_ns, now_ns, self._config.tick_ns)
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Move tasks to follow their objects."""
-        if now_ns < self._look_at_ns:
+        if now_ns < self._check_at_ns:
             return
-        self._looked_ns, self._look_at_ns = now_ns, now_ns + LOOK_NS
+        self._checked_ns = now_ns
+        self._check_at_ns = now_ns + CHECK_NS
         leads = self._raft.role is Role.LEADER
-        moves, known_ns = [], {}
+        moves: list[TaskMove] = []
+        known_ns: dict[str, int] = {}
         for record, name in tasks_at_objects(self._state.tasks, self._state.keyvalue):
             place = self._places.get(name)
             if place is not None:
                 known_ns[record.name] = now_ns
                 if place.id != name or _apart_m(record, place) > MOVED_M:
-                    moves.append(TaskMove(record.name, place.id, place.x_m, place.y_m, place.z_m))
+                    moves.append(
+                        TaskMove(record.name, place.id, x_m=place.x_m, y_m=place.y_m, z_m=place.z_m)
+                    )
             elif record.name in self._known_ns:
                 known_ns[record.name] = self._known_ns[record.name]
                 if leads and now_ns - known_ns[record.name] >= GONE_NS:
@@ -131,7 +138,7 @@ class TaskObjectFeature(Feature):
     def _moved(self, outcome: Outcome | None) -> None:
         self._moving = False
         # The object may have moved on while the proposal was in flight.
-        self._look_at_ns = min(self._look_at_ns, self._looked_ns + FOLLOW_NS)
+        self._check_at_ns = min(self._check_at_ns, self._checked_ns + FOLLOW_NS)
 
     def _end(self, record: TaskRecord, name: str) -> None:
         """Cancel an open task whose object is gone; a holder may have removed the object itself."""

@@ -26,7 +26,8 @@ class RobotSearches:
         self.on_duty = False
         self.given_back = False
         self.away = False
-        self._told: Mapping[str, Task] = {}
+        # The searches at the last call of `changes`.
+        self._reported: Mapping[str, Task] = {}
 
     @property
     def busy(self) -> bool:
@@ -36,11 +37,11 @@ class RobotSearches:
     @property
     def idle(self) -> bool:
         """Whether this robot has no search to claim and `changes` has nothing to report."""
-        return not self.won and self._told.keys() == self.tasks.keys()
+        return not self.won and self._reported.keys() == self.tasks.keys()
 
     def changes(self) -> tuple[list[str], list[Task]]:
         """Return which searches have ended since the last call, and which are new."""
-        ended = [name for name in self._told if name not in self.tasks]
-        new = [task for name, task in self.tasks.items() if name not in self._told]
-        self._told = dict(self.tasks)
+        ended = [name for name in self._reported if name not in self.tasks]
+        new = [task for name, task in self.tasks.items() if name not in self._reported]
+        self._reported = dict(self.tasks)
         return ended, new

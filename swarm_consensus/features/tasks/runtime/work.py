@@ -1,5 +1,5 @@
 """
-A robot's current work: tells the user's node to start and stop tasks, and collects the outcomes.
+A robot's current work: orders the user's node to start and stop tasks, and collects the outcomes.
 
 Tasks are started one at a time. The node's reports are proposed repeatedly until they are
 committed.
@@ -7,7 +7,7 @@ committed.
 
 from __future__ import annotations
 
-from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.state.replicated import Outcome
@@ -24,20 +24,22 @@ from swarm_consensus.features.tasks.protocol.operations import Report, ReportKin
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.protocol.roster_values import STOP_CODE, CountHandBack
 from swarm_consensus.features.tasks.runtime.commands import TASKS
-from swarm_consensus.features.tasks.runtime.descriptions import WorkerDescriptions
+from swarm_consensus.features.tasks.runtime.descriptions import SHUTDOWN_CODE, WorkerDescriptions
 from swarm_consensus.features.tasks.runtime.distances import distances_of
 from swarm_consensus.features.tasks.runtime.duty import TaskDuty
-from swarm_consensus.features.tasks.runtime.held_tasks import HeldTask, needs_s
+from swarm_consensus.features.tasks.runtime.held_tasks import FinalReport, HeldTask, needs_s
 from swarm_consensus.features.tasks.runtime.late_reports import LateReports
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 from swarm_consensus.features.tasks.settings import TaskSettings
 
 # Delay before retrying a report that was not committed.
 RETRY_NS = SECOND // 4
+# Reason for stopping a task that was awarded to an earlier boot.
 FORMER = 'its consensus_node was started anew'
 # Reasons for a stop that the worker has caused, used if it gives no reason of its own.
 PAUSED = 'the robot is paused'
 OFF_DUTY = 'the robot goes off duty'
+_CAUSED_BY_WORKER = (PAUSED, OFF_DUTY)
 
 
 class TaskWork:
@@ -45,7 +47,7 @@ class TaskWork:
     The tasks that one robot holds and works on.
 
     :ivar held: tasks that the log has awarded to this robot, by name.
-    :ivar begun: the highest award that this boot has told the user's node to start.
+    :ivar latest_award: the highest award that this boot has ordered the user's node to start.
     """
 
     def __init__(
@@ -56,86 +58,97 @@ class TaskWork:
         self._robot = core.config.robot
         self._incarnation = core.incarnation
         self._settings = core.config.of(TaskSettings)
+        self._state = core.state
         self._proposals = core.proposals
         self._searches = core.shared(RobotSearches)
         self._distances = distances_of(core)
         self._duty = duty
         self._late = late
         self.held: dict[str, HeldTask] = {}
+        self.latest_award = 0
+        # Time of the next `TaskRenewal`.
         self._renew_at_ns = 0
-        self._state = core.state
-        self.begun = 0
 
     @property
     def under_way(self) -> bool:
         """Whether the user's node has a started task whose end it has not reported."""
-        return any(mine.going and mine.report is None for mine in self.held.values())
+        return any(held.going and held.report is None for held in self.held.values())
 
     @property
     def due_ns(self) -> int:
         """Time of the next work on the held tasks; 0 unless all of them run undisturbed."""
-        for mine in self.held.values():
-            if not mine.started or mine.stop_told or mine.report is not None:
+        for held in self.held.values():
+            if not held.start_reported or held.stopping or held.report is not None:
                 return 0
-        return min(self._renew_at_ns, self._duty.until_ns - self._settings.stop_ns)
+        return min(self._renew_at_ns, self._duty.stop_at_ns)
 
     # -- changes in the log ------------------------------------------------------------------------
 
     def hold(self, record: TaskRecord, outputs: list[Output]) -> None:
         """Process the current record of a task that this robot holds."""
-        mine = self.held.get(record.name)
-        if mine is not None and mine.record.award != record.award:
+        held = self.held.get(record.name)
+        if held is not None and held.record.award != record.award:
             self.lose(record.name, 'it was awarded anew', outputs)
-            mine = None
-        if mine is None:
-            mine = self.held[record.name] = HeldTask(record, report=self._late.find(record))
-            mine.step = self._state.tasks.step_of(record.name)
+            held = None
+        if held is None:
+            step = self._state.tasks.step_of(record.name)
+            held = HeldTask(record, step=step, report=self._late.find(record))
+            self.held[record.name] = held
             boot = dict(record.robots)[self._robot]
             if boot != self._incarnation:
-                mine.former, mine.going, mine.started = boot, True, True
-                self._tell_to_stop(mine, FORMER, outputs)
-        if mine.record.task != record.task:
+                # The worker may have outlived that boot, and still be at work.
+                held.former_boot = boot
+                held.going = True
+                held.start_reported = True
+                self._stop(held, FORMER, outputs)
+        if held.record.task != record.task:
             # The worker must learn at once that the task has moved.
             self._renew_at_ns = 0
-        mine.record, mine.planned = record, self._state.tasks.planned(record)
+        held.record = record
+        held.planned = self._state.tasks.planned(record)
         if record.status is TaskStatus.STOPPING:
-            self._tell_to_stop(mine, record.reason, outputs)
+            self._stop(held, record.reason, outputs)
 
     def lose(self, name: str, reason: str, outputs: list[Output]) -> None:
         """Stop a held task that the log no longer assigns to this robot."""
-        mine = self.held.pop(name, None)
-        if mine is None or not mine.going:
+        held = self.held.pop(name, None)
+        if held is None or not held.going:
             return
-        if mine.report is not None:
-            self._late.note(TaskEnded(name, mine.record.award, *mine.report))
-        elif not mine.stop_told:
-            outputs.append(TaskStop(name, mine.record.award, reason))
+        if held.report is not None:
+            self._late.note(
+                TaskEnded(name, held.record.award, held.report.kind, held.report.reason)
+            )
+        elif not held.stopping:
+            outputs.append(TaskStop(name, held.record.award, reason))
 
     # -- the user's node --------------------------------------------------------------------------
 
     def begin_next(self, worker: Worker | None, now_ns: int, outputs: list[Output]) -> None:
         """Start one task at a time, in log order, so that teams never wait for each other."""
-        if not self.held or now_ns >= self._duty.until_ns - self._settings.stop_ns:
+        if not self.held or now_ns >= self._duty.stop_at_ns:
             return
-        mine = min(self.held.values(), key=lambda each: each.record.award)
-        if self._state.tasks.loads.get(self._robot, mine.record.name) != mine.record.name:
-            self._tell_to_stop(mine, 'the robot carries a load', outputs)
-        if mine.going or mine.report is not None or self._searches.won:
+        held = min(self.held.values(), key=lambda each: each.record.award)
+        carried_task = self._state.tasks.loads.get(self._robot)
+        if carried_task is not None and carried_task != held.record.name:
+            self._stop(held, 'the robot carries a load', outputs)
+        if held.going or held.report is not None or self._searches.won:
             return
         if self._searches.holder:
             reason = f"mission '{self._searches.holder}' has the robot"
-            mine.report = (ReportKind.STOPPED, reason)
-            return
-        if worker is None:
-            mine.report = (ReportKind.STOPPED, 'the robot is off duty')
-            return
-        if mine.step and not worker.suits(mine.record.task):
-            mine.report = (ReportKind.STOPPED, 'the worker cannot do this transport')
-            return
-        mine.going, self.begun = True, max(self.begun, mine.record.award)
-        task = mine.planned or mine.record.task
-        mine.end_ns = now_ns + int(needs_s(worker, task, self._distances) * SECOND)
-        outputs.append(TaskGo(mine.record))
+            held.report = FinalReport(ReportKind.STOPPED, reason)
+        elif worker is None:
+            held.report = FinalReport(ReportKind.STOPPED, 'the robot is off duty')
+        elif held.step and not worker.suits(held.record.task):
+            held.report = FinalReport(ReportKind.STOPPED, 'the worker cannot do this transport')
+        else:
+            self._begin(held, worker, now_ns, outputs)
+
+    def _begin(self, held: HeldTask, worker: Worker, now_ns: int, outputs: list[Output]) -> None:
+        held.going = True
+        self.latest_award = max(self.latest_award, held.record.award)
+        task = held.planned or held.record.task
+        held.end_ns = now_ns + int(needs_s(worker, task, self._distances) * SECOND)
+        outputs.append(TaskGo(held.record))
         self._renew_at_ns = now_ns
 
     def renew(self, clock_s: float, now_ns: int, outputs: list[Output]) -> None:
@@ -143,13 +156,15 @@ class TaskWork:
         if now_ns < self._renew_at_ns:
             return
         self._renew_at_ns = now_ns + self._settings.going_ns
-        for mine in self.held.values():
-            if mine.going and not mine.stop_told and mine.report is None:
+        for held in self.held.values():
+            if held.going and not held.stopping and held.report is None:
                 valid_ns = self._duty.until_ns - now_ns
-                clock_ms = int(clock_s * 1000)
-                go = mine.record, valid_ns, clock_ms
-                trip = self._state.tasks.itineraries.get(mine.record.name)
-                outputs.append(TaskRenewal(*go) if trip is None else TaskStepRenewal(*go, trip))
+                clock_ms = int(clock_s * MS_PER_S)
+                trip = self._state.tasks.itineraries.get(held.record.name)
+                if trip is None:
+                    outputs.append(TaskRenewal(held.record, valid_ns, clock_ms))
+                else:
+                    outputs.append(TaskStepRenewal(held.record, valid_ns, clock_ms, trip))
 
     def stop_all(self, reason: str, outputs: list[Output], *, begun: bool = False) -> None:
         """
@@ -157,73 +172,92 @@ class TaskWork:
 
         :param begun: whether to stop only started tasks; this robot keeps the others.
         """
-        for mine in self.held.values():
-            if mine.going or not begun:
-                self._tell_to_stop(mine, reason, outputs)
+        for held in self.held.values():
+            if held.going or not begun:
+                self._stop(held, reason, outputs)
 
-    def repeat_stops(self, new: bool, outputs: list[Output]) -> None:
+    def repeat_stops(self, appeared: bool, outputs: list[Output]) -> None:
         """
         Resend stop requests that the user's node may have missed.
 
-        :param new: whether the node has just appeared; otherwise only tasks of an earlier boot are
-            covered.
+        :param appeared: whether the node has just appeared; otherwise only tasks of an earlier
+            boot are covered.
         """
-        for mine in self.held.values():
-            if mine.going and mine.stop_told and mine.report is None and (new or mine.former):
-                outputs.append(TaskStop(mine.record.name, mine.record.award, mine.stop_reason))
+        for held in self.held.values():
+            unanswered = held.going and held.stopping and held.report is None
+            if unanswered and (appeared or held.former_boot is not None):
+                outputs.append(TaskStop(held.record.name, held.record.award, held.stop_reason))
 
-    def _tell_to_stop(self, mine: HeldTask, reason: str, outputs: list[Output]) -> None:
-        if mine.stop_told or mine.report is not None:
+    def _stop(self, held: HeldTask, reason: str, outputs: list[Output]) -> None:
+        if held.stopping or held.report is not None:
             return
-        mine.imposed = reason not in (PAUSED, OFF_DUTY) or bool(self._interlock.stopped)
-        if reason in (PAUSED, OFF_DUTY):
+        by_worker = reason in _CAUSED_BY_WORKER
+        if by_worker:
             reason = self._descriptions.given_reason or reason
-        mine.stop_told, mine.stop_reason = True, reason
-        if mine.going:
-            outputs.append(TaskStop(mine.record.name, mine.record.award, reason))
+        held.stopping = True
+        held.stop_reason = reason
+        held.stop_imposed = not by_worker or bool(self._interlock.stopped)
+        if held.going:
+            outputs.append(TaskStop(held.record.name, held.record.award, reason))
         else:
             # The task was never started.
-            mine.report = (ReportKind.STOPPED, reason)
+            held.report = FinalReport(ReportKind.STOPPED, reason)
 
-    def note_end(self, told: TaskEnded) -> None:
+    def note_end(self, ended: TaskEnded) -> None:
         """Record a task outcome reported by the user's node."""
-        mine = self.held.get(told.task)
-        if mine is None or mine.record.award != told.award:
-            self._late.note(told)
-        elif mine.going:
-            reason = told.reason
-            if told.kind.plain is ReportKind.STOPPED:
-                code, text = self._descriptions.reason[0], self._descriptions.given_reason
-                # The worker's reason may have arrived after the STOP.
-                reason = text or reason if reason in ('', PAUSED, OFF_DUTY) else reason
-                excused = self._interlock.stopped or code in (STOP_CODE, 'shutdown')
-                if mine.report is None and not (excused or mine.imposed):
-                    self._descriptions.propose(CountHandBack(self._robot, told.task))
-            mine.report = (told.kind, reason)
+        held = self.held.get(ended.task)
+        if held is None or held.record.award != ended.award:
+            self._late.note(ended)
+            return
+        if not held.going:
+            return
+        reason = ended.reason
+        if ended.kind.plain is ReportKind.STOPPED:
+            if not reason or reason in _CAUSED_BY_WORKER:
+                # The worker's own reason may have arrived after the STOP.
+                reason = self._descriptions.given_reason or reason
+            if held.report is None and not self._is_excused(held):
+                self._descriptions.propose(CountHandBack(self._robot, ended.task))
+        held.report = FinalReport(ended.kind, reason)
+
+    def _is_excused(self, held: HeldTask) -> bool:
+        """Return whether a task is handed back for a reason that says nothing about the worker."""
+        return (
+            held.stop_imposed
+            or bool(self._interlock.stopped)
+            or self._descriptions.reason.code in (STOP_CODE, SHUTDOWN_CODE)
+        )
 
     def report(self, now_ns: int) -> None:
         """Propose reports of started and ended tasks, retrying those that were not committed."""
-        for mine in self.held.values():
-            if mine.said or now_ns < mine.retry_ns:
+        for held in self.held.values():
+            if held.reporting or now_ns < held.retry_ns:
                 continue
-            if mine.report is not None:
-                self._report(mine, *mine.report, now_ns)
-            elif mine.going and not mine.started:
-                self._report(mine, ReportKind.STARTED, '', now_ns)
+            if held.report is not None:
+                self._report(held, held.report.kind, held.report.reason, now_ns)
+            elif held.going and not held.start_reported:
+                self._report(held, ReportKind.STARTED, '', now_ns)
 
-    def _report(self, mine: HeldTask, kind: ReportKind, reason: str, now_ns: int) -> None:
+    def _report(self, held: HeldTask, kind: ReportKind, reason: str, now_ns: int) -> None:
         def ended(outcome: Outcome | None) -> None:
-            mine.said = False
-            mine.started = mine.started or isinstance(outcome, TaskResult)
+            held.reporting = False
+            if isinstance(outcome, TaskResult):
+                held.start_reported = True
 
-        if mine.step != PICKUP:
+        if held.step != PICKUP:
             kind = kind.plain
-        elif not mine.going and kind is ReportKind.STOPPED:
+        elif not held.going and kind is ReportKind.STOPPED:
             kind = ReportKind.STOPPED_UNTOUCHED
-        if mine.former and mine.step == APPROACH:
+        if held.former_boot is not None and held.step == APPROACH:
             # The pickup would go to the earlier boot, and its outcome would be unknown.
             kind = ReportKind.STOPPED
-        mine.said, mine.retry_ns = True, now_ns + RETRY_NS
-        record = mine.record
-        report = Report(record.name, record.award, self._robot, kind, reason)
+        held.reporting = True
+        held.retry_ns = now_ns + RETRY_NS
+        report = Report(
+            task=held.record.name,
+            award=held.record.award,
+            robot=self._robot,
+            kind=kind,
+            reason=reason,
+        )
         self._proposals.propose(TASKS, report, ended)

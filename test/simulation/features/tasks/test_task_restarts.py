@@ -165,7 +165,8 @@ def test_checker_detects_task_state_lost_across_a_restart(monkeypatch) -> None:
     assert play(1) > 0
 
     def holds(self: TaskFeature, record: TaskRecord) -> bool:
-        return (self._config.robot, self._incarnation) in record.robots and bool(record.holders)
+        this_boot = (self._config.robot, self._core.incarnation)
+        return this_boot in record.robots and bool(record.holders)
 
     monkeypatch.setattr(TaskFeature, '_holds', holds)
     with pytest.raises(AssertionError, match=r'^t\d+: |begins what'):

@@ -23,7 +23,7 @@ from random import Random
 
 import numpy as np
 
-from swarm_consensus.core.base.values import value
+from swarm_consensus.features.tasks.protocol.allocation.backoff import TeamBackoff
 from swarm_consensus.features.tasks.protocol.allocation.board import EVERY_TASK, Board
 from swarm_consensus.features.tasks.protocol.allocation.bundle import Bend, Bundle, first_missing
 from swarm_consensus.features.tasks.protocol.allocation.config import BidderConfig, Method
@@ -33,6 +33,7 @@ from swarm_consensus.features.tasks.protocol.allocation.distances import (
     TaskDistances,
 )
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
+from swarm_consensus.features.tasks.protocol.allocation.exchange import AllocationSend, BidExchange
 from swarm_consensus.features.tasks.protocol.allocation.field import (
     Flags,
     Floats,
@@ -46,40 +47,15 @@ from swarm_consensus.features.tasks.protocol.allocation.greedy import (
     sequential_greedy,
     without_unfilled,
 )
-from swarm_consensus.features.tasks.protocol.allocation.messages import (
-    STATEMENTS_MAX,
-    Bids,
-    BidsHash,
-    BidsKnown,
-    BidStatement,
-    BidTerms,
-    Message,
-)
+from swarm_consensus.features.tasks.protocol.allocation.messages import Message
 from swarm_consensus.features.tasks.protocol.allocation.scoring import Scoring
-from swarm_consensus.features.tasks.protocol.allocation.terms import Difference, TermsBook
+from swarm_consensus.features.tasks.protocol.allocation.terms import SettingDifference, TermsBook
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 
-# Maximum number of robots whose statements are stored; further ones are rejected.
-ROBOTS_MAX = 1024
 # Maximum number of task kinds for which an example of a clamped bid is kept.
 KINDS_MAX = 16
 # After this many steps in a row that reach the work limit, the limit rises so that bidding ends.
 PENDING_STEPS = 100
-
-# The largest version that a robot continues from; a message holds 63 bits.
-VERSION_MAX = 2**62
-
-
-@value
-class AllocationSend:
-    """
-    A message to send.
-
-    :param to: recipients, never including this robot; () for all robots.
-    """
-
-    to: tuple[str, ...]
-    message: Message
 
 
 class Bidder:
@@ -93,7 +69,6 @@ class Bidder:
     :ivar board: all known bids.
     :ivar bent: number of this robot's bids that were clamped.
     :ivar bends: the first clamped bid for each kind of task, by required capabilities.
-    :ivar refused: number of statements rejected because there were too many robots.
     """
 
     def __init__(
@@ -107,35 +82,29 @@ class Bidder:
         self.distances = distances
         self._config = config
         self._scoring = scoring
-        self._random = random
         self._worker: Worker | None = None
         self._tasks: dict[str, Task] = {}
+        # The open tasks as arrays. It equals `_tasks` once `_changes` is applied.
         self._field = OpenTasks((), distances)
-        self._pending_steps = 0
-        self._other_maps: set[str] = set()
-        self._suited: Flags = np.zeros(0, bool)
-        self._version = 0
-        # None until the first statement, which supersedes the bids of an earlier boot.
-        self._stated: tuple[tuple[str, float], ...] | None = None
-        self._stated_worker: Worker | None = None
-        self.bundle = Bundle()
-        self.board = Board(config.robot)
-        self._terms = TermsBook(config, scoring, distances.digest)
-        self.refused = 0
-        self.bent = 0
-        self.bends: dict[tuple[str, ...], Bend] = {}
-        self._assignment: Assignment | None = None
-        self._ticks = 0
-        self._compare_at = self._next_comparison()
-        # Statements to relay: the due tick and the number of duplicates received since.
-        self._relays: dict[str, tuple[int, int]] = {}
-        self._sends: list[AllocationSend] = []
-        # Understaffed multi-robot tasks: when the wait started, and when their backoff ends.
-        self._unfilled_since: dict[str, int] = {}
-        self._resting_until: dict[str, int] = {}
         # Changes of `_tasks` that `_field` does not have yet; None for a removed task.
         self._changes: dict[str, Task | None] = {}
+        # For each task of `_field`, whether `_worker` can do it.
+        self._suited: Flags = np.zeros(0, bool)
+        self.bundle = Bundle()
+        self.board = Board(config.robot)
+        self.bent = 0
+        self.bends: dict[tuple[str, ...], Bend] = {}
+        # The result of a centralized method; always None with CBBA.
+        self._assignment: Assignment | None = None
+        # The robots whose map differed from this robot's at the last step.
+        self._other_maps: set[str] = set()
+        # Whether an input has changed since the bids were last computed in full.
         self._stale = True
+        # Number of steps in a row that have reached the work limit of `distances`.
+        self._pending_steps = 0
+        terms = TermsBook(config, scoring, distances.digest)
+        self._exchange = BidExchange(config, self.board, terms, random)
+        self._backoff = TeamBackoff(config.patience_ticks, random)
         if worker is not None:
             self.set_worker(worker)
 
@@ -155,9 +124,14 @@ class Bidder:
         return self.board.absent
 
     @property
-    def differences(self) -> dict[str, tuple[Difference, ...]]:
+    def refused(self) -> int:
+        """Return the number of statements rejected because there were too many robots."""
+        return self._exchange.refused
+
+    @property
+    def differences(self) -> dict[str, tuple[SettingDifference, ...]]:
         """Return the robots that bid with different settings, and the differences."""
-        return self._terms.differences()
+        return self._exchange.terms.differences()
 
     @property
     def path(self) -> tuple[str, ...]:
@@ -173,7 +147,7 @@ class Bidder:
     @property
     def settled(self) -> bool:
         """Return whether this robot has nothing to compute or relay."""
-        return not (self._stale or self._relays or self._sends)
+        return not (self._stale or self._exchange.pending)
 
     def winners(self, task: str) -> tuple[str, ...]:
         """Return the locally known winners of an open task; () if there are none."""
@@ -212,7 +186,8 @@ class Bidder:
         added = False
         for task in tasks:
             if self._tasks.get(task.task) != task:
-                self._tasks[task.task] = self._changes[task.task] = task
+                self._tasks[task.task] = task
+                self._changes[task.task] = task
                 added = True
         if added:
             self.rebid()
@@ -231,8 +206,7 @@ class Bidder:
                     self._changes[name] = None
                 else:
                     del self._changes[name]
-            self._unfilled_since.pop(name, None)
-            self._resting_until.pop(name, None)
+            self._backoff.forget(name)
             if name in own and name in self.bundle:
                 self.bundle.remove(name)
 
@@ -246,7 +220,8 @@ class Bidder:
             raise AllocationError(
                 f"'{self._config.robot}' was given the description of '{worker.robot}'"
             )
-        before, self._worker = self._worker, worker
+        before = self._worker
+        self._worker = worker
         self._stale = True
         if worker is None or before is None or _skills(before) != _skills(worker):
             self._suited = self._find_suited()
@@ -271,68 +246,18 @@ class Bidder:
 
     def pass_time(self, ticks: int) -> None:
         """Advance time by `ticks`; call `step` afterward."""
-        self._ticks += ticks
-        if self._config.compare_ticks and self._ticks >= self._compare_at:
-            self._compare_at = self._next_comparison()
-            if self.board.statements:
-                self._sends.append(
-                    AllocationSend((), BidsHash(self.board.hash(), self._terms.hash))
-                )
-        for name in [n for n, until in self._resting_until.items() if until <= self._ticks]:
-            del self._resting_until[name]
+        self._exchange.pass_time(ticks)
+        if self._backoff.pass_time(ticks):
             self.rebid()
 
     def receive(self, sender: str, message: Message) -> None:
         """Process a message; call `step` afterward."""
-        if isinstance(message, Bids):
-            for statement in message.statements:
-                self._hear(sender, statement)
-        elif isinstance(message, BidTerms):
-            self._terms.put(sender, message.terms)
-            if not message.answer:
-                self._sends.append(
-                    AllocationSend((sender,), BidTerms(self._terms.own, answer=True))
-                )
-        elif isinstance(message, BidsHash):
-            if self._terms.is_news(sender, message.terms):
-                self._sends.append(AllocationSend((sender,), BidTerms(self._terms.own)))
-            if message.hash != self.board.hash():
-                self._sends.append(AllocationSend((sender,), BidsKnown(self.board.known())))
-        else:
-            self._send_statements(self.board.newer_than(message.rows), (sender,))
-            if not message.answer and self.board.lacks(message.rows):
-                self._sends.append(
-                    AllocationSend((sender,), BidsKnown(self.board.known(), answer=True))
-                )
-
-    def _hear(self, sender: str, statement: BidStatement) -> None:
-        robot = statement.robot
-        if robot == self._config.robot:
-            self._hear_of_itself(statement)
-            return
-        before = self.board.statement(robot)
-        if before is None and len(self.board.statements) >= ROBOTS_MAX:
-            self.refused += 1
-            return
-        if self.board.put(statement):
+        if self._exchange.receive(sender, message):
             self._stale = True
-            delay = self._random.randint(0, self._config.relay_ticks)
-            self._relays[robot] = (self._ticks + delay, 0)
-        elif robot in self._relays and before is not None and before.version == statement.version:
-            due, heard = self._relays[robot]
-            self._relays[robot] = (due, heard + 1)
-            if self._config.relay_heard and heard + 1 >= self._config.relay_heard:
-                del self._relays[robot]
 
-    def _hear_of_itself(self, statement: BidStatement) -> None:
-        """Supersede a statement in this robot's name that is newer than any it has sent."""
-        number = (statement.incarnation, statement.version)
-        if number > (self._config.incarnation, self._version):
-            if statement.incarnation > self._config.incarnation or statement.version > VERSION_MAX:
-                return  # it is from a later boot, or leaves no room for later versions
-            self._version = statement.version
-            self._stated = None
-            self._stale = True
+    def take_sends(self) -> list[AllocationSend]:
+        """Return the messages queued since the last call."""
+        return self._exchange.take_sends()
 
     # -- the algorithm -----------------------------------------------------------------------------
 
@@ -345,23 +270,32 @@ class Bidder:
         """
         if not self._only_relays:
             self._update_field()
-        if self.distances.digest and self._other_maps != self._terms.other_maps():
-            self._other_maps, self._stale = self._terms.other_maps(), True
+        if self.distances.digest:
+            other_maps = self._exchange.terms.other_maps()
+            if other_maps != self._other_maps:
+                self._other_maps = other_maps
+                self._stale = True
         if self._stale:
-            try:
-                with self.distances.limited(1 + self._pending_steps // PENDING_STEPS):
-                    if self._config.method is Method.CBBA:
-                        self._agree_and_build(now_s)
-                    else:
-                        self._figure_out(now_s)
-                self._stale, self._pending_steps = False, 0
-            except DistancesPending:
-                # The bids so far remain, and the next step continues.
-                self._pending_steps += 1
-            finally:
-                self._state()
-        self._watch_unfilled()
-        self._pass_on()
+            self._compute_bids(now_s)
+        if self._config.patience_ticks and self._backoff.watch(self._understaffed()):
+            self._stale = True
+        self._exchange.relay()
+
+    def _compute_bids(self, now_s: float) -> None:
+        """Compute the bids as far as the work limit allows, and publish them."""
+        try:
+            with self.distances.limited(1 + self._pending_steps // PENDING_STEPS):
+                if self._config.method is Method.CBBA:
+                    self._agree_and_build(now_s)
+                else:
+                    self._assign_centrally(now_s)
+            self._stale = False
+            self._pending_steps = 0
+        except DistancesPending:
+            # The bids so far remain, and the next step continues.
+            self._pending_steps += 1
+        finally:
+            self._publish()
 
     def _update_field(self) -> None:
         if not self._changes:
@@ -371,23 +305,20 @@ class Bidder:
         self._changes = {}
         self.bundle.move_to(before, origins)
         self.board.set_field(self._field, origins)
-        worker, tasks = self._worker, self._field.tasks
+        worker = self._worker
+        tasks = self._field.tasks
         added = np.flatnonzero(origins < 0).tolist()
         suited = [worker is not None and worker.suits(tasks[place]) for place in added]
         self._suited = carried_over(self._suited, origins, suited)
 
-    def take_sends(self) -> list[AllocationSend]:
-        """Return the messages queued since the last call."""
-        sends, self._sends = self._sends, []
-        return sends
-
     def _agree_and_build(self, now_s: float) -> None:
+        """Release the tasks that this robot has lost, and add those that it can win."""
         if self._worker is None:
             return
         bundle = self.bundle
         bids = dict(bundle.rows())
         available = self._suited.copy()
-        for name in self._resting_until:
+        for name in self._backoff.skipped:
             if name in self._field.places:
                 available[self._field.places[name]] = False
 
@@ -412,15 +343,16 @@ class Bidder:
         bundle.bends.clear()
 
     def _keeps(self, name: str, bid: float) -> bool:
+        """Return whether a task of the bundle is still open, available and won."""
         place = self._field.places.get(name)
         return (
             place is not None
             and bool(self._suited[place])
-            and name not in self._resting_until
+            and name not in self._backoff.skipped
             and self.board.holds(name, bid)
         )
 
-    def _figure_out(self, now_s: float) -> None:
+    def _assign_centrally(self, now_s: float) -> None:
         """Compute the assignment from the descriptions of all robots."""
         workers = [
             statement.worker
@@ -440,64 +372,32 @@ class Bidder:
 
         field = self._field
         if any(worker.robot in self._other_maps for worker in workers):
-            # By different maps, each robot could leave a task to the other.
+            # With different maps, each robot could leave a task to the other, so all robots use
+            # straight lines.
             field = OpenTasks(field.tasks)
         self._assignment = without_unfilled(field, assign)
         self._note_bends(self._own_bundle())
 
-    def _state(self) -> None:
+    def _publish(self) -> None:
         """Publish this robot's bids if they have changed."""
         # Bids may rise between ranks, but not in a statement.
-        rows = tuple(sorted(self.bundle.rows(), key=lambda row: -row[1]))
+        bids = tuple(sorted(self.bundle.rows(), key=_bid_of, reverse=True))
         worker = None if self._config.method is Method.CBBA else self._worker
-        if rows == self._stated and worker == self._stated_worker:
-            return
-        self._stated, self._stated_worker = rows, worker
-        self._version += 1
-        statement = BidStatement(
-            self._config.robot, self._config.incarnation, self._version, rows, worker
-        )
-        self.board.put(statement)
-        self._sends.append(AllocationSend((), Bids((statement,))))
+        self._exchange.publish(bids, worker)
 
-    def _watch_unfilled(self) -> None:
-        """Back off from multi-robot tasks that have been understaffed for too long."""
-        patience = self._config.patience_ticks
-        if not patience:
-            return
-        waiting = {
-            name
-            for name in self.bundle.names
-            if (robots := self._tasks[name].robots) > 1 and robots > len(self.board.winners(name))
-        }
-        for name in [name for name in self._unfilled_since if name not in waiting]:
-            del self._unfilled_since[name]
-        for name in sorted(waiting):
-            since = self._unfilled_since.setdefault(name, self._ticks)
-            if self._ticks - since >= patience:
-                del self._unfilled_since[name]
-                # Randomize the backoff, or all robots would return and wait at the same time.
-                self._resting_until[name] = self._ticks + self._random.randint(
-                    patience, 2 * patience
-                )
-                self._stale = True
+    def _understaffed(self) -> set[str]:
+        """Return the multi-robot tasks of the bundle that have too few winners."""
+        names = set()
+        for name in self.bundle.names:
+            team_size = self._tasks[name].robots
+            if team_size > 1 and len(self.board.winners(name)) < team_size:
+                names.add(name)
+        return names
 
-    def _pass_on(self) -> None:
-        due = [name for name, (tick, _) in self._relays.items() if tick <= self._ticks]
-        statements = [self.board.statement(name) for name in sorted(due)]
-        for name in due:
-            del self._relays[name]
-        self._send_statements([each for each in statements if each is not None], ())
 
-    def _send_statements(self, statements: list[BidStatement], to: tuple[str, ...]) -> None:
-        for start in range(0, len(statements), STATEMENTS_MAX):
-            self._sends.append(
-                AllocationSend(to, Bids(tuple(statements[start : start + STATEMENTS_MAX])))
-            )
-
-    def _next_comparison(self) -> int:
-        period = self._config.compare_ticks
-        return self._ticks + self._random.randint(-(-period // 2), max(1, 3 * period // 2))
+def _bid_of(row: tuple[str, float]) -> float:
+    _, bid = row
+    return bid
 
 
 def _skills(worker: Worker) -> tuple[float, tuple[str, ...]]:

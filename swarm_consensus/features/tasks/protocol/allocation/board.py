@@ -41,15 +41,17 @@ class Board:
     def __init__(self, robot: str) -> None:
         self._robot = robot
         self._statements: dict[str, BidStatement] = {}
+        # The bids of the robots that are not absent, by task and then by robot.
         self._bids: dict[str, dict[str, float]] = {}
         self.absent: frozenset[str] = frozenset()
+        # The cached result of `hash`; empty after a change.
         self._hash = b''
         self._field = OpenTasks(())
         # For each task in the field, the bid to beat and whether this robot wins a tie with it.
         self._to_beat: Floats = np.zeros(0)
-        self._beaten_by_equal: Flags = np.zeros(0, bool)
+        self._wins_tie: Flags = np.zeros(0, bool)
         # Tasks whose bid to beat must be recomputed on next use.
-        self._unweighed: set[str] = set()
+        self._outdated: set[str] = set()
 
     @property
     def statements(self) -> Collection[BidStatement]:
@@ -85,30 +87,34 @@ class Board:
         """Ignore the bids of exactly these robots."""
         for robot in sorted(robots ^ self.absent):
             statement = self._statements.get(robot)
-            if statement is not None:
-                gone = robot in robots
-                self._replace(robot, statement.bids if gone else (), () if gone else statement.bids)
+            if statement is None:
+                continue
+            if robot in robots:
+                self._replace(robot, before=statement.bids, after=())
+            else:
+                self._replace(robot, before=(), after=statement.bids)
         self.absent = robots
 
     def _replace(
         self, robot: str, before: Iterable[tuple[str, float]], after: Iterable[tuple[str, float]]
     ) -> None:
-        old, new = dict(before), dict(after)
+        old = dict(before)
+        new = dict(after)
         for task, bid in old.items():
             if new.get(task) != bid:
                 bids = self._bids[task]
                 del bids[robot]
                 if not bids:
                     del self._bids[task]
-                self._touch(robot, task)
+                self._mark_outdated(robot, task)
         for task, bid in new.items():
             if old.get(task) != bid:
                 self._bids.setdefault(task, {})[robot] = bid
-                self._touch(robot, task)
+                self._mark_outdated(robot, task)
 
-    def _touch(self, robot: str, task: str) -> None:
+    def _mark_outdated(self, robot: str, task: str) -> None:
         if robot != self._robot and task in self._field.places:
-            self._unweighed.add(task)
+            self._outdated.add(task)
 
     # -- winners -----------------------------------------------------------------------------------
 
@@ -116,18 +122,18 @@ class Board:
         """Set the open tasks to the result of `OpenTasks.changed` on the previous ones."""
         self._field = field
         self._to_beat = carried_over(self._to_beat, origins, 0.0)
-        self._beaten_by_equal = carried_over(self._beaten_by_equal, origins, True)
+        self._wins_tie = carried_over(self._wins_tie, origins, True)
         added = [field.names[place] for place in np.flatnonzero(origins < 0).tolist()]
-        self._unweighed.update(self._bids.keys() & added)
+        self._outdated.update(self._bids.keys() & added)
 
-    def _weigh_all(self) -> None:
-        for name in self._unweighed:
+    def _update_bids_to_beat(self) -> None:
+        for name in self._outdated:
             place = self._field.places.get(name)
             if place is not None:
-                self._weigh(place)
-        self._unweighed.clear()
+                self._update_bid_to_beat(place)
+        self._outdated.clear()
 
-    def _weigh(self, place: int) -> None:
+    def _update_bid_to_beat(self, place: int) -> None:
         task = self._field.tasks[place]
         others = [
             (-bid, robot)
@@ -135,27 +141,29 @@ class Board:
             if robot != self._robot
         ]
         if len(others) < task.robots:
-            self._to_beat[place], self._beaten_by_equal[place] = 0.0, True
+            self._to_beat[place] = 0.0
+            self._wins_tie[place] = True
             return
-        height, robot = min(others) if task.robots == 1 else sorted(others)[task.robots - 1]
-        self._to_beat[place] = -height
-        self._beaten_by_equal[place] = self._robot < robot
+        # This robot must displace the last of the winners.
+        negated_bid, robot = min(others) if task.robots == 1 else sorted(others)[task.robots - 1]
+        self._to_beat[place] = -negated_bid
+        self._wins_tie[place] = self._robot < robot
 
     def beats(self, bids: Floats, places: Indexes | slice = EVERY_TASK) -> Flags:
         """Return, for each task at `places`, whether this robot's bid would win."""
-        if self._unweighed:
-            self._weigh_all()
+        if self._outdated:
+            self._update_bids_to_beat()
         to_beat = self._to_beat[places]
-        result: Flags = (bids > to_beat) | ((bids == to_beat) & self._beaten_by_equal[places])
+        result: Flags = (bids > to_beat) | ((bids == to_beat) & self._wins_tie[places])
         return result
 
     def holds(self, name: str, bid: float) -> bool:
         """Return whether this robot's bid for an open task is among the winners."""
-        if self._unweighed:
-            self._weigh_all()
+        if self._outdated:
+            self._update_bids_to_beat()
         place = self._field.places[name]
-        height = self._to_beat[place]
-        return bool(bid > height or (bid == height and self._beaten_by_equal[place]))
+        to_beat = self._to_beat[place]
+        return bool(bid > to_beat or (bid == to_beat and self._wins_tie[place]))
 
     def winners(self, task: str) -> tuple[str, ...]:
         """Return a task's winners by the known bids, best first; () if there are none."""

@@ -19,6 +19,7 @@ Tasks are compared by (rank, bid). All bids for one task have the same rank, so 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from typing import NamedTuple
 
 import numpy as np
 
@@ -75,6 +76,20 @@ class NextTask:
         return self.gain > self.bid * (1 + _ROUNDING)
 
 
+class _Candidates(NamedTuple):
+    """The bids and gains of all tasks; the bid is -inf for a task that is already in the path."""
+
+    bids: Floats
+    gains: Floats
+
+
+class _Missed(NamedTuple):
+    """Tasks that were preferable to a chosen one, but that this robot could not win."""
+
+    places: Indexes
+    bids: Floats
+
+
 class Bundle:
     """
     The bundle of one robot.
@@ -90,11 +105,10 @@ class Bundle:
         self.bids: list[float] = []
         self.path: list[str] = []
         self.bends: list[Bend] = []
-        # For each task, the indexes and bids of the tasks that were preferable when it was added,
-        # but that this robot could not win.
-        self._then: list[tuple[Indexes, Floats]] = []
-        # Bids and gains of all tasks at the last `choose`; -inf for tasks already in the path.
-        self._now: tuple[Floats, Floats] | None = None
+        # For each task of `names`, what the robot missed when it added the task.
+        self._missed: list[_Missed] = []
+        # The candidates of the last `choose`, until `take` is called.
+        self._candidates: _Candidates | None = None
 
     def __len__(self) -> int:
         return len(self.names)
@@ -131,7 +145,7 @@ class Bundle:
         if ranked and self.names:
             bid = np.where(rank == rank[field.places[self.names[-1]]], bid, gain)
         bid[list(path)] = -np.inf
-        self._now = bid, gain
+        self._candidates = _Candidates(bid, gain)
         possible = (bid > 0) & beats(bid)
         if not possible.any():
             return None
@@ -145,24 +159,25 @@ class Bundle:
     def take(self, field: OpenTasks, choice: NextTask) -> None:
         """Add the task that was just chosen to the bundle and the path."""
         name = field.names[choice.place]
-        self._then.append(self._preferable(choice, field.rank))
-        self._now = None
+        self._missed.append(self._preferable(choice, field.rank))
+        self._candidates = None
         self.names.append(name)
         self.bids.append(choice.bid)
         self.path.insert(choice.position, name)
         if choice.bent:
             self.bends.append(Bend(field.tasks[choice.place], choice.gain, choice.bid))
 
-    def _preferable(self, choice: NextTask, rank: Floats) -> tuple[Indexes, Floats]:
-        if self._now is None:
-            return np.zeros(0, np.intp), np.zeros(0)
-        bid, gain = self._now
+    def _preferable(self, choice: NextTask, rank: Floats) -> _Missed:
+        if self._candidates is None:
+            return _Missed(np.zeros(0, np.intp), np.zeros(0))
+        bid, gain = self._candidates
         place = choice.place
+        # Equal bids are ordered by gain, and then by name, which is the order of the indexes.
         equal = (bid == choice.bid) & (gain >= gain[place])
         equal[place:] &= gain[place:] > gain[place]
         better = ((bid > choice.bid) | equal) & (rank == rank[place])
         places = np.flatnonzero(better | ((rank > rank[place]) & (bid > 0)))
-        return places, bid[places]
+        return _Missed(places, bid[places])
 
     def release_from(self, number: int) -> list[str]:
         """
@@ -171,14 +186,14 @@ class Bundle:
         :returns: the released tasks.
         """
         gone = self.names[number:]
-        del self.names[number:], self.bids[number:], self._then[number:]
+        del self.names[number:], self.bids[number:], self._missed[number:]
         self.path = [name for name in self.path if name not in gone]
         return gone
 
     def remove(self, name: str) -> None:
         """Remove a task that this robot executes, keeping the other bids."""
         number = self.names.index(name)
-        del self.names[number], self.bids[number], self._then[number]
+        del self.names[number], self.bids[number], self._missed[number]
         self.path.remove(name)
 
     def first_surpassed(self, beats: Callable[[Floats, Indexes], Flags]) -> int:
@@ -188,21 +203,21 @@ class Bundle:
         :param beats: returns which of the given bids would win the tasks at the given indexes.
         :returns: len(self) if there is none.
         """
-        for number, (places, bids) in enumerate(self._then):
+        for number, (places, bids) in enumerate(self._missed):
             if len(places) and beats(bids, places).any():
                 return number
         return len(self.names)
 
     def move_to(self, before: OpenTasks, origins: Origins) -> None:
         """Remap the stored bids to a changed field, in which new tasks displace nothing."""
-        if not self._then:
+        if not self._missed:
             return
-        # The last item takes the origin -1 of the new tasks.
+        # New tasks have the origin -1, so they write to an extra item at the end.
         moved = np.full(len(before) + 1, -1, np.intp)
         moved[origins] = np.arange(len(origins))
-        for number, (places, bids) in enumerate(self._then):
+        for number, (places, bids) in enumerate(self._missed):
             kept = moved[places] >= 0
-            self._then[number] = moved[places[kept]], bids[kept]
+            self._missed[number] = _Missed(moved[places[kept]], bids[kept])
 
     def rows(self) -> tuple[tuple[str, float], ...]:
         """Return (task, bid) pairs in the order in which they were added."""

@@ -9,6 +9,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     NUMBER_MAX,
@@ -61,13 +62,15 @@ class TaskDistances:
 
     def way_m(self, worker: Worker, task: Task) -> float:
         """Return the distance from a robot to the place where a task starts, or an estimate."""
-        points = position(worker), position(task)
+        start = position(worker)
+        goal = position(task)
         # A robot may hold a task to which its own map has no path.
-        return self.between(*points) if self.connected(*points) else math.dist(*points)
+        return self.between(start, goal) if self.connected(start, goal) else math.dist(start, goal)
 
     def trip_m(self, task: Task) -> float:
         """Return the distance from the start of a task to its end."""
-        start, end = position(task), end_position(task)
+        start = position(task)
+        end = end_position(task)
         return 0.0 if start == end else self.between(start, end)
 
     def total_m(self, worker: Worker, task: Task) -> float:
@@ -76,18 +79,20 @@ class TaskDistances:
 
     def in_range(self, worker: Worker, task: Task) -> bool:
         """Return whether a robot has a path to a task, and enough range."""
-        return self.connected(position(worker), position(task)) and (
-            (bool(self.digest) and worker.range_m >= NUMBER_MAX)
-            or self.total_m(worker, task) <= worker.range_m
-        )
+        if not self.connected(position(worker), position(task)):
+            return False
+        if self.digest and worker.range_m >= NUMBER_MAX:
+            # The range is unlimited, so the costly search for the path is not needed.
+            return True
+        return self.total_m(worker, task) <= worker.range_m
 
     def in_time(self, worker: Worker, task: Task, now_ms: int) -> bool:
         """Return whether a robot that sets off now meets a task's closing time and deadline."""
         if not (task.closes_ms or task.deadline_ms):
             return True
-        begin_ms = now_ms + 1000 * self.way_m(worker, task) / worker.speed_mps
-        end_ms = begin_ms + 1000 * (task.work / worker.rate + self.trip_m(task) / worker.speed_mps)
-        return not (0 < task.closes_ms < begin_ms or 0 < task.deadline_ms < end_ms)
+        begin_ms = now_ms + MS_PER_S * self.way_m(worker, task) / worker.speed_mps
+        duration_s = task.work / worker.rate + self.trip_m(task) / worker.speed_mps
+        return task.allows(begin_ms, begin_ms + MS_PER_S * duration_s)
 
 
 STRAIGHT = TaskDistances()
@@ -105,4 +110,5 @@ def end_position(task: Task) -> Point3:
 
 def shown(point: Point3) -> str:
     """Return a position as text."""
-    return f'({point[0]:.2f}, {point[1]:.2f})'
+    x_m, y_m, _ = point
+    return f'({x_m:.2f}, {y_m:.2f})'

@@ -28,6 +28,17 @@ Origins = Indexes
 
 _NEVER_S = np.inf
 
+# The rows of the table that has one column for each task; `_column` fills them in this order.
+_START_M = slice(0, 3)
+_WORK = 3
+_WORTH = 4
+_OPENS_S = 5
+_CLOSES_S = 6
+_DEADLINE_S = 7
+_END_M = slice(8, 11)
+_RANK = 11
+_ROW_COUNT = 12
+
 
 class _Places(Mapping[str, int]):
     """Indexes of sorted names. Unlike a dict, it needs no rebuilding when the indexes shift."""
@@ -72,16 +83,18 @@ class OpenTasks:
         self._fill(ordered, names, _columns(ordered))
 
     def _fill(self, tasks: Sequence[Task], names: Sequence[str], columns: Floats) -> None:
-        self.tasks, self.names, self._columns = tasks, names, columns
+        self.tasks = tasks
+        self.names = names
+        self._columns = columns
         self.places: Mapping[str, int] = _Places(names)
-        self.position_m: Floats = columns[:3].T
-        self.work: Floats = columns[3]
-        self.worth: Floats = columns[4]
-        self.opens_s: Floats = columns[5]
-        self.closes_s: Floats = columns[6]
-        self.deadline_s: Floats = columns[7]
-        self._end_m: Floats = columns[8:11].T
-        self.rank: Floats = columns[11]
+        self.position_m: Floats = columns[_START_M].T
+        self.work: Floats = columns[_WORK]
+        self.worth: Floats = columns[_WORTH]
+        self.opens_s: Floats = columns[_OPENS_S]
+        self.closes_s: Floats = columns[_CLOSES_S]
+        self.deadline_s: Floats = columns[_DEADLINE_S]
+        self._end_m: Floats = columns[_END_M].T
+        self.rank: Floats = columns[_RANK]
         self._from_task: dict[int, Floats] = {}
         self._to_task: dict[int, Floats] = {}
 
@@ -106,7 +119,8 @@ class OpenTasks:
         for name in sorted(changes):
             place = bisect_left(self.names, name, start)
             keep(start, place)
-            start = place + (place < len(self) and self.names[place] == name)
+            existed = place < len(self) and self.names[place] == name
+            start = place + 1 if existed else place
             if (task := changes[name]) is not None:
                 tasks.append(task)
                 names.append(name)
@@ -166,13 +180,20 @@ def carried_over(values: NDArray[Any], origins: Origins, new: ArrayLike) -> NDAr
 
 def _columns(tasks: Sequence[Task]) -> Floats:
     """Return one column of numbers per task."""
-    rows = [
-        (x.x_m, x.y_m, x.z_m, x.work, x.worth)
-        + (x.opens_ms * 1e-3, _end_s(x.closes_ms), _end_s(x.deadline_ms), *end_position(x))
-        + (x.rank if isinstance(x, PlannedTask) else 0,)
-        for x in tasks
+    return np.array([_column(task) for task in tasks], float).reshape(-1, _ROW_COUNT).T.copy()
+
+
+def _column(task: Task) -> list[float]:
+    return [
+        *position(task),
+        task.work,
+        task.worth,
+        task.opens_ms * 1e-3,
+        _end_s(task.closes_ms),
+        _end_s(task.deadline_ms),
+        *end_position(task),
+        task.rank if isinstance(task, PlannedTask) else 0,
     ]
-    return np.array(rows, float).reshape(-1, 12).T.copy()
 
 
 def _end_s(time_ms: int) -> float:

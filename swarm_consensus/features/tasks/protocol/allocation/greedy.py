@@ -55,7 +55,8 @@ def sequential_greedy(
     bundles = {robot: Bundle() for robot in robots}
     _check_names(workers, robots)
     suited = {robot: field.suited(worker) for robot, worker in robots.items()}
-    places = np.array([task.robots for task in field.tasks], int)
+    # The number of robots that each task still needs.
+    vacancies = np.array([task.robots for task in field.tasks], int)
     total = 0.0
     offers: dict[str, NextTask] = {}
 
@@ -63,7 +64,7 @@ def sequential_greedy(
         bundle = bundles[robot]
         offers.pop(robot, None)
         if len(bundle) < bundle_max:
-            free: Flags = suited[robot] & (places > 0)
+            free: Flags = suited[robot] & (vacancies > 0)
             choice = bundle.choose(field, robots[robot], now_s, scoring, lambda bids: free)
             if choice is not None:
                 offers[robot] = choice
@@ -75,11 +76,11 @@ def sequential_greedy(
         choice = offers[winner]
         bundles[winner].take(field, choice)
         total += choice.bid
-        places[choice.place] -= 1
+        vacancies[choice.place] -= 1
         for robot in robots:
             # Other robots choose again only if their chosen task is no longer available.
-            gone = robot in offers and offers[robot].place == choice.place
-            if robot == winner or (gone and not places[choice.place]):
+            same_task = robot in offers and offers[robot].place == choice.place
+            if robot == winner or (same_task and not vacancies[choice.place]):
                 offer(robot)
     return Assignment(bundles, total)
 
@@ -108,17 +109,21 @@ def best_assignment(
         gains: Floats = scoring.gains(PlannedRoute(field, worker, now_s, ()))[0]
         rows.append(np.where(field.suited(worker) & (gains > 0), gains, 0.0)[columns])
     matrix = np.array(rows)
-    total, ranks = 0.0, field.rank[columns]
+    ranks = field.rank[columns]
+    total = 0.0
     while matrix.any():
-        among = ranks == ranks[matrix.any(axis=0)].max()
-        for row, column in zip(*linear_sum_assignment(matrix * among, maximize=True), strict=True):
-            gain = float(matrix[row, column] * among[column])
-            if gain > 0:
+        # Assign the tasks of the highest rank for which a free robot has a gain.
+        in_rank = ranks == ranks[matrix.any(axis=0)].max()
+        matches = linear_sum_assignment(np.where(in_rank, matrix, 0.0), maximize=True)
+        for row, column in zip(*matches, strict=True):
+            gain = float(matrix[row, column])
+            if in_rank[column] and gain > 0:
                 robot = list(robots)[row]
-                bundles[robot].take(field, NextTask(columns[column], 0, gain, gain))
+                choice = NextTask(place=columns[column], position=0, bid=gain, gain=gain)
+                bundles[robot].take(field, choice)
                 total += gain
                 matrix[row] = 0.0
-        matrix[:, among] = 0.0
+        matrix[:, in_rank] = 0.0
     return Assignment(bundles, total)
 
 

@@ -85,18 +85,21 @@ class PlannedRoute:
         begin_s: list[float] = []
         end_s: list[float] = []
         gone_m: list[float] = []
-        field, worker = self.field, self.worker
-        leg = self.from_start()
-        now_s, gone = self.now_s + worker.free_in_s, 0.0
+        field = self.field
+        worker = self.worker
+        legs_m = self.from_start()
+        now_s = self.now_s + worker.free_in_s
+        driven_m = 0.0
         for place in self.path:
-            trip = float(field.trip_m[place])
-            gone += float(leg[place]) + trip
-            begin = max(now_s + float(leg[place]) / worker.speed_mps, float(field.opens_s[place]))
-            now_s = begin + float(field.work[place]) / worker.rate + trip / worker.speed_mps
-            begin_s.append(begin)
+            leg_m = float(legs_m[place])
+            trip_m = float(field.trip_m[place])
+            driven_m += leg_m + trip_m
+            start_s = max(now_s + leg_m / worker.speed_mps, float(field.opens_s[place]))
+            now_s = start_s + float(field.work[place]) / worker.rate + trip_m / worker.speed_mps
+            begin_s.append(start_s)
             end_s.append(now_s)
-            gone_m.append(gone)
-            leg = field.from_task(place)
+            gone_m.append(driven_m)
+            legs_m = field.from_task(place)
         return begin_s, end_s, gone_m
 
     def from_start(self) -> Floats:
@@ -136,14 +139,16 @@ class RuleScoring(Scoring):
 
     def gains(self, way: PlannedRoute) -> Floats:
         """Return the gains; see `Scoring.gains`."""
-        field, worker, path = way.field, way.worker, way.path
-        speed = worker.speed_mps
-        legs = [way.from_start()] + [field.from_task(place) for place in path]
+        field = way.field
+        worker = way.worker
+        path = way.path
+        speed_mps = worker.speed_mps
+        legs_m = [way.from_start()] + [field.from_task(place) for place in path]
         begin_s, end_s, gone_m = way.schedule()
         leave_s = [way.now_s + worker.free_in_s, *end_s]
         total_m = gone_m[-1] if path else 0.0
         origin_s = self._origin_s(way.now_s)
-        trip_s = field.trip_m / speed
+        trip_s = field.trip_m / speed_mps
         work_s = field.work / worker.rate + trip_s
         # Find the path's tasks that have a closing time or deadline.
         ends_s = np.minimum(field.closes_s, field.deadline_s)
@@ -154,19 +159,20 @@ class RuleScoring(Scoring):
         ]
         gains = np.empty((len(path) + 1, len(field)))
         for position in range(len(path) + 1):
-            added_m = legs[position] + field.trip_m
-            begin = np.maximum(leave_s[position] + legs[position] / speed, field.opens_s)
+            added_m = legs_m[position] + field.trip_m
+            begin = np.maximum(leave_s[position] + legs_m[position] / speed_mps, field.opens_s)
             leave = begin + work_s
             possible: Flags = (begin <= field.closes_s) & (leave <= field.deadline_s)
             gain = self._reward(field.worth, begin + trip_s - origin_s)
+            # The new task delays the tasks that follow it in the path.
             for number in range(position, len(path)):
                 place = path[number]
                 if number == position:
-                    onward = field.to_task(place)
-                    added_m = added_m + onward - legs[position][place]
-                    begin = leave + onward / speed
+                    onward_m = field.to_task(place)
+                    added_m = added_m + onward_m - legs_m[position][place]
+                    begin = leave + onward_m / speed_mps
                 else:
-                    begin = leave + legs[number][place] / speed
+                    begin = leave + legs_m[number][place] / speed_mps
                 if field.opens_s[place]:
                     begin = np.maximum(begin, field.opens_s[place])
                 leave = begin + work_s[place]
@@ -243,13 +249,13 @@ class UserPathScoring(Scoring):
     def _score(self, way: PlannedRoute) -> float:
         if not way.path:
             return 0.0
-        told = []
+        tasks = []
         for place, begin_s, end_s, gone_m in zip(way.path, *way.schedule(), strict=True):
             times = {'begin_s': begin_s, 'end_s': end_s, 'gone_m': gone_m}
-            told.append({**asdict(way.field.tasks[place]), **times})
+            tasks.append({**asdict(way.field.tasks[place]), **times})
         robot = {**asdict(way.worker), 'now_s': way.now_s}
         try:
-            score = self._function(robot, told)
+            score = self._function(robot, tasks)
         # A user's exception must not crash the robot; its text may differ between robots.
         except Exception as error:  # noqa: BLE001
             raise ScoringError(

@@ -9,6 +9,7 @@ it differs.
 from __future__ import annotations
 
 import hashlib
+from typing import NamedTuple
 
 from swarm_consensus.features.tasks.protocol.allocation.config import BidderConfig, Method
 from swarm_consensus.features.tasks.protocol.allocation.messages import (
@@ -18,8 +19,13 @@ from swarm_consensus.features.tasks.protocol.allocation.messages import (
 )
 from swarm_consensus.features.tasks.protocol.allocation.scoring import Scoring
 
-# (setting name, peer's value, local value); a missing setting is None.
-Difference = tuple[str, str | None, str | None]
+
+class SettingDifference(NamedTuple):
+    """A setting on which a peer and this robot differ; a missing value is None."""
+
+    name: str
+    theirs: str | None
+    own: str | None
 
 
 class TermsBook:
@@ -63,7 +69,7 @@ class TermsBook:
         own = dict(self.own).get('distances')
         return {name for name, terms in self._others.items() if dict(terms).get('distances') != own}
 
-    def differences(self) -> dict[str, tuple[Difference, ...]]:
+    def differences(self) -> dict[str, tuple[SettingDifference, ...]]:
         """Return the differing settings by robot, sorted by name."""
         own = dict(self.own)
         found = {}
@@ -71,7 +77,7 @@ class TermsBook:
             theirs = dict(terms)
             found[robot] = tuple(
                 [
-                    (name, theirs.get(name), own.get(name))
+                    SettingDifference(name, theirs.get(name), own.get(name))
                     for name in sorted(own.keys() | theirs.keys())
                     if theirs.get(name) != own.get(name)
                 ]

@@ -7,9 +7,10 @@ from random import Random
 from allocation_net import DISCOUNTED
 import pytest
 
-from swarm_consensus.features.tasks.protocol.allocation.bidder import AllocationSend, Bidder
+from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
 from swarm_consensus.features.tasks.protocol.allocation.config import BidderConfig, Method
 from swarm_consensus.features.tasks.protocol.allocation.errors import AllocationError
+from swarm_consensus.features.tasks.protocol.allocation.exchange import AllocationSend
 from swarm_consensus.features.tasks.protocol.allocation.messages import (
     Bids,
     BidsHash,

@@ -1,0 +1,105 @@
+"""Serves the requests of users: to change the tasks, to list them and to explain them."""
+
+from __future__ import annotations
+
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.features.tasks.messages import (
+    ExplainRequest,
+    ExplainResponse,
+    TaskRequest,
+    TasksRequest,
+    TasksResponse,
+)
+from swarm_consensus.features.tasks.protocol.itinerary import (
+    ITINERARY_FORMAT,
+    PRIORITY_FORMAT,
+    AddTaskWithPlaces,
+    ItineraryOperation,
+)
+from swarm_consensus.features.tasks.protocol.operations import AddTaskWithData
+from swarm_consensus.features.tasks.runtime.commands import (
+    TASKS,
+    TASKS_WITH_DATA,
+    TASKS_WITH_PLACES,
+)
+from swarm_consensus.features.tasks.runtime.distances import distances_of
+from swarm_consensus.features.tasks.runtime.explain import EXPLAIN_STEPS, explainer, with_warning
+
+# Maximum number of tasks per page.
+RECORDS_MAX = 1_000
+NEEDS_UPDATE = (
+    '{} need format {}: update the robots of older releases, or wait until all robots have started'
+)
+
+
+def propose_change(core: Core, request: TaskRequest, now_ns: int, outputs: list[Output]) -> None:
+    """Propose to add, cancel or resolve a task, or refuse the request."""
+    operation = request.operation
+    kind = TASKS
+    refusal_reason = ''
+    if isinstance(operation, AddTaskWithData | AddTaskWithPlaces):
+        kind = TASKS_WITH_DATA
+        refusal_reason = size_refusal(core, operation.data)
+    if isinstance(operation, ItineraryOperation):
+        kind = TASKS_WITH_PLACES
+        refusal_reason = _format_refusal(core, operation) or refusal_reason
+    core.proposals.request(with_warning(core, kind), request, now_ns, outputs, refusal_reason)
+
+
+def size_refusal(core: Core, data: bytes) -> str:
+    """Return why the data of a task is too large, or ''."""
+    size_max = core.config.value_bytes_max
+    if len(data) > size_max:
+        return f'the data has {len(data)} bytes, value_bytes_max allows {size_max}'
+    return ''
+
+
+def _format_refusal(core: Core, operation: ItineraryOperation) -> str:
+    """Return why the swarm's format is too old for an operation, or ''."""
+    if isinstance(operation, AddTaskWithPlaces) and operation.priority:
+        features = 'priorities'
+        needed_format = PRIORITY_FORMAT
+    else:
+        features = 'transports, location names and headings'
+        needed_format = ITINERARY_FORMAT
+    return NEEDS_UPDATE.format(features, needed_format) if core.state.format < needed_format else ''
+
+
+def read_tasks(core: Core, request: TasksRequest) -> TasksResponse:
+    """Return one task, or a page of tasks, from the applied log."""
+    book = core.state.tasks
+    index = core.state.index
+    if request.name:
+        record = book.record(request.name)
+        return TasksResponse(request.key, index, () if record is None else (record,))
+    count_max = min(request.count_max, RECORDS_MAX)
+    records, more = book.page(
+        request.prefix, request.after, ended=request.ended, count_max=count_max
+    )
+    return TasksResponse(request.key, index, records, more)
+
+
+def explain_work(core: Core, request: ExplainRequest, now_ns: int) -> ExplainResponse:
+    """Return the explanations of a page of live tasks, and the states of all workers."""
+    page_request = TasksRequest(
+        key=request.key,
+        name=request.name,
+        prefix=request.prefix,
+        after=request.after,
+        count_max=request.count_max,
+    )
+    page = read_tasks(core, page_request)
+    work = explainer(core, now_ns)
+    with distances_of(core).limited(EXPLAIN_STEPS):
+        tasks = [work.explain(record) for record in page.records if not record.status.ended]
+    itineraries = core.state.tasks.itineraries
+    trips = [itineraries[record.name] for record in page.records if record.name in itineraries]
+    return ExplainResponse(
+        key=request.key,
+        applied_index=page.applied_index,
+        tasks=tuple(tasks),
+        workers=work.workers,
+        more=page.more,
+        itineraries=tuple(trips),
+    )
