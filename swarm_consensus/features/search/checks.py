@@ -8,7 +8,9 @@ from swarm_consensus.inference.image_topics import image_topic
 
 
 def _camera(swarm: Swarm, robot: Robot) -> Values:
-    for each in robot.inference if robot.consensus.get('second_look') else ():
+    if not robot.consensus.get('second_look'):
+        return {}
+    for each in robot.inference:
         if each.parameters.get('places', 'none') != 'none':
             return {'second_look_camera': image_topic(each.parameters)}
     return {}

@@ -25,6 +25,7 @@ from swarm_consensus.features.site.client import with_locations
 from swarm_consensus.features.site.locations import Location, find_location
 from swarm_consensus.srv import ChangeSearch, ListSearches
 
+# `wait` lists the search at this interval.
 POLL_S = 0.5
 # A robot may lack a search for this long after another robot has started it.
 LAG_S = 3.0
@@ -90,8 +91,11 @@ class SearchMethods(ClientMethods):
 
         def send(locations: Sequence[Location]) -> PollingFuture[SearchChange]:
             for each in area:
-                at = find_location(locations, each) if isinstance(each, str) else None
-                request.area.extend((at.x, at.y) if at else (float(each),))
+                if isinstance(each, str):
+                    corner = find_location(locations, each)
+                    request.area.extend((corner.x, corner.y))
+                else:
+                    request.area.append(float(each))
             return self._change(request.START, request, timeout, request_id)
 
         return with_locations(self._connection, area, send, SearchChange, timeout)
@@ -154,7 +158,8 @@ class SearchMethods(ClientMethods):
     def _change(
         self, operation: int, request: ChangeSearch.Request, timeout: float, request_id: str
     ) -> PollingFuture[SearchChange]:
-        request.operation, request.request_id = operation, self._connection.request_id(request_id)
+        request.operation = operation
+        request.request_id = self._connection.request_id(request_id)
         return self._connection.ask(
             ChangeSearch,
             'change_search',
@@ -177,8 +182,11 @@ class AsyncioSearchMethods(Twin):
 
 
 def _listed(response: ListSearches.Response) -> SearchList:
-    asked = (from_message(QuestionState, x, operator=x.operator_name) for x in response.questions)
-    return from_message(SearchList, response, questions=tuple(asked))
+    questions = tuple(
+        from_message(QuestionState, each, operator=each.operator_name)
+        for each in response.questions
+    )
+    return from_message(SearchList, response, questions=questions)
 
 
 def _login_name() -> str:
@@ -190,18 +198,23 @@ def _login_name() -> str:
 
 
 async def _wait(calls: Any, loop: Loop, name: str, timeout: float) -> SearchRun:
-    deadline, lag, search = Deadline(timeout), Deadline(LAG_S), None
+    deadline = Deadline(timeout)
+    # This runs out if the robot denies the search without interruption.
+    lag = Deadline(LAG_S)
+    search = None
     while True:
         try:
             page = await calls.list(name)
         except RobotNotFoundError as error:
             page = SearchList(Status.UNKNOWN, str(error))
-        search = page.searches[0] if page.searches else search
+        if page.searches:
+            search = page.searches[0]
         if search is not None and search.phase is not SearchPhase.RUNNING:
             return SearchRun(Status.DECIDED, '', search)
-        # A restarting robot refuses for a while.
+        # A restarting robot refuses for a while, so a refusal does not deny a known search.
         refused = page.status is Status.REFUSED and search is None
-        if page.searches or not (refused or page.status is Status.DECIDED):
+        denied = not page.searches and (refused or page.status is Status.DECIDED)
+        if not denied:
             lag = Deadline(LAG_S)
         elif not lag.left:
             return SearchRun(Status.REFUSED, page.reason or f"there is no search '{name}'", search)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.quantities import floor_percent
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.search.protocol.rows import (
     QuestionPhase,
@@ -48,6 +49,11 @@ class SearchState:
     grid: SearchGrid
     floor: bytes
     seen: bytes
+
+    @property
+    def percent(self) -> int:
+        """The `share` in whole percent, rounded down: it is 100 only if all floor was seen."""
+        return floor_percent(self.share)
 
 
 @value

@@ -7,7 +7,10 @@ from swarm_consensus.core.graph.access import LOOK, NameSpace, Right, Use, offer
 from swarm_consensus.core.graph.name import service
 from swarm_consensus.core.graph.reserved import ReservedName
 
-FORMAT, COMMAND = 23, 21
+# The first format that has searches.
+FORMAT = 23
+# The number of `SearchCommand` in the log.
+COMMAND = 21
 
 _READ = Right('read_searches', Use.PUBLIC, 'See searches and questions; their images need `look`.')
 _START = Right('start_search', Use.CHANGE, 'Start a search.', 'label')

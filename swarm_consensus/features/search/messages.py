@@ -75,8 +75,9 @@ class ScoutNotification(FeatureOutput):
     :param searches: those that are running.
     :param questions: those that are in force.
     :param look: this robot's pending look; its task has the status `look_status`.
-    :param speed: that of this robot's worker if it is free to look, and otherwise 0.
-    :param spent: the looks at questions in the last hour.
+    :param speed: the speed of this robot's worker in m/s if it is free to look, and otherwise 0.
+    :param spent: the number of looks at questions in the last hour.
+    :param leads: whether this robot is the leader.
     """
 
     time_ms: int

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.reasons import EXPIRED
-from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.health.finding import Finding
@@ -25,6 +25,7 @@ from swarm_consensus.features.search.manifest import FORMAT
 from swarm_consensus.features.search.protocol import operations as op
 from swarm_consensus.features.search.protocol.rows import (
     LookResult,
+    PendingLook,
     QuestionPhase,
     QuestionRow,
     SearchPhase,
@@ -44,12 +45,17 @@ from swarm_consensus.features.tasks.protocol.roster_values import Availability
 if TYPE_CHECKING:
     from swarm_consensus.features.site.site import Site
 
-# How often the scout is notified while there is work, and otherwise.
-BUSY_NS, IDLE_NS = SECOND // 4, SECOND
-# A look is ended if its robot does not begin or report it, or does not arrive, within these times.
-SILENT_MS, DRIVE_MS = 10_000, 600_000
+# The scout is notified at this interval while a search runs or a question is open.
+BUSY_INTERVAL_NS = SECOND // 4
+# The scout is notified at this interval otherwise, if it takes second looks.
+IDLE_INTERVAL_NS = SECOND
+# The leader ends a look if its robot does not take the task, or report its end, in this time.
+SILENT_MS = 10_000
+# The leader ends a look if its robot has not arrived in this time.
+DRIVE_MS = 600_000
+# A search that has not changed for this long is reported.
 STALLED_MS = 60_000
-# A start explains an old format for this long.
+# An old format is not reported for this long after the start, since other robots may still boot.
 PATIENCE_NS = 30 * SECOND
 OLD = f'looks need format {FORMAT}, and a robot is absent, has `format_max` or is not updated'
 NO_SITE = 'a search needs a `site` and `objects: true` in swarm.yaml, without `map_from_objects`'
@@ -71,17 +77,22 @@ CHANGE = OperationKind(
 
 def searchable_site(config: RuntimeConfig) -> Site | None:
     """Return the site if the robot's objects are in its frame, and otherwise None."""
-    on_map = config.objects and not config.of(ObjectSettings).map_from_objects
-    return config.of(SiteSettings).site if on_map else None
+    if not config.objects or config.of(ObjectSettings).map_from_objects:
+        return None
+    return config.of(SiteSettings).site
 
 
 class SearchFeature(Feature):
     """Serves requests, informs the scout, and on the leader ends what has timed out."""
 
     def __init__(self, core: Core) -> None:
-        self._core, self._settings = core, core.config.of(SearchSettings)
+        self._core = core
+        self._settings = core.config.of(SearchSettings)
         self._site = searchable_site(core.config)
-        self._due_ns = self._proposing = 0
+        self._due_ns = 0
+        # The number of this robot's operations whose proposals have not ended.
+        self._proposing = 0
+        # The scout gets one more notification after the work has ended, so that it drops its state.
         self._was_busy = False
 
     @property
@@ -114,6 +125,7 @@ class SearchFeature(Feature):
             self._core.proposals.request(CHANGE, request, now_ns, outputs, refusal)
 
     def _checked(self, request: messages.SearchChangeRequest) -> messages.SearchChangeRequest:
+        """Return the request with an operation for the log; raise ValueError if it is invalid."""
         asked = request.operation
         if self._core.state.format < FORMAT:
             raise ValueError(OLD)
@@ -152,8 +164,9 @@ class SearchFeature(Feature):
         """Notify the scout once its earlier operations have ended."""
         if now_ns < self._due_ns:
             return
-        core, busy = self._core, self.needs_time()
-        self._due_ns = now_ns + (BUSY_NS if busy else IDLE_NS)
+        core = self._core
+        busy = self.needs_time()
+        self._due_ns = now_ns + (BUSY_INTERVAL_NS if busy else IDLE_INTERVAL_NS)
         if (
             self._proposing
             or core.log_held()
@@ -169,95 +182,114 @@ class SearchFeature(Feature):
             self._propose(list(self._overdue()), outputs)
 
     def _notification(self, leads: bool) -> messages.ScoutNotification:
-        table, robot = self._table, self._core.config.robot
+        table = self._table
+        robot = self._core.config.robot
         looks = tuple(table.looks.values())
         own = next((each for each in looks if each.viewpoint.robot == robot), None)
         record = self._core.state.tasks.record(own.task) if own else None
         return messages.ScoutNotification(
-            self._now_ms,
-            self._running,
-            in_force(table.questions.values(), self._now_ms),
-            looks,
-            own,
-            record.status if record else TaskStatus.CANCELLED,
-            self._free_speed(robot),
-            len(table.spent(self._now_ms)),
-            leads,
+            time_ms=self._now_ms,
+            searches=self._running,
+            questions=in_force(table.questions.values(), self._now_ms),
+            looks=looks,
+            look=own,
+            look_status=record.status if record else TaskStatus.CANCELLED,
+            speed=self._free_speed_mps(robot),
+            spent=len(table.spent(self._now_ms)),
+            leads=leads,
         )
 
-    def _free_speed(self, robot: str) -> float:
+    def _free_speed_mps(self, robot: str) -> float:
         """Return the speed of a robot that has nothing to do, and otherwise 0."""
-        book, row = self._core.state.tasks, self._core.state.roster.rows.get(robot)
+        book = self._core.state.tasks
+        row = self._core.state.roster.rows.get(robot)
         if row is None or row.suspensions or robot not in book.robots_on_duty:
             return 0.0
-        told = row.description
-        busy = told.code or book.tasks_of(robot) or robot in book.loads
-        free = told.availability is Availability.ON_DUTY and not busy
-        return told.worker.speed_mps if free and told.worker else 0.0
+        description = row.description
+        if description.availability is not Availability.ON_DUTY or description.worker is None:
+            return 0.0
+        if description.code or book.tasks_of(robot) or robot in book.loads:
+            return 0.0
+        return description.worker.speed_mps
 
     def _overdue(self) -> Iterator[op.RobotOperation]:
+        """Yield the ends of the looks, searches and questions that have timed out."""
         now_ms = self._now_ms
         for look in self._table.looks.values():
-            record = self._core.state.tasks.record(look.task)
-            if record is not None and record.holders:
-                if now_ms - look.added_ms >= DRIVE_MS:
-                    yield op.EndLook(look.task, LookResult.FAILED)
-                continue
-            free = self._free_speed(look.viewpoint.robot)
-            waits = record is not None and record.status is TaskStatus.OPEN
-            if record is None or (waits and not free) or now_ms - record.changed_ms >= SILENT_MS:
-                # A free robot that does not take its look lacks the range, or a path.
-                result = LookResult.FAILED if waits and free else LookResult.DROPPED
+            if (result := self._overdue_result(look, now_ms)) is not None:
                 yield op.EndLook(look.task, result)
         for search in self._running:
             if now_ms >= search.deadline_ms:
                 yield op.EndSearch(search.name, SearchPhase.TIMED_OUT)
-        for row in self._questions(QuestionPhase.OPEN):
-            if now_ms >= row.deadline_ms:
-                spent = len(self._table.spent(now_ms)) >= self._settings.second_look_budget
-                why = (
-                    'second_look_budget is spent' if spent else 'no robot was free to look in time'
-                )
-                yield op.SettleQuestion(
-                    row.number, len(row.views), QuestionPhase.ASKING, row.about, why
-                )
+        for question in self._questions(QuestionPhase.OPEN):
+            if now_ms < question.deadline_ms:
+                continue
+            if len(self._table.spent(now_ms)) >= self._settings.second_look_budget:
+                reason = 'second_look_budget is spent'
+            else:
+                reason = 'no robot was free to look in time'
+            yield op.settlement(question, QuestionPhase.ASKING, question.about, reason)
+
+    def _overdue_result(self, look: PendingLook, now_ms: int) -> LookResult | None:
+        """Return the result with which the leader ends a look; None if its robot still has time."""
+        record = self._core.state.tasks.record(look.task)
+        if record is None:
+            return LookResult.DROPPED
+        if record.holders:
+            return LookResult.FAILED if now_ms - look.added_ms >= DRIVE_MS else None
+        is_silent = now_ms - record.changed_ms >= SILENT_MS
+        if record.status is not TaskStatus.OPEN:
+            return LookResult.DROPPED if is_silent else None
+        if not self._free_speed_mps(look.viewpoint.robot):
+            return LookResult.DROPPED
+        # A free robot that does not take its look lacks the range, or a path.
+        return LookResult.FAILED if is_silent else None
 
     def listing(self, request: messages.SearchListRequest) -> messages.SearchListResponse:
         """Return the searches and questions."""
-        table, status, reason = self._table, Status.DECIDED, ''
-        if self._core.state.format < FORMAT:
-            status, reason = Status.REFUSED, OLD
-        elif not self._core.raft.has_quorum:
-            status, reason = Status.NO_QUORUM, 'this robot has no quorum; it may be out of date'
+        table = self._table
+        status, reason = self._listing_status()
         searches = [x for x in table.searches.values() if request.name in ('', x.name)]
         questions = [x for x in table.questions.values() if request.name in ('', x.name)]
-        pictured = [each.number for each in questions if request.images and request.name]
+        images = []
+        if request.images and request.name:
+            numbers = {question.number for question in questions}
+            images = [image for image in table.images if image.number in numbers]
         return messages.SearchListResponse(
-            request.key,
-            status,
-            reason,
-            tuple(search_state(table, each, self._now_ms) for each in searches),
-            tuple(map(_question_state, questions)),
-            tuple(each for each in table.images if each.number in pictured),
+            key=request.key,
+            status=status,
+            reason=reason,
+            searches=tuple(search_state(table, each, self._now_ms) for each in searches),
+            questions=tuple(map(_question_state, questions)),
+            images=tuple(images),
         )
+
+    def _listing_status(self) -> tuple[Status, str]:
+        if self._core.state.format < FORMAT:
+            return Status.REFUSED, OLD
+        if not self._core.raft.has_quorum:
+            return Status.NO_QUORUM, 'this robot has no quorum; it may be out of date'
+        return Status.DECIDED, ''
 
     def findings(self, now_ns: int) -> Iterator[Finding]:
         """Yield the questions that wait for a person, and the searches that do not advance."""
-        core, table = self._core, self._table
+        core = self._core
         late = now_ns - core.now_ns >= PATIENCE_NS
         if self._settings.second_look and core.state.format < FORMAT and late:
             yield Finding('second-look-inactive', 'no robot takes a second look', OLD)
         if asking := self._questions(QuestionPhase.ASKING):
-            row, about = asking[0], asking[0].about
+            oldest = asking[0]
+            about = oldest.about
             text = (
-                f'{row.name}: is there a {about.label} at {about.x:.1f}, {about.y:.1f}? '
-                f'{row.reason}{and_more(len(asking), "question")}'
+                f'{oldest.name}: is there a {about.label} at {about.x:.1f}, {about.y:.1f}? '
+                f'{oldest.reason}{and_more(len(asking), "question")}'
             )
-            text += '; no new question can be opened' * (len(asking) >= QUESTIONS_MAX)
+            if len(asking) >= QUESTIONS_MAX:
+                text += '; no new question can be opened'
             fix = 'answer in the dashboard, or with `swarm questions`'
             yield Finding('question-waiting', text, fix, shared=True)
         stalled = [x for x in self._running if self._now_ms - x.changed_ms >= STALLED_MS]
-        if stalled and not table.looks:
+        if stalled and not self._table.looks:
             text = f'no robot works on {stalled[0].name}'
             fix = (
                 'a search needs an idle worker on a robot with detections and `tracks_camera_info`'
@@ -267,36 +299,47 @@ class SearchFeature(Feature):
 
 def search_state(table: SearchTable, row: SearchRow, now_ms: int) -> SearchState:
     """Return a search as clients see it."""
-    floor, seen = (int.from_bytes(each).bit_count() for each in (row.floor, row.seen))
-    notes = []
-    if row.unscanned:
-        robots = ', '.join(row.unscanned)
-        notes.append(f'{robots} had no scan, so floor behind unknown obstacles may count as seen')
-    if row.label and row.phase is not SearchPhase.RUNNING and not row.found.count:
-        notes.append(f"it is not checked that the detectors know the label '{row.label}'")
-    if row.found.count > len(row.found.objects):
-        notes.append(f'only {len(row.found.objects)} of {row.found.count} objects are listed')
+    floor_cells = int.from_bytes(row.floor).bit_count()
+    seen_cells = int.from_bytes(row.seen).bit_count()
     end_ms = now_ms if row.phase is SearchPhase.RUNNING else row.changed_ms
+    robots = [look.viewpoint.robot for look in table.looks.values() if look.number == row.number]
     return SearchState(
-        row.name,
-        row.label,
-        row.phase,
-        (end_ms - row.started_ms) / 1000,
-        floor * row.grid.cell**2,
-        seen / max(floor, 1),
-        row.found.objects,
-        cells.gaps(row.grid, row.floor, row.seen),
-        tuple(notes),
-        tuple(sorted(x.viewpoint.robot for x in table.looks.values() if x.number == row.number)),
-        row.grid,
-        row.floor,
-        row.seen,
+        name=row.name,
+        label=row.label,
+        phase=row.phase,
+        seconds=(end_ms - row.started_ms) / MS_PER_S,
+        area=floor_cells * row.grid.cell**2,
+        share=seen_cells / max(floor_cells, 1),
+        found=row.found.objects,
+        gaps=cells.gaps(row.grid, row.floor, row.seen),
+        notes=tuple(_notes(row)),
+        robots=tuple(sorted(robots)),
+        grid=row.grid,
+        floor=row.floor,
+        seen=row.seen,
     )
 
 
+def _notes(row: SearchRow) -> Iterator[str]:
+    """Yield what limits the result of a search, apart from its gaps."""
+    if row.unscanned:
+        robots = ', '.join(row.unscanned)
+        yield f'{robots} had no scan, so floor behind unknown obstacles may count as seen'
+    if row.label and row.phase is not SearchPhase.RUNNING and not row.found.count:
+        yield f"it is not checked that the detectors know the label '{row.label}'"
+    if row.found.count > len(row.found.objects):
+        yield f'only {len(row.found.objects)} of {row.found.count} objects are listed'
+
+
 def _question_state(row: QuestionRow) -> QuestionState:
-    robots = tuple(sorted({each.robot for each in row.views if each.result >= LookResult.EMPTY}))
-    work = row.reason, max(len(row.views) - 1, 0), robots
     return QuestionState(
-        row.name, row.phase, row.about, *work, row.answer, row.operator, row.pictured
+        name=row.name,
+        phase=row.phase,
+        about=row.about,
+        reason=row.reason,
+        looks=row.second_looks,
+        robots=tuple(sorted({view.robot for view in row.views if view.result.saw_place})),
+        answer=row.answer,
+        operator=row.operator,
+        pictured=row.pictured,
     )

@@ -10,7 +10,10 @@ from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.graph.topic_names import validate_topic
 from swarm_consensus.core.settings.consensus import FeatureSettings
 
-BUDGET_MAX, VIEWS_MAX = 3600, 12
+# The upper limit of `second_look_budget`: one look a second.
+BUDGET_MAX = 3600
+# The upper limit of `second_look_views`.
+VIEWS_MAX = 12
 
 
 def can_look(values: Mapping[str, Any]) -> bool:

@@ -30,11 +30,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add_robot_arguments(parser, timeout=5.0)
 
 
-def _row(each: QuestionState) -> str:
-    answer = each.operator and f'{each.operator} answered: {each.answer or "nothing is there"}'
-    images = f'images from {", ".join(each.pictured)}' * bool(each.pictured)
-    parts = object_text(each.about), f'second looks: {each.looks}', each.reason, images, answer
-    return f'{each.name:<13} {each.phase.name:<9} ' + '; '.join(filter(None, parts))
+def _row(question: QuestionState) -> str:
+    parts = [object_text(question.about), f'second looks: {question.looks}']
+    if question.reason:
+        parts.append(question.reason)
+    if question.pictured:
+        parts.append(f'images from {", ".join(question.pictured)}')
+    if question.operator:
+        parts.append(f'{question.operator} answered: {question.answer or "nothing is there"}')
+    return f'{question.name:<13} {question.phase.name:<9} ' + '; '.join(parts)
 
 
 def _save(images: tuple[QuestionImage, ...], directory: Path) -> None:
@@ -52,7 +56,9 @@ def _save(images: tuple[QuestionImage, ...], directory: Path) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
-    name, timeout, label = arguments.name, arguments.timeout, (arguments.answer or '').strip()
+    name = arguments.name
+    timeout = arguments.timeout
+    label = (arguments.answer or '').strip()
     if arguments.answer is not None and not label:
         print('the label is empty; use --nothing if nothing is there', file=sys.stderr)
         return 2
@@ -62,8 +68,9 @@ def run(arguments: argparse.Namespace) -> int:
 
     async def request(client: Any) -> int:
         if label or arguments.nothing:
-            asked = client.search.answer(name, label, operator=arguments.operator, timeout=timeout)
-            (await asked).raise_for_status()
+            operator = arguments.operator
+            change = await client.search.answer(name, label, operator=operator, timeout=timeout)
+            change.raise_for_status()
             return 0
         listed = await client.search.list(name, images=bool(arguments.save), timeout=timeout)
         shown = [x for x in listed.questions if name or arguments.all or not x.phase.ended]

@@ -14,11 +14,13 @@ from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped, print_json
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.search.listing import SearchState
-from swarm_consensus.features.search.protocol.rows import SearchPhase, SeenObject
+from swarm_consensus.features.search.protocol.rows import LIKELY_ABOVE, SearchPhase, SeenObject
 
 GROUP = 'operate'
-NOTHING_FOUND, NOT_FINISHED = 3, 4
-# Longer than `wait` needs to report a search that no longer exists.
+# Exit codes.
+NOTHING_FOUND = 3
+NOT_FINISHED = 4
+# Progress is printed at this interval. `wait` needs less to report a search that no longer exists.
 PROGRESS_S = 4.0
 
 
@@ -53,9 +55,7 @@ def object_text(seen: SeenObject) -> str:
 
 
 def _progress(search: SearchState) -> str:
-    text = (
-        f'{floor_percent(search.share)} % of {search.area:.0f} m2 seen, {len(search.found)} found'
-    )
+    text = f'{search.percent} % of {search.area:.0f} m2 seen, {len(search.found)} found'
     if search.phase is SearchPhase.RUNNING:
         text += f'; looking: {", ".join(search.robots) or "no robot"}'
     return text
@@ -84,15 +84,18 @@ async def _follow(calls: Any, name: str) -> SearchState:
         if result.status in (Status.DECIDED, Status.REFUSED):
             search: SearchState = result.raise_for_status().search
             return search
-        current = result.search and result.status is Status.UNKNOWN
-        before, shown = shown, _progress(result.search) if current else result.reason
-        if shown != before:
-            print(escaped(shown), file=sys.stderr)
+        is_current = result.search is not None and result.status is Status.UNKNOWN
+        line = _progress(result.search) if is_current else result.reason
+        if line != shown:
+            shown = line
+            print(escaped(line), file=sys.stderr)
 
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
-    label, area, timeout = arguments.label, arguments.area, arguments.timeout
+    label = arguments.label
+    area = arguments.area
+    timeout = arguments.timeout
     if label is None and (area or arguments.no_wait):
         print('AREA and --no-wait need --for', file=sys.stderr)
         return 2
@@ -105,7 +108,8 @@ def run(arguments: argparse.Namespace) -> int:
             listed = await client.search.list(timeout=timeout)
             for each in listed.searches:
                 _print(each, arguments.json)
-            if not (listed.raise_for_status().searches or arguments.json):
+            listed.raise_for_status()
+            if not listed.searches and not arguments.json:
                 print('There are no searches.')
             return 0
         started = await client.search.start(label, area, limit=arguments.limit, timeout=timeout)
@@ -117,6 +121,6 @@ def run(arguments: argparse.Namespace) -> int:
         _print(search, arguments.json)
         if search.phase is not SearchPhase.FINISHED:
             return NOT_FINISHED
-        return 0 if any(each.probability > 0.5 for each in search.found) else NOTHING_FOUND
+        return 0 if any(each.probability > LIKELY_ABOVE for each in search.found) else NOTHING_FOUND
 
     return ask(arguments, request)

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections import deque
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 import zlib
 
 from sensor_msgs.msg import LaserScan
 
 from swarm_consensus.core.base.problems import PerceptionError
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.core.geometry.transforms import NoTransformError
 from swarm_consensus.core.node.node_part import PartContext
@@ -27,23 +28,36 @@ if TYPE_CHECKING:
     from swarm_consensus.features.objects.node.part import ObjectPart
     from swarm_consensus.features.objects.runtime.sharing import MapSharing
 
-# Scans are kept at this interval, for as long as a slow detector may take.
-APART_NS, SCANS_MAX = 100_000_000, 100
-SKEW_NS = 500_000_000
+# Scans in closer succession are dropped.
+SCAN_INTERVAL_NS = 100 * MILLISECOND
+# This many scans are kept, which covers the time that a slow detector may take for an image.
+SCANS_MAX = 100
+# A scan belongs to an image if their stamps differ by at most this much.
+SKEW_NS = 500 * MILLISECOND
+
+
+class _Scan(NamedTuple):
+    """A serialized LaserScan, of which only the header was decoded."""
+
+    stamp_ns: int
+    frame: str
+    data: bytes
 
 
 class ScoutSensors:
     """A `MapFollower` of the node's `ObjectPart`; create it only if the robot `can_look`."""
 
     def __init__(self, context: PartContext) -> None:
-        config, settings = context.config, context.config.of(SearchSettings)
+        config = context.config
+        settings = config.of(SearchSettings)
         site = config.of(SiteSettings).site
         assert site is not None
         self._objects: ObjectPart = context.perception[0]
-        self._scans: deque[tuple[int, str, bytes]] = deque(maxlen=SCANS_MAX)
+        self._scans: deque[_Scan] = deque(maxlen=SCANS_MAX)
         self._scout: Scout | None = None
-        camera = settings.second_look and settings.second_look_camera
-        crop = self._objects.cropper(camera, 'second_look_camera') if camera else None
+        crop = None
+        if settings.second_look and settings.second_look_camera:
+            crop = self._objects.cropper(settings.second_look_camera, 'second_look_camera')
         models = sorted(config.profile.models.values())
         model = zlib.crc32(' '.join(models).encode())
         self._create = partial(Scout, config.robot, settings, site, model=model, crop=crop)
@@ -66,7 +80,7 @@ class ScoutSensors:
         """Pass the view of the newest image to the scout."""
         tracking = self._objects.tracking
         if self._scout is not None and tracking.view is not None and tracking.base is not None:
-            self._scout.see(tracking.view, tracking.base, self._scan_at(stamp_ns))
+            self._scout.see(tracking.view, tracking.base, partial(self._scan_at, stamp_ns))
 
     def _on_scan(self, kind: type, data: bytes) -> None:
         try:
@@ -74,19 +88,20 @@ class ScoutSensors:
         except PerceptionError as error:
             self._objects.problems.add(error)
             return
-        if not self._scans or abs(stamp_ns - self._scans[-1][0]) >= APART_NS:
-            self._scans.append((stamp_ns, frame.lstrip('/'), data))
+        if not self._scans or abs(stamp_ns - self._scans[-1].stamp_ns) >= SCAN_INTERVAL_NS:
+            self._scans.append(_Scan(stamp_ns, frame.lstrip('/'), data))
 
-    def _scan_at(self, stamp_ns: int) -> Floats | None:
-        """Return the points of the nearest scan that has a transform, or None."""
+    def _scan_at(self, image_ns: int) -> Floats | None:
+        """Decode the scan that is nearest in time and has a transform; None if there is none."""
         tracking = self._objects.tracking
-        near = [each for each in self._scans if abs(each[0] - stamp_ns) <= SKEW_NS]
-        for at_ns, frame, data in sorted(near, key=lambda each: abs(each[0] - stamp_ns)):
+        near = [scan for scan in self._scans if abs(scan.stamp_ns - image_ns) <= SKEW_NS]
+        for scan in sorted(near, key=lambda each: abs(each.stamp_ns - image_ns)):
             try:
-                to_map = tracking.transforms.lookup(tracking.frame, frame, at_ns)
-                return to_map.apply(scan_from_serialized(data))[:, :2]
+                to_map = tracking.transforms.lookup(tracking.frame, scan.frame, scan.stamp_ns)
+                return to_map.apply(scan_from_serialized(scan.data))[:, :2]
             except PerceptionError as error:
                 # The transform of a scan that is newer than the image may still be on its way.
-                if at_ns <= stamp_ns or not isinstance(error, NoTransformError):
+                is_early = scan.stamp_ns > image_ns and isinstance(error, NoTransformError)
+                if not is_early:
                     self._objects.problems.add(error)
         return None

@@ -40,8 +40,9 @@ class SearchServices(NodePart):
     async def _on_list(
         self, request: ListSearches.Request, response: ListSearches.Response
     ) -> ListSearches.Response:
-        fields = request.name, request.images
-        found = await self._ask(lambda key: messages.SearchListRequest(key, *fields))
+        found = await self._ask(
+            lambda key: messages.SearchListRequest(key, request.name, request.images)
+        )
         found = found or messages.SearchListResponse(0, Status.REFUSED, INACTIVE)
         return to_message(
             response,
@@ -55,12 +56,16 @@ class SearchServices(NodePart):
         self, request: ChangeSearch.Request, response: ChangeSearch.Response
     ) -> ChangeSearch.Response:
         try:
-            fields = _operation(request), request.request_id, duration_ns(request.timeout)
+            operation = _operation(request)
+            timeout_ns = duration_ns(request.timeout)
         except ValueError as error:
-            response.status, response.reason = int(Status.REFUSED), str(error)
+            response.status = int(Status.REFUSED)
+            response.reason = str(error)
             return response
         answer = await self._requests.change(
-            lambda key: messages.SearchChangeRequest(key, *fields),
+            lambda key: messages.SearchChangeRequest(
+                key, operation, request.request_id, timeout_ns
+            ),
             partial(messages.SearchChangeResponse, 0),
         )
         return to_message(response, answer, name=answer.outcome.name if answer.outcome else '')

@@ -6,11 +6,14 @@ from enum import IntEnum
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds, Kinds
+from swarm_consensus.core.base.units import HOUR_MS
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.state.replicated_type import OperationCommand, OperationOutcome
 from swarm_consensus.features.search.protocol import rows
 
-DURATION_MS_MAX, RUNS_MAX = 86_400_000, 500
+DURATION_MS_MAX = 24 * HOUR_MS
+# One report has at most this many runs of cells; the next report has the rest.
+RUNS_MAX = 500
 _DurationMs = Annotated[int, Bounds(maximum=DURATION_MS_MAX)]
 _Cell = Annotated[int, Bounds(maximum=rows.CELLS_MAX)]
 
@@ -68,6 +71,15 @@ class SettleQuestion:
     phase: rows.QuestionPhase
     about: rows.SeenObject
     reason: str
+
+
+def settlement(
+    question: rows.QuestionRow, phase: rows.QuestionPhase, about: rows.SeenObject, reason: str
+) -> SettleQuestion:
+    """Return the operation that settles a question, unless another look at it ends first."""
+    return SettleQuestion(
+        number=question.number, views=len(question.views), phase=phase, about=about, reason=reason
+    )
 
 
 @value

@@ -10,8 +10,18 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
 from swarm_consensus.features.tasks.protocol.itinerary import TaskPlace
 
-CELLS_MAX, FOUND_MAX, IMAGE_BYTES_MAX, NAME_CHARACTERS_MAX = 1 << 17, 200, 8_000, 100
-CELL_M, CELL_MAX_M = 0.2, 0.5
+# The cells of one search; a mask of them has 16 KiB.
+CELLS_MAX = 1 << 17
+# The side of a cell, unless the area needs too many of them.
+CELL_M = 0.2
+# The side of a cell in the largest areas.
+CELL_MAX_M = 0.5
+# A search lists this many objects, and only counts the rest.
+FOUND_MAX = 200
+IMAGE_BYTES_MAX = 8_000
+NAME_CHARACTERS_MAX = 100
+# An object with a probability above this is likely.
+LIKELY_ABOVE = 0.5
 # Sightings within this distance are of one object.
 SAME_M = 0.4
 Name = Annotated[str, Bounds(length_max=NAME_CHARACTERS_MAX)]
@@ -48,13 +58,18 @@ class QuestionPhase(IntEnum):
 
 
 class LookResult(IntEnum):
-    """What came of a look."""
+    """The result of a look."""
 
     DROPPED = 0  # it was withdrawn, and says nothing about its viewpoint
     FAILED = 1  # the robot did not get there
     HIDDEN = 2  # the camera did not see the place
     EMPTY = 3  # it saw the place; for a question, without a detection
-    DETECTED = 4
+    DETECTED = 4  # it detected the object of a question
+
+    @property
+    def saw_place(self) -> bool:
+        """Whether the camera saw the place, with or without a detection."""
+        return self >= LookResult.EMPTY
 
 
 @value
@@ -78,8 +93,9 @@ class SearchGrid:
 
     def contains(self, x: float, y: float) -> bool:
         """Return whether a point is on the grid."""
-        width, height = self.columns * self.cell, self.rows * self.cell
-        return 0 <= x - self.x <= width and 0 <= y - self.y <= height
+        width_m = self.columns * self.cell
+        height_m = self.rows * self.cell
+        return 0 <= x - self.x <= width_m and 0 <= y - self.y <= height_m
 
     def check(self, *masks: bytes) -> None:
         """Raise ValueError unless the masks fit the grid."""
@@ -105,8 +121,12 @@ class SeenObject:
 
     def is_same(self, other: SeenObject) -> bool:
         """Return whether both have the same id or nearly the same position."""
-        dx, dy, dz = self.x - other.x, self.y - other.y, self.z - other.z
-        return bool(self.id and self.id == other.id) or dx * dx + dy * dy + dz * dz <= SAME_M**2
+        if self.id and self.id == other.id:
+            return True
+        dx = self.x - other.x
+        dy = self.y - other.y
+        dz = self.z - other.z
+        return dx * dx + dy * dy + dz * dz <= SAME_M**2
 
 
 @value
@@ -123,6 +143,10 @@ class Viewpoint:
     A robot's pose, and the sector of floor that its camera is expected to see from there.
 
     :param model: a checksum of the robot's models.
+    :param direction: the heading of the camera, in rad.
+    :param angle: the width of the sector, in rad.
+    :param near: the distance at which the sector begins, in m; it ends at `far`.
+    :param result: the result of the look, once it has ended.
     """
 
     robot: Name
@@ -202,6 +226,15 @@ class QuestionRow:
     def name(self) -> str:
         """The name by which people refer to the question."""
         return f'question_{self.number}'
+
+    @property
+    def second_looks(self) -> int:
+        """The number of looks that have ended."""
+        return max(len(self.views) - 1, 0)
+
+    def count_views(self, result: LookResult) -> int:
+        """Return how many views had a result."""
+        return [view.result for view in self.views].count(result)
 
 
 @value

@@ -11,28 +11,39 @@ from collections.abc import Callable, Iterable
 from typing import Any, Self
 
 from swarm_consensus.core.base.images import ImageError
-from swarm_consensus.core.base.units import HOUR_MS
+from swarm_consensus.core.base.units import HOUR_MS, MS_PER_S
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.state.replicated_type import ReplicatedType
 from swarm_consensus.features.search.protocol import operations as op
 from swarm_consensus.features.search.protocol.operations import SearchStatus
 from swarm_consensus.features.search.protocol.rows import (
+    LIKELY_ABOVE,
     FoundObjects,
     LookResult,
     PendingLook,
     QuestionImage,
     QuestionPhase,
     QuestionRow,
+    SearchGrid,
     SearchPhase,
     SearchRow,
+    SeenObject,
+    Viewpoint,
 )
 from swarm_consensus.features.tasks.protocol.allocation.values import SPARE_TIME, Task
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces
 from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask, TaskResultStatus
 
-# At most this many are unfinished, and as many ended ones are kept.
-SEARCHES_MAX, QUESTIONS_MAX = 8, 200
-VIEWS_MAX, IMAGES_MAX = 4_000, 256
+# At most this many searches run, and as many ended ones are kept.
+SEARCHES_MAX = 8
+# At most this many questions are unfinished. As many answers of robots are kept, and of people.
+QUESTIONS_MAX = 200
+# A search or question keeps its newest views; this also bounds the looks at questions in an hour.
+VIEWS_MAX = 4_000
+# The images of all questions together.
+IMAGES_MAX = 256
+# A search names at most this many robots that had no scan.
+UNSCANNED_MAX = 1000
 # Robots keep this distance from the viewpoints of others.
 APART_M = 1.0
 # The floor within this many cells of a lost object is searched again.
@@ -54,8 +65,12 @@ class SearchImage:
 
 def in_force(questions: Iterable[QuestionRow], now_ms: int) -> tuple[QuestionRow, ...]:
     """Return the questions that still count; the robots' own answers expire after an hour."""
-    own = QuestionPhase.DECIDED, QuestionPhase.NOT_THERE
-    return tuple(x for x in questions if x.phase not in own or now_ms - x.changed_ms < HOUR_MS)
+    by_robots = QuestionPhase.DECIDED, QuestionPhase.NOT_THERE
+    return tuple(
+        question
+        for question in questions
+        if question.phase not in by_robots or now_ms - question.changed_ms < HOUR_MS
+    )
 
 
 def _with_found(row: SearchRow, found: FoundObjects | None) -> SearchRow:
@@ -66,16 +81,50 @@ def _with_found(row: SearchRow, found: FoundObjects | None) -> SearchRow:
     """
     if found is None:
         return row
-    grid, bits = row.grid, int.from_bytes(row.seen, 'little')
-    ids = {each.id for each in found.objects}
-    for each in row.found.objects if found.count == len(found.objects) else ():
-        if each.probability <= 0.5 or each.id in ids or any(map(each.is_same, found.objects)):
-            continue
-        x, y = int((each.x - grid.x) / grid.cell), int((each.y - grid.y) / grid.cell)
-        for line in range(max(y - AGAIN_CELLS, 0), min(y + AGAIN_CELLS + 1, grid.rows)):
-            for column in range(max(x - AGAIN_CELLS, 0), min(x + AGAIN_CELLS + 1, grid.columns)):
-                bits &= ~(1 << line * grid.columns + column)
-    return replace(row, found=found, seen=bits.to_bytes(len(row.seen), 'little'))
+    seen_bits = int.from_bytes(row.seen, 'little')
+    for lost in _lost_objects(row.found, found):
+        seen_bits &= ~_bits_around(row.grid, lost)
+    return replace(row, found=found, seen=seen_bits.to_bytes(len(row.seen), 'little'))
+
+
+def _lost_objects(before: FoundObjects, after: FoundObjects) -> list[SeenObject]:
+    """Return the likely objects that are no longer found."""
+    if after.count != len(after.objects):
+        # The list is truncated, so an object that it lacks may still exist.
+        return []
+    ids = {each.id for each in after.objects}
+    return [
+        each
+        for each in before.objects
+        if each.probability > LIKELY_ABOVE
+        and each.id not in ids
+        and not any(map(each.is_same, after.objects))
+    ]
+
+
+def _bits_around(grid: SearchGrid, seen: SeenObject) -> int:
+    """Return the mask of the cells within AGAIN_CELLS of an object, as an integer."""
+
+    def around(offset_m: float, count: int) -> range:
+        centre = int(offset_m / grid.cell)
+        return range(max(centre - AGAIN_CELLS, 0), min(centre + AGAIN_CELLS + 1, count))
+
+    bits = 0
+    for row in around(seen.y - grid.y, grid.rows):
+        for column in around(seen.x - grid.x, grid.columns):
+            bits |= 1 << (row * grid.columns + column)
+    return bits
+
+
+def _in_conflict(first: Viewpoint, second: Viewpoint) -> bool:
+    """Return whether two looks need the same robot or the same place."""
+    dx = first.place.x - second.place.x
+    dy = first.place.y - second.place.y
+    return first.robot == second.robot or dx * dx + dy * dy < APART_M**2
+
+
+def _task_prefix(row: SearchRow | QuestionRow) -> str:
+    return f'look/{row.name}/'
 
 
 class SearchTable(ReplicatedType):
@@ -95,6 +144,7 @@ class SearchTable(ReplicatedType):
         self.questions: dict[int, QuestionRow] = {}
         self.looks: dict[str, PendingLook] = {}
         self.images: list[QuestionImage] = []
+        # The times at which looks at questions were added; each new one drops the expired ones.
         self._spent_ms: list[int] = []
 
     def search(self, name: str) -> SearchRow | None:
@@ -109,12 +159,12 @@ class SearchTable(ReplicatedType):
         self, state: Any, command: op.SearchCommand, perform: _Perform
     ) -> tuple[op.SearchCommandOutcome, bool]:
         """Apply an operation, with the tasks that it adds or cancels."""
-        asked, now_ms, name = command.operation, state.keyvalue.leases.time_ms, ''
+        asked = command.operation
+        now_ms = state.keyvalue.leases.time_ms
+        name = ''
         match asked:
             case op.StartSearch():
-                name = asked.name or f'search_{self.count + 1}'
-                while not asked.name and self.search(name):
-                    name += '_'
+                name = asked.name or self._unused_name()
                 status = self._start(replace(asked, name=name), now_ms)
             case op.EndSearch():
                 status = self._end(asked, now_ms, perform)
@@ -136,15 +186,31 @@ class SearchTable(ReplicatedType):
 
     # -- searches ----------------------------------------------------------------------------------
 
+    def _unused_name(self) -> str:
+        name = f'search_{self.count + 1}'
+        # A user may have given this name to an earlier search.
+        while self.search(name):
+            name += '_'
+        return name
+
     def _start(self, asked: op.StartSearch, now_ms: int) -> SearchStatus:
         if self.search(asked.name):
             return SearchStatus.EXISTS
         if sum(x.phase is SearchPhase.RUNNING for x in self.searches.values()) >= SEARCHES_MAX:
             return SearchStatus.FULL
         self.count += 1
-        area = asked.site, asked.grid, asked.floor, bytes(len(asked.floor))
-        times = now_ms, now_ms, now_ms + asked.limit_ms
-        self.searches[self.count] = SearchRow(self.count, asked.name, asked.label, *area, *times)
+        self.searches[self.count] = SearchRow(
+            number=self.count,
+            name=asked.name,
+            label=asked.label,
+            site=asked.site,
+            grid=asked.grid,
+            floor=asked.floor,
+            seen=bytes(len(asked.floor)),
+            started_ms=now_ms,
+            changed_ms=now_ms,
+            deadline_ms=now_ms + asked.limit_ms,
+        )
         return SearchStatus.DONE
 
     def _end(self, asked: op.EndSearch, now_ms: int, perform: _Perform) -> SearchStatus:
@@ -152,11 +218,13 @@ class SearchTable(ReplicatedType):
             return SearchStatus.NOT_FOUND
         if row.phase is not SearchPhase.RUNNING:
             return SearchStatus.ENDED
-        early = asked.phase is SearchPhase.FINISHED and self._tasks_of(row.number)
-        if early or asked.phase is SearchPhase.RUNNING:
+        finishes = asked.phase is SearchPhase.FINISHED
+        if asked.phase is SearchPhase.RUNNING or (finishes and self._tasks_of(row.number)):
             return SearchStatus.CONFLICT
-        new = self.searches[row.number] = replace(_with_found(row, asked.found), changed_ms=now_ms)
-        if asked.phase is SearchPhase.FINISHED and new.seen != row.seen:
+        new = replace(_with_found(row, asked.found), changed_ms=now_ms)
+        if finishes and new.seen != row.seen:
+            # An object was lost, so the search goes on for the floor around it.
+            self.searches[row.number] = new
             return SearchStatus.DONE
         self.searches[row.number] = replace(new, phase=asked.phase, views=())
         self._withdraw(row.number, perform)
@@ -175,7 +243,8 @@ class SearchTable(ReplicatedType):
         seen = (bits & int.from_bytes(row.floor, 'little')).to_bytes(len(row.floor), 'little')
         if seen != row.seen:
             unscanned = row.unscanned if asked.scanned else sorted({*row.unscanned, asked.robot})
-            row = replace(row, seen=seen, changed_ms=now_ms, unscanned=tuple(unscanned[:1000]))
+            unscanned = tuple(unscanned[:UNSCANNED_MAX])
+            row = replace(row, seen=seen, changed_ms=now_ms, unscanned=unscanned)
         self.searches[row.number] = _with_found(row, asked.found)
         return SearchStatus.DONE
 
@@ -187,15 +256,22 @@ class SearchTable(ReplicatedType):
         if sum(not each.phase.ended for each in self.questions.values()) >= QUESTIONS_MAX:
             return SearchStatus.FULL
         self.count += 1
-        times = now_ms, now_ms + asked.limit_ms
-        self.questions[self.count] = QuestionRow(self.count, asked.about, (asked.sighting,), *times)
+        self.questions[self.count] = QuestionRow(
+            number=self.count,
+            about=asked.about,
+            views=(asked.sighting,),
+            changed_ms=now_ms,
+            deadline_ms=now_ms + asked.limit_ms,
+        )
         return SearchStatus.DONE
 
     def _settle(self, asked: op.SettleQuestion, now_ms: int, perform: _Perform) -> SearchStatus:
         row = self.questions.get(asked.number)
         if row is None or row.phase.ended:
             return SearchStatus.ENDED
-        if asked.views != len(row.views) or not row.phase < asked.phase < QuestionPhase.ANSWERED:
+        advances = asked.phase > row.phase
+        needs_person = asked.phase is QuestionPhase.ANSWERED
+        if asked.views != len(row.views) or not advances or needs_person:
             return SearchStatus.CONFLICT
         row = replace(row, phase=asked.phase, about=asked.about, reason=asked.reason)
         return self._close(row, now_ms, perform)
@@ -236,21 +312,18 @@ class SearchTable(ReplicatedType):
         row = self.searches.get(asked.number) or self.questions.get(asked.number)
         if row is None or not (row.phase is SearchPhase.RUNNING or row.phase is QuestionPhase.OPEN):
             return SearchStatus.ENDED
-        now_ms, prefix = state.keyvalue.leases.time_ms, f'look/{row.name}/'
-        robot, place = asked.viewpoint.robot, asked.viewpoint.place
-        for other in (each.viewpoint for each in self.looks.values()):
-            dx, dy = other.place.x - place.x, other.place.y - place.y
-            if other.robot == robot or dx * dx + dy * dy < APART_M**2:
-                return SearchStatus.CONFLICT
+        if any(_in_conflict(look.viewpoint, asked.viewpoint) for look in self.looks.values()):
+            return SearchStatus.CONFLICT
+        now_ms = state.keyvalue.leases.time_ms
         if isinstance(row, QuestionRow):
-            # A cancelled task is live until its robot has stopped.
-            busy = self._tasks_of(row.number) or any(x.startswith(prefix) for x in state.tasks.live)
-            if busy or asked.views != len(row.views):
+            if self._has_task(row, state) or asked.views != len(row.views):
                 return SearchStatus.CONFLICT
             if len(self.spent(now_ms)) >= min(asked.budget, VIEWS_MAX):
                 return SearchStatus.FULL
-        name = f'{prefix}{state.index}'
-        task = Task(name, place.x, place.y, work=asked.stay_ms / 1000, group=SPARE_TIME + robot)
+        name = f'{_task_prefix(row)}{state.index}'
+        place = asked.viewpoint.place
+        group = SPARE_TIME + asked.viewpoint.robot
+        task = Task(name, place.x, place.y, work=asked.stay_ms / MS_PER_S, group=group)
         added = perform(AddTaskWithPlaces(AddTask(task, attempts_max=1), (place,)))
         if added.status is not TaskResultStatus.DONE:
             return SearchStatus.FULL
@@ -259,16 +332,22 @@ class SearchTable(ReplicatedType):
             self._spent_ms = [*self.spent(now_ms), now_ms]
         return SearchStatus.DONE
 
+    def _has_task(self, question: QuestionRow, state: Any) -> bool:
+        """Return whether a question has a look, or a cancelled task whose robot has not stopped."""
+        if self._tasks_of(question.number):
+            return True
+        prefix = _task_prefix(question)
+        return any(task.startswith(prefix) for task in state.tasks.live)
+
     def _end_look(self, asked: op.EndLook, now_ms: int, perform: _Perform) -> SearchStatus:
         if (look := self.looks.pop(asked.task, None)) is None:
             return SearchStatus.ENDED
         perform(CancelTask(look.task, 'the look was withdrawn'))
         if asked.result is not LookResult.DROPPED:
             rows: dict[int, Any] = self.searches if look.number in self.searches else self.questions
-            views = (*rows[look.number].views, replace(look.viewpoint, result=asked.result))
-            rows[look.number] = replace(
-                rows[look.number], views=views[-VIEWS_MAX:], changed_ms=now_ms
-            )
+            row = rows[look.number]
+            views = (*row.views, replace(look.viewpoint, result=asked.result))
+            rows[look.number] = replace(row, views=views[-VIEWS_MAX:], changed_ms=now_ms)
         return SearchStatus.DONE
 
     def _tasks_of(self, number: int) -> list[str]:
@@ -289,9 +368,14 @@ class SearchTable(ReplicatedType):
         """Return the state image, or None if the table was never used."""
         if not self.count:
             return None
-        rows = tuple(self.searches.values()), tuple(self.questions.values())
-        looks = tuple(self.looks.values())
-        return SearchImage(self.count, *rows, looks, tuple(self.images), tuple(self._spent_ms))
+        return SearchImage(
+            count=self.count,
+            searches=tuple(self.searches.values()),
+            questions=tuple(self.questions.values()),
+            looks=tuple(self.looks.values()),
+            images=tuple(self.images),
+            spent_ms=tuple(self._spent_ms),
+        )
 
     @classmethod
     def restored(cls, image: SearchImage, index: int) -> Self:
@@ -301,7 +385,9 @@ class SearchTable(ReplicatedType):
         :raises ImageError: the image is inconsistent.
         """
         self = cls()
-        self.count, self.images, self._spent_ms = image.count, [*image.images], [*image.spent_ms]
+        self.count = image.count
+        self.images = list(image.images)
+        self._spent_ms = list(image.spent_ms)
         self.searches = {each.number: each for each in image.searches}
         self.questions = {each.number: each for each in image.questions}
         self.looks = {each.task: each for each in image.looks}

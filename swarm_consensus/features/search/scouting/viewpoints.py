@@ -6,50 +6,107 @@ import math
 
 import numpy as np
 
-from swarm_consensus.features.search.protocol.rows import SAME_M, LookResult, QuestionRow, Viewpoint
-from swarm_consensus.features.search.scouting import sight
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.features.search.protocol.rows import SAME_M, QuestionRow, Viewpoint
+from swarm_consensus.features.search.scouting import visibility
+from swarm_consensus.features.search.scouting.visibility import RobotCamera, ViewpointChoices
 from swarm_consensus.features.site.graph.grid import FloorGrid
 
 # The map counts a smaller change of angle as the same viewpoint (objects/perception/evidence.py).
-NEW_RAD, BEST_RAD = math.radians(45), math.radians(90)
-# An object needs more distance than a point to fit into the image.
-WHOLE_M = 0.3
-# The worth of a robot's look, and how long it leaves a question to better robots, in ms.
-NEW_MODEL, NEW_ROBOT, SAME_ROBOT = (1.5, 0), (1.0, 1500), (0.5, 4000)
+NEW_RAD = math.radians(45)
+# A larger change of angle gains nothing more.
+BEST_RAD = math.radians(90)
+# An object needs this much more distance than a point to fit into the image.
+WHOLE_OBJECT_M = 0.3
+# A detector does better up close. A look from the end of its range loses this share of its gain.
+FAR_LOSS = 0.5
+# Even a look at a nearly certain object keeps this share of its gain.
+UNCERTAINTY_MIN = 0.5
 
 
-def preference(row: QuestionRow, lookout: sight.Lookout) -> tuple[float, int]:
-    """Return NEW_MODEL, NEW_ROBOT or SAME_ROBOT."""
-    if any(each.robot == lookout.robot for each in row.views):
+@value
+class LookPreference:
+    """
+    How suitable a robot is for the next look at a question.
+
+    :param weight: the factor for the gain of its look.
+    :param delay_ms: how long it leaves the question to more suitable robots.
+    """
+
+    weight: float
+    delay_ms: int
+
+
+# The errors of another model or camera are less likely to repeat those of the earlier views.
+NEW_MODEL = LookPreference(weight=1.5, delay_ms=0)
+NEW_ROBOT = LookPreference(weight=1.0, delay_ms=1500)
+SAME_ROBOT = LookPreference(weight=0.5, delay_ms=4000)
+
+
+@value
+class RatedViewpoint:
+    """A viewpoint, with its expected gain for each second that the look takes."""
+
+    viewpoint: Viewpoint
+    gain_per_s: float
+
+
+def preference(question: QuestionRow, camera: RobotCamera) -> LookPreference:
+    """Return how suitable a robot is, given the views that a question already has."""
+    if any(view.robot == camera.robot for view in question.views):
         return SAME_ROBOT
-    return NEW_ROBOT if any(each.model == lookout.model for each in row.views) else NEW_MODEL
+    if any(view.model == camera.model for view in question.views):
+        return NEW_ROBOT
+    return NEW_MODEL
 
 
 def best_viewpoint(
-    row: QuestionRow, choices: sight.Choices, floor: FloorGrid
-) -> tuple[float, Viewpoint] | None:
-    """Return the expected gain per second and the best viewpoint; None if no new one is free."""
-    lookout, about = choices.lookout, row.about
+    question: QuestionRow, choices: ViewpointChoices, floor: FloorGrid
+) -> RatedViewpoint | None:
+    """Return the best viewpoint for a question; None if no new one is free."""
+    camera = choices.camera
+    about = question.about
     target = np.array([about.x, about.y])
-    near, far = lookout.reach(about.z)
-    away, bearing = sight.polar(target, choices.points)
-    usable = np.isfinite(choices.seconds) & (away >= near + WHOLE_M) & (away <= far)
-    points, away, bearing = choices.points[usable], away[usable], bearing[usable]
-    novelty = np.full(len(points), BEST_RAD)
-    for each in row.views:
-        if each.model == lookout.model or each.result < LookResult.EMPTY:
-            before = math.atan2(each.place.y - about.y, each.place.x - about.x)
-            novelty = np.minimum(novelty, sight.turned(bearing - before))
-    others = choices.discs[sight.polar(target, choices.discs[:, :2])[0] > SAME_M]
-    free = sight.in_sight(
-        sight.shadowed(np.full(sight.RAYS, np.inf), target, others), away, bearing
-    )
-    free &= (novelty >= NEW_RAD) & ~floor.hides(points, target)
-    if not free.any():
+    near_m, far_m = camera.planned_range(about.z)
+    distance_m, bearing = visibility.polar(target, choices.points)
+    in_range = (distance_m >= near_m + WHOLE_OBJECT_M) & (distance_m <= far_m)
+    candidates = in_range & np.isfinite(choices.durations_s)
+    points = choices.points[candidates]
+    distance_m = distance_m[candidates]
+    bearing = bearing[candidates]
+
+    novelty_rad = _novelty_rad(question, camera, bearing)
+    usable = visibility.are_visible(_depths_from(target, choices.discs), distance_m, bearing)
+    usable &= (novelty_rad >= NEW_RAD) & ~floor.hides(points, target)
+    if not usable.any():
         return None
-    # A detector does better up close, and an open question has more to gain than a nearly sure one.
-    gains = novelty / BEST_RAD * (1.0 - 0.5 * away / far) * preference(row, lookout)[0]
-    gains *= max(4.0 * about.probability * (1.0 - about.probability), 0.5)
-    rates = free * gains / choices.seconds[usable]
-    best = rates.argmax()
-    return float(rates[best]), lookout.viewpoint(points[best], float(bearing[best]) + math.pi)
+
+    closeness = 1.0 - FAR_LOSS * distance_m / far_m
+    # This is 1 at a probability of one half, where a look has most to gain.
+    uncertainty = 4.0 * about.probability * (1.0 - about.probability)
+    gains = novelty_rad / BEST_RAD * closeness * preference(question, camera).weight
+    gains *= max(uncertainty, UNCERTAINTY_MIN)
+    gains_per_s = np.where(usable, gains / choices.durations_s[candidates], 0.0)
+    best = gains_per_s.argmax()
+    towards_target = float(bearing[best]) + math.pi
+    return RatedViewpoint(camera.viewpoint(points[best], towards_target), float(gains_per_s[best]))
+
+
+def _novelty_rad(question: QuestionRow, camera: RobotCamera, bearing: Floats) -> Floats:
+    """Return the angle from each bearing to the nearest earlier view, at most BEST_RAD."""
+    about = question.about
+    novelty_rad = np.full(len(bearing), BEST_RAD)
+    for view in question.views:
+        # Another model may repeat a view, unless the place was hidden or unreachable from there.
+        if view.model == camera.model or not view.result.saw_place:
+            earlier = math.atan2(view.place.y - about.y, view.place.x - about.x)
+            novelty_rad = np.minimum(novelty_rad, visibility.absolute_angle(bearing - earlier))
+    return novelty_rad
+
+
+def _depths_from(target: Floats, discs: Floats) -> Floats:
+    """Return the depths of the view from an object, which its own disc does not block."""
+    distance_m, _ = visibility.polar(target, discs[:, :2])
+    unlimited = np.full(visibility.RAYS, np.inf)
+    return visibility.shadowed(unlimited, target, discs[distance_m > SAME_M])

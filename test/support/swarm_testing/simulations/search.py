@@ -228,7 +228,7 @@ class Searchers:
         inputs = scout.sharing.share(self.trackers[robot].tracks(now_ns, 0.8), now_ns, now_ns, view)
         around = np.linspace(0.0, math.tau, 24)
         scan = others[:, None] + error[:2] + RADIUS * np.array([np.cos(around), np.sin(around)]).T
-        scout.see(view, body.estimate, scan.reshape(-1, 2) if self.scanning else None)
+        scout.see(view, body.estimate, lambda: scan.reshape(-1, 2) if self.scanning else None)
         return inputs
 
     def _hidden(self, eye, points, discs):

@@ -10,7 +10,7 @@ from swarm_testing.simulations.search import scripted
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.objects.perception.detections import FieldOfView
 from swarm_consensus.features.objects.perception.tracker import Tracker, TrackerSettings
-from swarm_consensus.features.search.scouting import sight
+from swarm_consensus.features.search.scouting import visibility
 from swarm_consensus.features.site.graph.grid import FloorGrid
 
 VIEW = FieldOfView(np.array([1.0, 3.0, 0.0]), np.eye(3), 1.2, 1.2, 5.0, 0.7)
@@ -33,13 +33,15 @@ def test_rays_do_not_pass_a_thin_diagonal_wall(yaw):
     floor = FloorGrid(np.eye(60, dtype=bool), 0.1, (-2.0, 1.0, yaw))
     cells = np.random.default_rng(1).uniform(0, 59, (3000, 2))
     points, eye = np.array([floor.point(*each) for each in cells]), np.array(floor.point(15, 40))
-    seen = sight.in_sight(sight.wall_depths(floor, eye, 8.0), *sight.polar(eye, points))
+    seen = visibility.are_visible(
+        visibility.wall_depths(floor, eye, 8.0), *visibility.polar(eye, points)
+    )
     behind = cells[:, 0] > cells[:, 1] + 3
     assert not seen[behind].any() and floor.hides(eye, points)[behind].all()
     assert seen[cells[:, 0] < cells[:, 1] - 3].mean() > 0.95
 
 
 def test_viewpoint_turns_a_sideways_camera_towards_its_target():
-    lookout = sight.Lookout('a', 0, VIEW.position[:2], -math.pi / 2, VIEW)
-    assert lookout.viewpoint(np.zeros(2), math.pi).place.heading == pytest.approx(math.pi / 2)
-    assert lookout.reach(height=10.0) == (0.0, 0.0)
+    camera = visibility.RobotCamera('a', 0, VIEW.position[:2], -math.pi / 2, VIEW)
+    assert camera.viewpoint(np.zeros(2), math.pi).place.heading == pytest.approx(math.pi / 2)
+    assert camera.planned_range(height_m=10.0) == (0.0, 0.0)
