@@ -23,26 +23,61 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument('action', nargs='?', default='list', choices=ACTIONS)
     parser.add_argument('name', nargs='?', default='', help='the schedule')
     for key in _KEYS:
-        flag, count = '--' + key.name.replace('_', '-'), '+' if key.default == [] else None
+        flag = '--' + key.name.replace('_', '-')
+        count = '+' if key.default == [] else None
         parser.add_argument(flag, nargs=count, help=f'create: {key.description}')
     add_robot_arguments(parser, timeout=5.0)
 
 
-def schedule_row(each: ScheduleState) -> str:
+def schedule_row(schedule: ScheduleState) -> str:
     """Format a schedule as one line, in this machine's time zone."""
-    times = (f'next {datetime.fromtimestamp(x).astimezone():%F %T %Z}' for x in each.upcoming)
-    counts = (f'{getattr(each, x)} {x}' for x in ('started', 'skipped', 'missed', 'failed'))
-    last = each.last and f'last {each.last}' + ' (not ended)' * each.running
-    due = 'paused' if each.paused else next(times, 'next unknown')
-    parts = each.when, each.action, due, ', '.join(counts), last, 'one buffered' * each.buffered
-    return f'{each.name:<12} ' + '; '.join(filter(None, (*parts, each.problem)))
+    counts = (
+        f'{schedule.started} started, {schedule.skipped} skipped, '
+        f'{schedule.missed} missed, {schedule.failed} failed'
+    )
+    parts = [schedule.when, schedule.action, _next_text(schedule), counts]
+    if schedule.last:
+        suffix = ' (not ended)' if schedule.running else ''
+        parts.append(f'last {schedule.last}{suffix}')
+    if schedule.buffered:
+        parts.append('one buffered')
+    parts.append(schedule.problem)
+    return f'{schedule.name:<12} ' + '; '.join(filter(None, parts))
+
+
+def _next_text(schedule: ScheduleState) -> str:
+    if schedule.paused:
+        return 'paused'
+    if not schedule.upcoming:
+        return 'next unknown'
+    return f'next {datetime.fromtimestamp(schedule.upcoming[0]).astimezone():%F %T %Z}'
+
+
+async def _list(schedules: Any, timeout: float) -> Any:
+    answer = await schedules.list(timeout=timeout)
+    for schedule in answer.schedules:
+        print(escaped(schedule_row(schedule)))
+    if not answer.schedules and answer.status is Status.DECIDED:
+        print('There are no schedules.')
+    return answer
+
+
+async def _trigger(schedules: Any, name: str, timeout: float) -> Any:
+    answer = await schedules.trigger(name, timeout=timeout)
+    if answer.done:
+        print(escaped(answer.started or 'Buffered until its last mission or task has ended.'))
+    return answer
 
 
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
-    action, timeout = arguments.action, arguments.timeout
-    given = {x.name: found for x in _KEYS if (found := getattr(arguments, x.name)) is not None}
-    if bool(arguments.name) == (action == 'list') or (given and action != 'create'):
+    action = arguments.action
+    name = arguments.name
+    timeout = arguments.timeout
+    options = {key.name: getattr(arguments, key.name) for key in _KEYS}
+    definition = {key: option for key, option in options.items() if option is not None}
+    needs_name = action != 'list'
+    if bool(name) != needs_name or (definition and action != 'create'):
         print(
             'give a name with every action but list, and settings only with create', file=sys.stderr
         )
@@ -50,18 +85,16 @@ def run(arguments: argparse.Namespace) -> int:
 
     async def request(client: Any) -> int:
         if action == 'list':
-            answer = await client.schedules.list(timeout=timeout)
-            none = ['There are no schedules.'] * (answer.status is Status.DECIDED)
-            lines = [*map(schedule_row, answer.schedules)] or none
+            answer = await _list(client.schedules, timeout)
+        elif action == 'trigger':
+            answer = await _trigger(client.schedules, name, timeout)
+        elif action == 'create':
+            answer = await client.schedules.create(name, definition, timeout=timeout)
         else:
-            values = (arguments.name, given) if action == 'create' else (arguments.name,)
-            answer = await getattr(client.schedules, action)(*values, timeout=timeout)
-            began = answer.started or 'Buffered until its last mission or task has ended.'
-            lines = [began] * (action == 'trigger' and answer.done)
-        for line in lines:
-            print(escaped(line))
-        if answer.status is not Status.DECIDED:
-            print(escaped(f'{answer.status.name}: {answer.reason}'), file=sys.stderr)
-        return int(answer.status is not Status.DECIDED)
+            answer = await getattr(client.schedules, action)(name, timeout=timeout)
+        if answer.status is Status.DECIDED:
+            return 0
+        print(escaped(f'{answer.status.name}: {answer.reason}'), file=sys.stderr)
+        return 1
 
     return ask(arguments, request)

@@ -65,7 +65,8 @@ class ScheduleMethods(ClientMethods):
 
         :param definition: as in swarm.yaml, such as `{'every': '15 min', 'mission': 'inspect'}`.
         """
-        return self._change('CREATE', name, timeout, request_id, json.dumps(dict(definition)))
+        text = json.dumps(dict(definition))
+        return self._change('CREATE', name, timeout, request_id, definition=text)
 
     def delete(
         self, name: str, *, timeout: float = 2.0, request_id: str = ''

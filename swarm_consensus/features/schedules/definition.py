@@ -7,6 +7,7 @@ from functools import lru_cache
 import re
 from zoneinfo import ZoneInfo
 
+from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.core.settings.scalars import read_value
 from swarm_consensus.core.settings.yaml_tree import Text, YamlList
@@ -25,71 +26,114 @@ TEXT_CHARACTERS_MAX = 128
 
 def settings_from_json(text: str) -> ScheduleSettings:
     """Read a definition by the rules of swarm.yaml; raise ValueError if it is invalid."""
-    given, known = unpack(text.encode(), 'the definition'), ScheduleSettings.parameters()
-    if not isinstance(given, dict):
+    definition = unpack(text.encode(), 'the definition')
+    if not isinstance(definition, dict):
         raise ValueError('the definition must be a JSON object')
-    # Refuses huge input, and surrogates, which no ROS response could quote.
-    pack(given, 'the definition')
-    values, parameters = {}, {each.name: each for each in known}
-    for key, each in given.items():
+    # Packing refuses huge input, and surrogates, which no ROS response could quote.
+    pack(definition, 'the definition')
+    parameters = {each.name: each for each in ScheduleSettings.parameters()}
+    values = {}
+    for key, content in definition.items():
         if key not in parameters:
             raise ValueError(f'{key}: unknown key{did_you_mean(key, parameters)}')
-        listed = each if isinstance(each, list) else [each]
-        if not all(isinstance(x, str | int | float) for x in listed):
-            raise ValueError(f'{key} must be a text or a number')
-        items = tuple(Text(str(x), False, False, 0) for x in listed)
-        tree = YamlList(items, 0) if listed is each else items[0]
-        values[key] = read_value(parameters[key], tree, key)
+        values[key] = read_value(parameters[key], _as_yaml(key, content), key)
     return ScheduleSettings.from_values(values)
 
 
-def spec_of(name: str, given: ScheduleSettings, site: SiteSettings) -> table.ScheduleSpec:
+def _as_yaml(key: str, content: object) -> Text | YamlList:
+    """Return a JSON value as if it had been read from swarm.yaml, without a line number."""
+    if isinstance(content, list):
+        return YamlList(tuple(_as_yaml_text(key, item) for item in content), line=0)
+    return _as_yaml_text(key, content)
+
+
+def _as_yaml_text(key: str, content: object) -> Text:
+    if not isinstance(content, str | int | float):
+        raise ValueError(f'{key} must be a text or a number')
+    return Text(str(content), quoted=False, empty=False, line=0)
+
+
+def spec_of(name: str, settings: ScheduleSettings, site: SiteSettings) -> table.ScheduleSpec:
     """Return the schedule for the log; raise ValueError if it is invalid."""
     try:
-        if not re.fullmatch(rf'[^/@]{{1,{table.NAME_CHARACTERS_MAX}}}', name):
-            raise ValueError(f'a name has 1 to {table.NAME_CHARACTERS_MAX} characters, no / or @')
-        if bool(given.every) == bool(given.cron) or given.every % 1:
-            raise ValueError('give either `every` in whole seconds, or `cron`')
-        if given.every and given.time_zone != 'UTC':
-            raise ValueError('`time_zone` needs `cron`')
-        task_only = given.to or given.work or given.capabilities or given.priority
-        if bool(given.mission) == bool(given.at) or (given.mission and task_only):
-            raise ValueError('give either `mission`, or `at` and the other keys of a task')
-        if max(map(len, (given.cron, given.time_zone, given.mission))) > TEXT_CHARACTERS_MAX:
-            raise ValueError(f'cron, time_zone or mission is over {TEXT_CHARACTERS_MAX} characters')
-        if '\0' in ''.join((name, given.mission, given.time_zone, *given.capabilities)):
-            raise ValueError('a name contains a NUL, at which ROS would truncate it')
-        if len(data := given.input.encode()) > INPUT_BYTES_MAX:
-            raise ValueError(f'input has {len(data)} bytes, the maximum is {INPUT_BYTES_MAX}')
-        task = _task(name, given, site) if given.at else None
-        data = b'' if task else pack(unpack(data or b'null', 'input'), 'input')
-        times = round(given.every * 1e3), given.cron, given.time_zone
-        policies = table.OverlapPolicy[given.overlap.upper()], round(given.catch_up * 1e3)
-        spec = table.ScheduleSpec(*times, *policies, given.mission, data, task)
+        _check_keys(name, settings)
+        _check_texts(name, settings)
+        spec = _spec(name, settings, site)
+        # Computing an occurrence validates `cron` and `time_zone`.
         next_after(spec, 0)
-        return spec
     except ValueError as error:
         raise ValueError(f'schedule "{name[:TEXT_CHARACTERS_MAX]}": {error}') from None
+    return spec
 
 
-def _task(name: str, given: ScheduleSettings, site: SiteSettings) -> AddTaskWithPlaces:
-    named = [[*map(float, x.split(','))] if ',' in x else x for x in (given.at, given.to) if x]
-    places = tuple(task_place(each, site.named()) for each in named)
-    task = Task(name, *places[0].position, given.work, capabilities=given.capabilities)
-    return AddTaskWithPlaces(AddTask(task), places, given.input.encode(), given.priority)
+def _check_keys(name: str, settings: ScheduleSettings) -> None:
+    """Raise ValueError unless a schedule has a valid name, one kind of times and one action."""
+    if not re.fullmatch(rf'[^/@]{{1,{table.NAME_CHARACTERS_MAX}}}', name):
+        raise ValueError(f'a name has 1 to {table.NAME_CHARACTERS_MAX} characters, no / or @')
+    if bool(settings.every) == bool(settings.cron) or settings.every % 1 != 0:
+        raise ValueError('give either `every` in whole seconds, or `cron`')
+    if settings.every and settings.time_zone != 'UTC':
+        raise ValueError('`time_zone` needs `cron`')
+    has_task_keys = any((settings.to, settings.work, settings.capabilities, settings.priority))
+    if bool(settings.mission) == bool(settings.at) or (settings.mission and has_task_keys):
+        raise ValueError('give either `mission`, or `at` and the other keys of a task')
+
+
+def _check_texts(name: str, settings: ScheduleSettings) -> None:
+    """Raise ValueError unless the log and ROS can carry the texts of a schedule."""
+    if max(map(len, (settings.cron, settings.time_zone, settings.mission))) > TEXT_CHARACTERS_MAX:
+        raise ValueError(f'cron, time_zone or mission is over {TEXT_CHARACTERS_MAX} characters')
+    if '\0' in ''.join((name, settings.mission, settings.time_zone, *settings.capabilities)):
+        raise ValueError('a name contains a NUL, at which ROS would truncate it')
+    input_bytes = len(settings.input.encode())
+    if input_bytes > INPUT_BYTES_MAX:
+        raise ValueError(f'input has {input_bytes} bytes, the maximum is {INPUT_BYTES_MAX}')
+
+
+def _spec(name: str, settings: ScheduleSettings, site: SiteSettings) -> table.ScheduleSpec:
+    task = None
+    mission_input = b''
+    if settings.at:
+        task = _task(name, settings, site)
+    else:
+        mission_input = pack(unpack(settings.input.encode() or b'null', 'input'), 'input')
+    return table.ScheduleSpec(
+        every_ms=round(settings.every * MS_PER_S),
+        cron=settings.cron,
+        time_zone=settings.time_zone,
+        overlap=table.OverlapPolicy[settings.overlap.upper()],
+        catch_up_ms=round(settings.catch_up * MS_PER_S),
+        mission=settings.mission,
+        input=mission_input,
+        task=task,
+    )
+
+
+def _task(name: str, settings: ScheduleSettings, site: SiteSettings) -> AddTaskWithPlaces:
+    parsed = [_parse_place(text) for text in (settings.at, settings.to) if text]
+    places = tuple(task_place(each, site.named()) for each in parsed)
+    task = Task(name, *places[0].position, work=settings.work, capabilities=settings.capabilities)
+    return AddTaskWithPlaces(AddTask(task), places, settings.input.encode(), settings.priority)
+
+
+def _parse_place(text: str) -> list[float] | str:
+    """Return the coordinates in `x, y`, or else the text as the name of a location."""
+    return [float(each) for each in text.split(',')] if ',' in text else text
 
 
 def next_after(spec: table.ScheduleSpec, after_ms: int) -> int:
     """Return the first occurrence after a time; raise ValueError if this machine cannot."""
     if spec.every_ms:
         return (after_ms // spec.every_ms + 1) * spec.every_ms
-    return _next_cron(spec.cron, spec.time_zone, after_ms // 1000) * 1000
+    return _next_cron(spec.cron, spec.time_zone, after_ms // MS_PER_S) * MS_PER_S
 
 
 @lru_cache(1024)
-def _next_cron(cron: str, time_zone: str, after: int) -> int:
+def _next_cron(cron: str, time_zone: str, after_s: int) -> int:
+    """Return the first occurrence after a time; both are in seconds since 1970."""
+    fields = cron.split()
     # R and H are croniter's random fields, which would differ between leaders.
-    if len(cron.split()) != 5 or re.search(r'(?i)\b[rh]\b', cron):
+    if len(fields) != 5 or re.search(r'(?i)\b[rh]\b', cron):
         raise ValueError(f'cron is "{cron}"; give five fields, such as "0 6 * * 1-5"')
     try:
         from croniter import croniter
@@ -99,18 +143,40 @@ def _next_cron(cron: str, time_zone: str, after: int) -> int:
         raise ValueError('`cron` needs croniter: pip install croniter') from None
     except (KeyError, ValueError, OSError):
         raise ValueError(f'unknown time zone "{time_zone}"; check it, or install tzdata') from None
+    _, hour_field, *_ = fields
+    is_hourly = hour_field.startswith('*')
+
     # croniter gets local times without a zone, as its versions differ on daylight saving time.
-    # Around a change of the offset, their order differs from that in UTC.
-    start = datetime.fromtimestamp(after, UTC)
-    near = [(start + timedelta(x)).astimezone(zone).utcoffset() or timedelta() for x in (-1, 1)]
-    hourly, found = cron.split()[1].startswith('*'), list[int]()
+    # Around a change of the offset, the order of local times differs from that in UTC. So the loop
+    # begins at the smallest offset, and ends when not even the largest gives an earlier time.
+    start = datetime.fromtimestamp(after_s, UTC)
+    offsets = [_utc_offset(start + timedelta(days=days), zone) for days in (-1, 1)]
+    found_s: list[int] = []
     try:
-        times = croniter(cron, start.replace(tzinfo=None) + min(near))
+        local_times = croniter(cron, start.replace(tzinfo=None) + min(offsets))
         while True:
-            local = times.get_next(datetime)
-            first, second = (int(local.replace(tzinfo=zone, fold=x).timestamp()) for x in (0, 1))
-            found += [x for x in (first, max(first, second * hourly)) if x > after]
-            if found and (local - max(near)).replace(tzinfo=UTC).timestamp() >= min(found):
-                return min(found)
+            local = local_times.get_next(datetime)
+            found_s += [each for each in _instants_s(local, zone, is_hourly) if each > after_s]
+            earliest_left_s = (local - max(offsets)).replace(tzinfo=UTC).timestamp()
+            if found_s and earliest_left_s >= min(found_s):
+                return min(found_s)
     except ValueError as error:
         raise ValueError(f'cron "{cron}" is invalid or never occurs: {error}') from None
+
+
+def _utc_offset(moment: datetime, zone: tzinfo) -> timedelta:
+    return moment.astimezone(zone).utcoffset() or timedelta()
+
+
+def _instants_s(local: datetime, zone: tzinfo, is_hourly: bool) -> list[int]:
+    """
+    Return when a local time occurs, in seconds since 1970.
+
+    When the clocks go back, a local time occurs twice, and only an hourly schedule uses both. A
+    local time that the clocks skip occurs once, with the offset from before the change.
+    """
+    first_s = int(local.replace(tzinfo=zone, fold=0).timestamp())
+    repeated_s = int(local.replace(tzinfo=zone, fold=1).timestamp())
+    if is_hourly and repeated_s > first_s:
+        return [first_s, repeated_s]
+    return [first_s]

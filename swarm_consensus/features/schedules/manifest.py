@@ -1,29 +1,39 @@
 """Manifest of schedules."""
 
+from typing import Any
+
 from swarm_consensus.core import manifest
 from swarm_consensus.core.graph.access import Right, Use, offer
 from swarm_consensus.core.graph.name import service
 
+# The first format that has schedules.
 FORMAT = 22
+# The number of `ScheduleCommand` in the log.
+COMMAND = 20
 
 _READ = Right('read_schedules', Use.PUBLIC, 'See schedules.')
 _DEFINE = Right('define_schedule', Use.CHANGE, 'Schedule any mission or task; delete schedules.')
 _OPERATE = Right('operate_schedule', Use.CHANGE, 'Pause, resume and trigger a schedule.', 'name')
+
+
+def _needed(core: Any) -> bool:
+    if core.config.features['schedules'].specs:
+        return True
+    return bool(core.state.of(core.state.types[COMMAND]).rows)
+
 
 MANIFEST = manifest.Manifest(
     name='schedules',
     requires=('missions', 'site', 'tasks'),
     consensus_settings=manifest.NodeSettings('settings:SchedulesSettings'),
     messages=(manifest.MessageKind(136, 'protocol.clock:ClockReading', format=FORMAT),),
-    commands=(manifest.LogCommandKind(20, 'protocol.table:ScheduleTable', format=FORMAT),),
+    commands=(manifest.LogCommandKind(COMMAND, 'protocol.table:ScheduleTable', format=FORMAT),),
     runtime=(
         manifest.RuntimePart(
             'runtime:ScheduleFeature',
             requests=('messages:ScheduleInput',),
             receives=True,
-            needed=lambda core: bool(
-                core.config.features['schedules'].specs or core.state.of(core.state.types[20]).rows
-            ),
+            needed=_needed,
         ),
     ),
     part=manifest.Part('node:ScheduleServices'),

@@ -11,7 +11,7 @@ from swarm_consensus.features.schedules.protocol import table
 
 @value
 class WallClockQuery(FeatureOutput):
-    """Asks for a `WallClockTime`; as an input, the time is part of recordings."""
+    """Request for a `WallClockTime`. The time comes as an input, so that recordings contain it."""
 
 
 @value

@@ -8,6 +8,7 @@ import time
 from swarm_consensus import msg
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
+from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.same_fields import to_message
@@ -31,7 +32,7 @@ class ScheduleServices(NodePart):
     def deliver(self, output: messages.WallClockQuery) -> None:
         """Give the runtime the wall clock."""
         if (driver := self._driver) is not None:
-            driver.put(messages.WallClockTime(time.time_ns() // 1_000_000))
+            driver.put(messages.WallClockTime(time.time_ns() // MILLISECOND))
 
     async def _on_list(
         self, request: ListSchedules.Request, response: ListSchedules.Response
@@ -45,12 +46,14 @@ class ScheduleServices(NodePart):
         self, request: ChangeSchedule.Request, response: ChangeSchedule.Response
     ) -> ChangeSchedule.Response:
         try:
-            fields = self._operation(request), request.request_id, duration_ns(request.timeout)
+            operation = self._operation(request)
+            timeout_ns = duration_ns(request.timeout)
         except ValueError as error:
-            response.status, response.reason = int(Status.REFUSED), str(error)
+            response.status = int(Status.REFUSED)
+            response.reason = str(error)
             return response
         answer = await self._requests.change(
-            lambda key: messages.ScheduleRequest(key, *fields),
+            lambda key: messages.ScheduleRequest(key, operation, request.request_id, timeout_ns),
             partial(messages.ScheduleResponse, 0),
         )
         return to_message(

@@ -36,8 +36,11 @@ class SchedulesSettings(FeatureSettings):
         if len(names) > SCHEDULES_MAX:
             raise ValueError(f'schedules has {len(names)} entries, the maximum is {SCHEDULES_MAX}')
         site = SiteSettings.from_values(values)
-        given = {x: ScheduleSettings.from_values(values, f'schedule.{x}.') for x in names}
-        return cls.from_values(values, specs=tuple((x, spec_of(x, given[x], site)) for x in names))
+        entries = {
+            name: ScheduleSettings.from_values(values, f'schedule.{name}.') for name in names
+        }
+        specs = tuple((name, spec_of(name, entries[name], site)) for name in names)
+        return cls.from_values(values, specs=specs)
 
     @property
     def digest(self) -> int:

@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Collection
+from typing import NamedTuple
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.schedules.protocol.table import TIME_MS_MAX, TimeMs
 
 # Clocks that differ by at most this much agree.
 TOLERANCE_MS = 60_000
+# An older reading no longer counts.
 READING_AGE_MS = 15_000
 
 
@@ -18,6 +20,13 @@ class ClockReading:
 
     time_ms: TimeMs
     digest: int
+
+
+class _Received(NamedTuple):
+    """A reading, with the local time of its arrival."""
+
+    reading: ClockReading
+    local_ms: int
 
 
 class AgreedClock:
@@ -30,20 +39,21 @@ class AgreedClock:
     def __init__(self) -> None:
         self.agreed = False
         self._offset_ms: int | None = None
-        self._readings: dict[str, tuple[int, ClockReading]] = {}
+        self._readings: dict[str, _Received] = {}
 
-    def hear(self, robot: str, reading: ClockReading, local_ms: int) -> None:
-        """Note a robot's reading."""
-        self._readings[robot] = local_ms, reading
+    def receive(self, robot: str, reading: ClockReading, local_ms: int) -> None:
+        """Store a robot's reading."""
+        self._readings[robot] = _Received(reading, local_ms)
 
     def update(self, voters: Collection[str], local_ms: int) -> None:
         """Take the latest time that a majority of agreeing voters has reached."""
         self._readings = {
-            robot: heard
-            for robot, heard in self._readings.items()
-            if robot in voters and local_ms - heard[0] <= READING_AGE_MS
+            robot: received
+            for robot, received in self._readings.items()
+            if robot in voters and local_ms - received.local_ms <= READING_AGE_MS
         }
-        offsets = sorted(each.time_ms - at_ms for at_ms, each in self._readings.values())
+        offsets = sorted(each.reading.time_ms - each.local_ms for each in self._readings.values())
+        # Each pair is the slowest and the fastest clock of a majority of adjacent clocks.
         majorities = zip(offsets, offsets[len(voters) // 2 :], strict=False)
         found = [low for low, high in majorities if high - low <= TOLERANCE_MS]
         self.agreed = bool(found)
@@ -55,4 +65,4 @@ class AgreedClock:
 
     def votes(self, digest: int) -> int:
         """Return how many voters have the schedules with this checksum."""
-        return sum(each.digest == digest for _, each in self._readings.values())
+        return sum(each.reading.digest == digest for each in self._readings.values())

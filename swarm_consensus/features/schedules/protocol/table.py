@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Annotated, Any, Protocol, Self
 import numpy as np
 
 from swarm_consensus.core.base.bounds import Bounds, Kinds
+from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.state import replicated_type as base
 from swarm_consensus.features.missions.protocol.bounds import Name, Payload
@@ -25,8 +26,9 @@ if TYPE_CHECKING:
     from swarm_consensus.features.missions.protocol.table import Missions
     from swarm_consensus.features.tasks.protocol.book import TaskBook
 
-SCHEDULES_MAX, NAME_CHARACTERS_MAX = 100, 64
-# In the year 8307, which leaves room for later occurrences in a `datetime`.
+SCHEDULES_MAX = 100
+NAME_CHARACTERS_MAX = 64
+# This time is in the year 8307, which leaves room for later occurrences in a `datetime`.
 TIME_MS_MAX = 2 * 10**14
 TimeMs = Annotated[int, Bounds(maximum=TIME_MS_MAX)]
 _Name = Annotated[str, Bounds(length_max=NAME_CHARACTERS_MAX)]
@@ -71,14 +73,19 @@ class ScheduleAction(IntEnum):
     FLUSH = 8  # begin the buffered occurrence
     RETIRE = 9  # swarm.yaml no longer has the schedule
 
+    @property
+    def by_leader(self) -> bool:
+        """Whether the leader derives this action from the row, instead of a user asking for it."""
+        return self > ScheduleAction.TRIGGER
+
 
 class SchedulePhase(IntEnum):
-    """In the last two, the schedule waits for START; only RESUMED lets that turn it back."""
+    """Whether a schedule has occurrences."""
 
     ACTIVE = 0
     PAUSED = 1
-    STARTING = 2
-    RESUMED = 3
+    STARTING = 2  # waits for START, which does not turn `passed_ms` back
+    RESUMED = 3  # waits for START, which may turn `passed_ms` back if the clocks were corrected
 
 
 class ScheduleStatus(IntEnum):
@@ -151,7 +158,9 @@ class ScheduleRow:
     One schedule; msg/ScheduleState.msg explains most fields.
 
     :param revision: log index of its last change.
-    :param passed_ms: all occurrences up to this time are dealt with.
+    :param passed_ms: all occurrences up to this time have been handled.
+    :param last: the id of the last mission or task that it began.
+    :param buffered: the id of the mission or task that begins when `last` has ended, or ''.
     """
 
     name: _Name
@@ -179,7 +188,7 @@ class SchedulesImage:
 def utc_text(time_ms: int) -> str:
     """Format a time as in 2026-01-05T06:15:00Z."""
     # Unlike `gmtime`, this does not depend on the leap seconds of the machine's time zone.
-    return f'{np.datetime64(time_ms // 1000, "s")}Z'
+    return f'{np.datetime64(time_ms // MS_PER_S, "s")}Z'
 
 
 def is_running(state: _State, work: str) -> bool:
@@ -197,40 +206,54 @@ class ScheduleTable(base.ReplicatedType):
     def __init__(self) -> None:
         self.rows: dict[str, ScheduleRow] = {}
 
+    def sorted_rows(self) -> tuple[ScheduleRow, ...]:
+        """Return the schedules, sorted by name."""
+        return tuple(self.rows[name] for name in sorted(self.rows))
+
     def apply_in(
         self, state: _State, command: ScheduleCommand, perform: _Perform
     ) -> tuple[ScheduleOutcome, bool]:
         """Apply an operation, with the mission or task that it begins or cancels."""
-        asked, status = command.operation, ScheduleStatus
-        row = self.rows.get(asked.name)
+        asked = command.operation
+        if (refusal := self._refusal(asked)) is not None:
+            return ScheduleOutcome(refusal), False
         if isinstance(asked, DefineSchedule):
-            if row and not asked.from_file:
-                return ScheduleOutcome(status.EXISTS), False
-            if not row and len(self.rows) >= SCHEDULES_MAX:
-                return ScheduleOutcome(status.FULL), False
-            new = ScheduleRow(asked.name, asked.spec, asked.from_file)
-            if row:
-                times = {(x.every_ms, x.cron, x.time_zone) for x in (row.spec, asked.spec)}
-                new = replace(_restarted(row) if len(times) > 1 else row, spec=asked.spec)
-            self.rows[asked.name] = replace(new, from_file=asked.from_file, revision=state.index)
-            return ScheduleOutcome(status.DONE), True
-        if row is None:
-            return ScheduleOutcome(status.NOT_FOUND), False
-        if asked.action > ScheduleAction.TRIGGER and asked.revision != row.revision:
-            return ScheduleOutcome(status.STALE), False
-        if asked.action is ScheduleAction.DELETE and row.from_file:
-            return ScheduleOutcome(status.FROM_FILE), False
+            self._define(asked, state.index)
+            return ScheduleOutcome(ScheduleStatus.DONE), True
         if asked.action in (ScheduleAction.DELETE, ScheduleAction.RETIRE):
             del self.rows[asked.name]
-            return ScheduleOutcome(status.DONE), True
-        new = self.rows[asked.name] = replace(
-            _updated(state, row, asked, perform), revision=state.index
-        )
-        work = _work(state, asked)
-        if asked.action is ScheduleAction.TRIGGER and work not in (new.last, new.buffered):
-            busy = is_running(state, new.last) and new.failed == row.failed
-            return ScheduleOutcome(status.SKIPPED if busy else status.FAILED), True
-        return ScheduleOutcome(status.DONE, work * (new.last == work)), True
+            return ScheduleOutcome(ScheduleStatus.DONE), True
+        before = self.rows[asked.name]
+        after = replace(_updated(state, before, asked, perform), revision=state.index)
+        self.rows[asked.name] = after
+        return _outcome(state, asked, before, after), True
+
+    def _refusal(self, asked: DefineSchedule | UpdateSchedule) -> ScheduleStatus | None:
+        """Return why an operation is refused; None if it applies."""
+        row = self.rows.get(asked.name)
+        if isinstance(asked, DefineSchedule):
+            if row is not None and not asked.from_file:
+                return ScheduleStatus.EXISTS
+            if row is None and len(self.rows) >= SCHEDULES_MAX:
+                return ScheduleStatus.FULL
+            return None
+        if row is None:
+            return ScheduleStatus.NOT_FOUND
+        if asked.action.by_leader and asked.revision != row.revision:
+            return ScheduleStatus.STALE
+        if asked.action is ScheduleAction.DELETE and row.from_file:
+            return ScheduleStatus.FROM_FILE
+        return None
+
+    def _define(self, asked: DefineSchedule, index: int) -> None:
+        """Add a schedule, or replace the definition of one and keep its counts."""
+        row = self.rows.get(asked.name)
+        if row is None:
+            row = ScheduleRow(asked.name, asked.spec, asked.from_file)
+        elif not _have_same_times(row.spec, asked.spec):
+            row = _restarted(row)
+        row = replace(row, spec=asked.spec, from_file=asked.from_file, revision=index)
+        self.rows[asked.name] = row
 
     def expired(self, index: int) -> ScheduleOutcome:
         """Return the outcome of a command whose result has expired."""
@@ -242,7 +265,7 @@ class ScheduleTable(base.ReplicatedType):
 
     def to_image(self) -> SchedulesImage | None:
         """Return the state image, or None if there are no schedules."""
-        return SchedulesImage(tuple(x for _, x in sorted(self.rows.items()))) if self.rows else None
+        return SchedulesImage(self.sorted_rows()) if self.rows else None
 
     @classmethod
     def restored(cls, image: SchedulesImage, index: int) -> Self:
@@ -252,22 +275,47 @@ class ScheduleTable(base.ReplicatedType):
         return self
 
 
+def _have_same_times(first: ScheduleSpec, second: ScheduleSpec) -> bool:
+    return (
+        first.every_ms == second.every_ms
+        and first.cron == second.cron
+        and first.time_zone == second.time_zone
+    )
+
+
 def _restarted(row: ScheduleRow) -> ScheduleRow:
+    """Make an active schedule continue from the present, without its overdue occurrences."""
     return replace(row, phase=SchedulePhase.STARTING) if row.phase is SchedulePhase.ACTIVE else row
 
 
-def _work(state: _State, asked: UpdateSchedule) -> str:
-    triggered = asked.action is ScheduleAction.TRIGGER
-    return f'{asked.name}@' + (f'trigger-{state.index}' if triggered else utc_text(asked.time_ms))
+def _work_id(state: _State, asked: UpdateSchedule) -> str:
+    """Return the id for the mission or task of an occurrence."""
+    if asked.action is ScheduleAction.TRIGGER:
+        return f'{asked.name}@trigger-{state.index}'
+    return f'{asked.name}@{utc_text(asked.time_ms)}'
+
+
+def _outcome(
+    state: _State, asked: UpdateSchedule, before: ScheduleRow, after: ScheduleRow
+) -> ScheduleOutcome:
+    """Return the outcome of an update. Only a trigger reports that its work did not begin."""
+    work = _work_id(state, asked)
+    if after.last == work:
+        return ScheduleOutcome(ScheduleStatus.DONE, started=work)
+    if asked.action is not ScheduleAction.TRIGGER or after.buffered == work:
+        return ScheduleOutcome(ScheduleStatus.DONE)
+    if is_running(state, after.last) and after.failed == before.failed:
+        return ScheduleOutcome(ScheduleStatus.SKIPPED)
+    return ScheduleOutcome(ScheduleStatus.FAILED)
 
 
 def _updated(
     state: _State, row: ScheduleRow, asked: UpdateSchedule, perform: _Perform
 ) -> ScheduleRow:
+    """Return a row after an action that does not remove it."""
     match asked.action:
         case ScheduleAction.PAUSE:
-            skipped = row.skipped + bool(row.buffered)
-            return replace(row, phase=SchedulePhase.PAUSED, buffered='', skipped=skipped)
+            return replace(_skip_buffered(row), phase=SchedulePhase.PAUSED)
         case ScheduleAction.RESUME:
             paused = row.phase is SchedulePhase.PAUSED
             return replace(row, phase=SchedulePhase.RESUMED) if paused else row
@@ -276,29 +324,49 @@ def _updated(
         case ScheduleAction.MISS:
             problem = f'it missed its occurrences up to {utc_text(asked.time_ms)}'
             return replace(row, passed_ms=asked.time_ms, missed=row.missed + 1, problem=problem)
+        case ScheduleAction.FLUSH:
+            return _flush(state, row, perform)
         case ScheduleAction.OCCUR:
             row = replace(row, passed_ms=asked.time_ms)
-    policy, work = row.spec.overlap, _work(state, asked)
+    # OCCUR and TRIGGER add an occurrence, which must not overtake a buffered one.
+    row = _flush(state, row, perform)
+    return _add_occurrence(state, row, _work_id(state, asked), perform)
+
+
+def _flush(state: _State, row: ScheduleRow, perform: _Perform) -> ScheduleRow:
+    """Begin the buffered occurrence if the one before it has ended."""
     if row.buffered and not is_running(state, row.last):
-        row = _begun(replace(row, buffered=''), row.buffered, perform)
-    if asked.action is ScheduleAction.FLUSH:
-        return row
+        return _begin(replace(row, buffered=''), row.buffered, perform)
+    return row
+
+
+def _skip_buffered(row: ScheduleRow) -> ScheduleRow:
+    return replace(row, buffered='', skipped=row.skipped + 1) if row.buffered else row
+
+
+def _add_occurrence(state: _State, row: ScheduleRow, work: str, perform: _Perform) -> ScheduleRow:
+    """Begin, buffer or skip an occurrence, as the overlap policy says."""
+    policy = row.spec.overlap
     if policy is OverlapPolicy.ALLOW_ALL or not is_running(state, row.last):
-        return _begun(row, work, perform)
+        return _begin(row, work, perform)
     if policy is OverlapPolicy.CANCEL_OTHER:
         cancel = CancelTask if row.last in state.tasks.live else CancelMission
         perform(cancel(row.last, f'replaced by {work}'))
-    elif policy is OverlapPolicy.SKIP or row.buffered:
-        return replace(row, skipped=row.skipped + 1)
-    return replace(row, buffered=work, skipped=row.skipped + bool(row.buffered))
+        # The cancelled work may need time to end, so the new occurrence waits in the buffer.
+        return replace(_skip_buffered(row), buffered=work)
+    if policy is OverlapPolicy.BUFFER_ONE and not row.buffered:
+        return replace(row, buffered=work)
+    return replace(row, skipped=row.skipped + 1)
 
 
-def _begun(row: ScheduleRow, work: str, perform: _Perform) -> ScheduleRow:
+def _begin(row: ScheduleRow, work: str, perform: _Perform) -> ScheduleRow:
+    """Begin the mission or task of a schedule with the id `work`, and count the result."""
     if (task := row.spec.task) is None:
         status = perform(BeginMission(work, row.spec.mission, row.spec.input)).status
     else:
         add = replace(task.add, task=replace(task.add.task, task=work))
         status = perform(replace(task, add=add)).status
+    # Missions and tasks have different enums for their results.
     if status.name == 'DONE':
         return replace(row, last=work, started=row.started + 1, problem='')
     return replace(row, failed=row.failed + 1, problem=f'{work} was refused: {status.name}')
