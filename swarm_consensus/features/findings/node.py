@@ -21,9 +21,18 @@ class FindingServices(NodePart):
     async def _on_acknowledge(
         self, request: AcknowledgeFinding.Request, response: AcknowledgeFinding.Response
     ) -> AcknowledgeFinding.Response:
-        fields = request.code, request.event, request.request_id, duration_ns(request.timeout)
-        answer = await self._requests.change(
-            lambda key: AcknowledgeRequest(key, *fields), partial(KeyValueResponse, 0)
-        )
-        response.status, response.reason = int(answer.status), answer.reason
+        timeout_ns = duration_ns(request.timeout)
+
+        def runtime_request(key: int) -> AcknowledgeRequest:
+            return AcknowledgeRequest(
+                key=key,
+                code=request.code,
+                event=request.event,
+                request_id=request.request_id,
+                timeout_ns=timeout_ns,
+            )
+
+        answer = await self._requests.change(runtime_request, partial(KeyValueResponse, 0))
+        response.status = int(answer.status)
+        response.reason = answer.reason
         return response

@@ -11,6 +11,9 @@ from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.keyvalue.runtime import KEY_VALUE
 
+# A refusal quotes at most this much of an unknown code.
+QUOTED_CHARACTERS_MAX = 64
+
 
 class Acknowledgements(Feature):
     """Stores the number of the last acknowledged event of a finding."""
@@ -20,18 +23,27 @@ class Acknowledgements(Feature):
 
     def handle(self, request: AcknowledgeRequest, now_ns: int, outputs: list[Output]) -> None:
         """Propose the change. Events that this robot does not know cannot be acknowledged."""
-        core, code, refusal = self._core, request.code, ''
-        found = core.shared(FeatureFindings).current(now_ns, fresh=True)
-        newest = {each.code: each.event for each in found if each.event}
-        if request.request_id and core.state.knows(request.request_id):
-            pass  # A retry gets the original's outcome, although that has cleared the finding.
-        elif code not in newest:
-            known = ', '.join(sorted(newest)) or 'none'
-            refusal = f"no finding '{code[:64]}' can be acknowledged; those that can: {known}"
-        elif request.event > newest[code]:
-            refusal = f'the newest event of {code} on this robot is {newest[code]}'
-        elif 0 < request.event <= acknowledged(core.state, code):
-            refusal = f'event {request.event} is already acknowledged; {code} has newer events'
-        put = Put(ACKNOWLEDGED_PREFIX + code, b'%d' % (request.event or newest.get(code, 0)))
+        findings = self._core.shared(FeatureFindings).current(now_ns, fresh=True)
+        newest_events = {each.code: each.event for each in findings if each.event}
+        refusal = self._refusal(request, newest_events)
+        event = request.event or newest_events.get(request.code, 0)
+        put = Put(ACKNOWLEDGED_PREFIX + request.code, b'%d' % event)
         change = KeyValueRequest(request.key, put, request.request_id, request.timeout_ns)
-        core.proposals.request(KEY_VALUE, change, now_ns, outputs, refusal)
+        self._core.proposals.request(KEY_VALUE, change, now_ns, outputs, refusal)
+
+    def _refusal(self, request: AcknowledgeRequest, newest_events: dict[str, int]) -> str:
+        """Return why a request is refused, or '' if it is valid."""
+        state = self._core.state
+        code = request.code
+        if request.request_id and state.knows(request.request_id):
+            # A retry gets the original's outcome, although the original has cleared the finding.
+            return ''
+        if code not in newest_events:
+            quoted = code[:QUOTED_CHARACTERS_MAX]
+            known = ', '.join(sorted(newest_events)) or 'none'
+            return f"no finding '{quoted}' can be acknowledged; those that can: {known}"
+        if request.event > newest_events[code]:
+            return f'the newest event of {code} on this robot is {newest_events[code]}'
+        if 0 < request.event <= acknowledged(state, code):
+            return f'event {request.event} is already acknowledged; {code} has newer events'
+        return ''
