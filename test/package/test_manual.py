@@ -30,7 +30,9 @@ EXAMPLES = ROOT / 'swarm_consensus' / 'examples'
 # The guide for contributors describes the internals.
 USER_PAGES = [page for page in PAGES if page.name != 'development.md']
 EXAMPLE_PROGRAMS = [
-    path for path in sorted(EXAMPLES.rglob('*.py')) if not path.is_relative_to(EXAMPLES / 'demo')
+    *(x for x in sorted(EXAMPLES.rglob('*.py')) if not x.is_relative_to(EXAMPLES / 'demo')),
+    # The other demos run simulations of the internals; this one is a user's program.
+    EXAMPLES / 'demo' / 'object_tour.py',
 ]
 PUBLIC = re.compile(
     r'client|missions|(msg|srv|action|simulation|examples)(\.\w+)*'

@@ -175,5 +175,6 @@ def _time(text: str, now: float, after: float) -> float | None:
 
 
 def floor_percent(share: float) -> int:
-    """Return a share in percent, rounded down so that 100 means all."""
+    """Convert a share from 0 to 1 to whole percent, rounding down: 0.999 gives 99, not 100."""
+    # The small addend makes 0.29 give 29, although 0.29 * 100 is 28.999... in floating point.
     return int(share * 100 + 1e-9)

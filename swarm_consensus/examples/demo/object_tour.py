@@ -26,15 +26,22 @@ from swarm_consensus.client import (
     TaskState,
     TaskStatus,
 )
-from swarm_consensus.core.base.quantities import floor_percent
 
-SEARCH, VISIT = 'tour/', 'visit/'
+# The prefixes of the names of this program's searches and tasks.
+SEARCH = 'tour/'
+VISIT = 'visit/'
+# The longest time limit that a search may have.
+SEARCH_LIMIT_S = 86_400.0
 # A swarm refuses a search while it starts, so the reason is printed only after this many attempts.
 ATTEMPTS = 30
 # Minimum existence probability for an object to be worth visiting.
 EXISTENCE_MIN = 0.8
+# A robot stays at an object for this long.
 VISIT_S = 2.0
-LOOK_S, DISCOVERY_S = 1.0, 60.0
+# The program asks the swarm for its state at this interval.
+POLL_S = 1.0
+# The robots get this long to appear.
+DISCOVERY_S = 60.0
 
 
 class SearchProgress:
@@ -47,33 +54,39 @@ class SearchProgress:
     def __init__(self, run: str = '') -> None:
         self.search: SearchState | None = None
         self.questions: Sequence[QuestionState] = ()
-        self._name, self._attempts = f'{SEARCH}{run}all', 0
+        self._name = f'{SEARCH}{run}all'
+        self._attempts = 0
 
     @property
     def share(self) -> float:
         """The part of the floor that cameras have seen."""
         return self.search.share if self.search else 0.0
 
+    @property
+    def percent(self) -> int:
+        """The `share` in whole percent, rounded down."""
+        return self.search.percent if self.search else 0
+
     async def step(self, swarm: AsyncioSwarmClient) -> bool:
         """Print progress; return whether the search and all second looks have ended."""
-        listed, before = await swarm.search.list(), self.share
+        listed = await swarm.search.list()
+        share_before = self.share
         for each in listed.searches:
             if each.name == self._name:
-                self.search, self.questions = each, listed.questions
+                self.search = each
+                self.questions = listed.questions
             elif each.name.startswith(SEARCH) and each.phase is SearchPhase.RUNNING:
                 # The log still has the search of an interrupted run.
                 await swarm.search.cancel(each.name)
         if self.search is None:
-            started = await swarm.search.start(name=self._name, limit=86_400.0)
+            started = await swarm.search.start(name=self._name, limit=SEARCH_LIMIT_S)
             self._attempts += 1
             if self._attempts == ATTEMPTS and started.reason:
                 print(f'the search has not started: {started.reason}', flush=True)
             return False
-        if int(10 * self.share) > int(10 * before):
-            print(
-                f'{floor_percent(self.share)}% of the floor seen in {self.search.seconds:.0f} s',
-                flush=True,
-            )
+        # Print one line for each tenth of the floor.
+        if int(10 * self.share) > int(10 * share_before):
+            print(f'{self.percent}% of the floor seen in {self.search.seconds:.0f} s', flush=True)
         looking = any(each.phase is QuestionPhase.OPEN for each in self.questions)
         return self.search.phase is not SearchPhase.RUNNING and not looking
 
@@ -115,10 +128,11 @@ class Tour:
         for name, state in tasks.items():
             changed = name not in self.tasks or self.tasks[name].status is not state.status
             if changed:
-                tell(name.removeprefix(VISIT), state)
-        self.tasks, self.objects = tasks, objects
-        ended = sum(each.status.ended for each in tasks.values())
-        return len(lasting) == len(objects) and not new and ended == len(tasks)
+                print_visit(name.removeprefix(VISIT), state)
+        self.tasks = tasks
+        self.objects = objects
+        all_have_tasks = len(lasting) == len(objects) and not new
+        return all_have_tasks and all(each.status.ended for each in tasks.values())
 
 
 def described(each: MapObject) -> str:
@@ -127,7 +141,7 @@ def described(each: MapObject) -> str:
     return f'{each.id} is a {each.label} ({each.probabilities[0]:.2f}) at {x:.2f}, {y:.2f}'
 
 
-def tell(name: str, state: TaskState) -> None:
+def print_visit(name: str, state: TaskState) -> None:
     """Print the status of an object's visit if it has started or ended."""
     who = ', '.join(state.robots)
     if state.status is TaskStatus.STARTED:
@@ -140,14 +154,16 @@ def tell(name: str, state: TaskState) -> None:
 
 async def _run(robots: Sequence[str]) -> None:
     run = time.strftime('%H%M%S/')
-    progress, tour = SearchProgress(run), Tour(run)
+    progress = SearchProgress(run)
+    tour = Tour(run)
     async with SwarmClient.connect(robots, timeout=DISCOVERY_S) as swarm:
-        while not all([await progress.step(swarm), await tour.step(swarm)]):
-            await asyncio.sleep(LOOK_S)
-    print(
-        f'search complete: {len(tour.objects)} objects, {floor_percent(progress.share)}% seen',
-        flush=True,
-    )
+        while True:
+            search_ended = await progress.step(swarm)
+            tour_ended = await tour.step(swarm)
+            if search_ended and tour_ended:
+                break
+            await asyncio.sleep(POLL_S)
+    print(f'search complete: {len(tour.objects)} objects, {progress.percent}% seen', flush=True)
     for each in tour.objects:
         print(f'{described(each)}, seen by {", ".join(each.voters)}', flush=True)
 

@@ -33,7 +33,8 @@ class Animation:
         focal = frame.width / 2 / math.tan(OVERVIEW_FOV / 2)
         for each in objects:
             ahead, left, up = _CAMERA.apply(np.asarray(each.position))
-            x, y = frame.width / 2 - focal * left / ahead, frame.height / 2 - focal * up / ahead
+            x = frame.width / 2 - focal * left / ahead
+            y = frame.height / 2 - focal * up / ahead
             pen.ellipse([x - 20, y - 20, x + 20, y + 20], outline='#37d67a', width=2)
             pen.text((x, y + 29), each.label, 'white', self._font, 'mm')
         pen.text((10, 8), caption, 'white', self._font)

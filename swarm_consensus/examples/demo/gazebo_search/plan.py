@@ -16,7 +16,8 @@ from swarm_consensus.simulation.node.simulated import with_tasks_at_objects
 
 REFEREE = 'search'
 LIMIT_S = 240.0
-STORAGE, RESULT_FILE = 'storage', 'result.json'
+STORAGE = 'storage'
+RESULT_FILE = 'result.json'
 
 
 def search_file() -> Path:

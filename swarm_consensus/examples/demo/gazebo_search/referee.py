@@ -23,14 +23,13 @@ from rich.console import Console
 from sensor_msgs.msg import Image
 
 from swarm_consensus.client import AsyncioSwarmClient, MapObject, SwarmClient
-from swarm_consensus.core.base.quantities import floor_percent
 from swarm_consensus.core.ros.context import make_executor
 from swarm_consensus.core.ros.executor import spin
 from swarm_consensus.core.storage.folder import holder_of, robot_folder
 from swarm_consensus.examples.demo.gazebo_search import scoring
 from swarm_consensus.examples.demo.gazebo_search.animation import Animation
 from swarm_consensus.examples.demo.gazebo_search.plan import RESULT_FILE, STORAGE
-from swarm_consensus.examples.demo.object_tour import DISCOVERY_S, LOOK_S, SearchProgress, described
+from swarm_consensus.examples.demo.object_tour import DISCOVERY_S, POLL_S, SearchProgress, described
 from swarm_consensus.examples.demo.search.mission import SECOND_LOOK
 from swarm_consensus.examples.demo.search.report import second_looks
 from swarm_consensus.simulation.gazebo.arena_sdf import OVERVIEW_TOPIC
@@ -53,10 +52,13 @@ class Referee:
     def __init__(
         self, node: Node, swarm: str, directory: Path, earlier: scoring.RunScore | None
     ) -> None:
-        self._node, self._swarm, self._directory = node, swarm, directory
+        self._node = node
+        self._swarm = swarm
+        self._directory = directory
         self._arena = read_arena(directory / ARENA_FILE)
         self._robots = list(self._arena.starts)
-        self._earlier, self._progress = earlier, SearchProgress()
+        self._earlier = earlier
+        self._progress = SearchProgress()
         self._objects: Sequence[MapObject] = ()
         self._began_s = 0.0
         self._killed = ''
@@ -69,13 +71,15 @@ class Referee:
 
     async def run(self, limit_s: float) -> bool:
         """Run the search; return whether it finished and the maps agree."""
-        real_s, complete, progress = time.monotonic(), False, self._progress
+        real_s = time.monotonic()
+        complete = False
+        progress = self._progress
         if self._earlier:
             limit_s = self._earlier.seconds
             print(f'now {self._robots[0]} searches the same world alone, for {limit_s:.0f} s')
         async with SwarmClient.connect(self._robots, timeout=DISCOVERY_S) as swarm:
             while not complete and self._now_s < (limit_s if self._began_s else START_S):
-                await asyncio.sleep(LOOK_S)
+                await asyncio.sleep(POLL_S)
                 complete = await progress.step(swarm)
                 if (found := await swarm.objects()).status.answered:
                     self._objects = found.objects
@@ -125,7 +129,7 @@ class Referee:
                 settled = agreeing == len(clients) and all(map(scoring.is_committed, fullest))
                 if settled or self._now_s >= deadline_s:
                     return fullest, agreeing
-                await asyncio.sleep(LOOK_S)
+                await asyncio.sleep(POLL_S)
 
     def _report(self, objects: Sequence[MapObject], *earlier: scoring.RunScore) -> None:
         things = self._arena.things
@@ -142,9 +146,7 @@ class Referee:
 
     def _on_overview(self, image: Image) -> None:
         if self._began_s:
-            caption = (
-                f'{self._now_s:.0f} s    {floor_percent(self._progress.share)}% of the floor seen'
-            )
+            caption = f'{self._now_s:.0f} s    {self._progress.percent}% of the floor seen'
             killed = f'    leader {self._killed} was killed' if self._killed else ''
             self.animation.add(image, self._objects, caption + killed)
 
