@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from pathlib import Path
+from typing import NamedTuple
 
 import numpy as np
 
@@ -29,7 +30,7 @@ RANGE_M = 3.0
 # Distinct objects are further apart than this.
 APART_M = 0.4
 # Covariance of a robot's pose on the map: x, y and z in m, rotations in rad.
-POSE = np.diag([0.05**2] * 3 + [0.0, 0.0, 0.02**2])
+POSE_COVARIANCE = np.diag([0.05**2] * 3 + [0.0, 0.0, 0.02**2])
 # Detections this close to a wall on the map are treated as the wall.
 WALL_M = 0.3
 
@@ -44,6 +45,13 @@ def load_detector() -> Detector:
     return Detector(Spec(InputKind.IMAGE, str(path), (), task=ModelTask.DETECTION))
 
 
+class _LocatedObject(NamedTuple):
+    """An object in one image, with the score of each label that it was given."""
+
+    place: Place
+    scores: dict[str, float]
+
+
 class Eyes:
     """
     The camera of one robot.
@@ -53,65 +61,66 @@ class Eyes:
 
     def __init__(self, detector: Detector, physics: Physics, random: np.random.Generator) -> None:
         width, height = physics.picture_size
-        focal = physics.focal_px
-        middle = (width - 1) / 2.0, (height - 1) / 2.0
-        k = (focal, 0.0, middle[0], 0.0, focal, middle[1], 0.0, 0.0, 1.0)
-        self._camera = Camera(CameraCalibration(width, height, 'plumb_bob', (0.0,) * 5, k))
+        focal_px = physics.focal_px
+        centre_x_px = (width - 1) / 2.0
+        centre_y_px = (height - 1) / 2.0
+        k = (focal_px, 0.0, centre_x_px, 0.0, focal_px, centre_y_px, 0.0, 0.0, 1.0)
+        no_distortion = (0.0,) * 5
+        self._camera = Camera(CameraCalibration(width, height, 'plumb_bob', no_distortion, k))
         self._detector = detector
         self._random = random
         self._gain = random.uniform(0.6, 1.2)
         self._noise = random.uniform(10.0, 30.0)
 
-    def look(self, physics: Physics, robot: str, stamp_ns: int) -> Detections:
+    def detect(self, physics: Physics, robot: str, stamp_ns: int) -> Detections:
         """Return a robot's current detections in the arena frame."""
-        picture = physics.look(robot)
-        noise = self._random.normal(0.0, self._noise, picture.shape)
-        picture = np.clip(picture * self._gain + noise, 0.0, 255.0).astype(np.uint8)
-        self._detector.preprocessor.write(pixels_of(picture, Color.RGB))
-        found = self._detector.read(self._detector.run(), THRESHOLDS)
         pose = _camera_pose(*physics.pose(robot))
-        view = CameraView(self._camera, pose)
-        depth = DepthPicture(physics.depth(robot), 1.0)
-        answers = from_depth(view, found.corners.astype(np.float64), depth, Noise())
-        things: list[tuple[Place, dict[str, float]]] = []
-        order = np.argsort(-found.scores)
-        for place, number, score in zip(
-            [answers[each] for each in order],
-            found.classes[order].tolist(),
-            found.scores[order].tolist(),
-            strict=True,
-        ):
-            if isinstance(place, Place) and _is_near(place, pose, physics):
-                label = self._detector.spec.labels[number]
-                # Two boxes at the same position belong to one object, even if their labels differ.
-                doubles = (
-                    labels
-                    for other, labels in things
-                    if np.linalg.norm(other.position - place.position) < APART_M
-                )
-                scores = next(doubles, None)
-                if scores is None:
-                    things.append((place, {label: score}))
-                else:
-                    scores.setdefault(label, score)
-        positions = np.array([each.position for each, _ in things]).reshape(-1, 3)
-        covariances = np.array([each.covariance for each, _ in things]).reshape(-1, 3, 3)
-        across, up = self._camera.angles
+        objects = self._locate(physics, robot, pose)
+        positions = np.array([each.place.position for each in objects]).reshape(-1, 3)
+        covariances = np.array([each.place.covariance for each in objects]).reshape(-1, 3, 3)
+        horizontal, vertical = self._camera.angles
         return Detections(
-            stamp_ns,
-            positions,
-            covariances + spread(positions, pose.translation, POSE),
-            [scores for _, scores in things],
-            np.array([each.size for each, _ in things]).reshape(-1, 3),
-            FieldOfView(
-                pose.translation,
-                pose.rotation @ TO_OPTICAL,
-                WHOLE_SHARE * across,
-                WHOLE_SHARE * up,
-                WHOLE_SHARE * RANGE_M,
-                NEAR_M,
+            stamp_ns=stamp_ns,
+            positions=positions,
+            covariances=covariances + spread(positions, pose.translation, POSE_COVARIANCE),
+            scores=[each.scores for each in objects],
+            sizes=np.array([each.place.size for each in objects]).reshape(-1, 3),
+            view=FieldOfView(
+                position=pose.translation,
+                rotation=pose.rotation @ TO_OPTICAL,
+                horizontal=WHOLE_SHARE * horizontal,
+                vertical=WHOLE_SHARE * vertical,
+                range_m=WHOLE_SHARE * RANGE_M,
+                near_m=NEAR_M,
             ),
         )
+
+    def _locate(self, physics: Physics, robot: str, pose: Transform) -> list[_LocatedObject]:
+        """Run the detector on a noisy image, and return the objects in range, best first."""
+        image = physics.look(robot)
+        noise = self._random.normal(0.0, self._noise, image.shape)
+        image = np.clip(image * self._gain + noise, 0.0, 255.0).astype(np.uint8)
+        self._detector.preprocessor.write(pixels_of(image, Color.RGB))
+        boxes = self._detector.read(self._detector.run(), THRESHOLDS)
+        view = CameraView(self._camera, pose)
+        depth = DepthPicture(physics.depth(robot), 1.0)
+        places = from_depth(view, boxes.corners.astype(np.float64), depth, Noise())
+        objects: list[_LocatedObject] = []
+        for index in np.argsort(-boxes.scores).tolist():
+            place = places[index]
+            if isinstance(place, Place) and _is_near(place, pose, physics):
+                label = self._detector.spec.labels[int(boxes.classes[index])]
+                _add_box(objects, place, label, float(boxes.scores[index]))
+        return objects
+
+
+def _add_box(objects: list[_LocatedObject], place: Place, label: str, score: float) -> None:
+    """Add a box to the object at its position, even if their labels differ, or add an object."""
+    for known in objects:
+        if np.linalg.norm(known.place.position - place.position) < APART_M:
+            known.scores.setdefault(label, score)
+            return
+    objects.append(_LocatedObject(place, {label: score}))
 
 
 def _is_near(place: Place, pose: Transform, physics: Physics) -> bool:
@@ -122,7 +131,8 @@ def _is_near(place: Place, pose: Transform, physics: Physics) -> bool:
 
 def _camera_pose(x_m: float, y_m: float, yaw: float) -> Transform:
     """Return the transform from the camera's optical frame to the arena frame."""
-    cos, sin = math.cos(yaw), math.sin(yaw)
+    cos = math.cos(yaw)
+    sin = math.sin(yaw)
     turn = np.array([[cos, -sin, 0.0], [sin, cos, 0.0], [0.0, 0.0, 1.0]])
     length = math.hypot(1.0, CAMERA_DOWN)
     optical = np.array(

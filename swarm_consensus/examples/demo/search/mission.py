@@ -8,6 +8,7 @@ Each seed gives a reproducible run.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from functools import partial
 import math
 from pathlib import Path
 from random import Random
@@ -20,6 +21,8 @@ from numpy.typing import NDArray
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policies
+from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.subjects.messages import DecisionMade
@@ -48,13 +51,20 @@ from swarm_consensus.simulation.node.search_site import with_search
 from swarm_consensus.simulation.robot_settings import settings_of
 
 STEP_S = 0.1
+# The state of the search is polled, and the objects' positions are sampled, at this interval.
+POLL_S = 1.0
+POLL_STEPS = round(POLL_S / STEP_S)
 # Start and end of the optional network partition, in seconds of virtual time.
-SPLIT_FROM_S, SPLIT_TO_S = 20.0, 60.0
+SPLIT_FROM_S = 20.0
+SPLIT_TO_S = 60.0
+# A tracker that the swarm is compared with has found a track from this existence probability.
+TRACK_EXISTENCE_MIN = 0.5
 # An object counts as found if it is or was within this distance of the reported position.
 FOUND_M = 0.7
 # After the search, the maps get this long to converge.
 QUIET_S = 3.0
-PICTURE = (320, 240)
+# The width and height of the camera images.
+IMAGE_SIZE_PX = (320, 240)
 SUBJECT = 'object'
 # The tasks of second looks. Many are cancelled on the way, as soon as their object is certain.
 SECOND_LOOK = 'look/question_'
@@ -161,7 +171,7 @@ class SearchOutcome:
     reach: float
     parts_max: int
     contradictions: tuple[str, ...]
-    trails: dict[str, list[tuple[float, float]]]
+    trails: dict[str, list[Point]]
     top: NDArray[np.uint8]
     links: tuple[tuple[str, str], ...]
 
@@ -170,6 +180,68 @@ class SearchOutcome:
         """Return the score of the swarm's decisions."""
         there = [each for each in self.things if each.truth]
         return SearchScore(len(there), sum(each.choice == each.truth for each in there))
+
+
+class _Connectivity:
+    """
+    The radio links between the robots, and their statistics over a run.
+
+    :ivar parts_max: maximum number of simultaneous network partitions.
+    """
+
+    def __init__(self, arena: Arena) -> None:
+        self.radio = ShadowedRadio(arena)
+        self.parts_max = 1
+        # The share of the robot pairs that were in range, at each step.
+        self._reach: list[float] = []
+
+    @property
+    def mean_reach(self) -> float:
+        """The mean share of the robot pairs that were in range."""
+        return float(np.mean(self._reach)) if self._reach else 1.0
+
+    def move(self, places: dict[str, Point]) -> None:
+        """Update the links with the positions of all robots."""
+        self.radio.move(places)
+        count = len(places)
+        if count > 1:
+            self._reach.append(len(self.radio.links) / (count * (count - 1)))
+        self.parts_max = max(self.parts_max, self._count_parts(places))
+
+    def _count_parts(self, robots: Iterable[str]) -> int:
+        """Return the number of connected groups of robots."""
+        parts: list[set[str]] = []
+        for name in robots:
+            near = {other for one, other in self.radio.links if one == name} | {name}
+            joined = [part for part in parts if part & near]
+            parts = [part for part in parts if not part & near] + [near.union(*joined)]
+        return len(parts)
+
+
+class _Decisions:
+    """
+    The decisions that the robots have reported.
+
+    :ivar contradictions: subjects for which robots reported different answers at one revision.
+    """
+
+    def __init__(self) -> None:
+        self.contradictions: set[str] = set()
+        self._newest: dict[str, Decision] = {}
+        # The first choice that was reported, by subject and revision.
+        self._choices: dict[tuple[str, int], str] = {}
+
+    def add(self, decision: Decision) -> bool:
+        """Record an answered decision, and return whether it gives its subject a new choice."""
+        subject = decision.subject
+        first_choice = self._choices.setdefault((subject, decision.revision), decision.choice)
+        if first_choice != decision.choice:
+            self.contradictions.add(subject)
+        before = self._newest.get(subject)
+        if before is not None and before.revision >= decision.revision:
+            return False
+        self._newest[subject] = decision
+        return before is None or before.choice != decision.choice
 
 
 class Search:
@@ -193,41 +265,40 @@ class Search:
             settings = settings_of(swarm)
         policy = Policies(settings[0].config.policies).find(SUBJECT)
         assert policy is not None
-        self._radio = ShadowedRadio(self.arena)
+        self._connectivity = _Connectivity(self.arena)
         self.swarm = InProcessSwarm(
-            settings, options.seed, loss=options.loss, reach=self._radio.reach
+            settings, options.seed, loss=options.loss, reach=self._connectivity.radio.reach
         )
         detector = load_detector()
-        self.physics = Physics(self.arena, PICTURE)
-        self._centre = Tracker(TrackerSettings(detection_probability=DETECTED))
-        self._map = Map(self.arena)
+        self.physics = Physics(self.arena, IMAGE_SIZE_PX)
+        self._central_tracker = Tracker(TrackerSettings(detection_probability=DETECTED))
+        ways = Map(self.arena)
         random = Random(f'{options.seed}/cameras')
         self.robots = {
             name: SearchRobot(
-                settings[number].config,
-                names,
-                self._map,
-                Eyes(detector, self.physics, np.random.default_rng(random.getrandbits(63))),
-                policy,
-                self._map.meeting_place(number, len(names)),
-                lambda item, name=name: self.swarm.put(name, item),  # type: ignore[misc]
-                self._tell_centre,
+                config=settings[number].config,
+                robots=names,
+                ways=ways,
+                eyes=Eyes(detector, self.physics, np.random.default_rng(random.getrandbits(63))),
+                policy=policy,
+                home=ways.meeting_place(number, len(names)),
+                put=partial(self.swarm.put, name),
+                on_detections=self._track_centrally,
             )
             for number, name in enumerate(names)
         }
-        self._movers = Movers(self.physics, self._map, Random(f'{options.seed}/movers'))
-        # Position of each object, sampled every second.
-        self._stood: list[list[tuple[float, float]]] = [[] for _ in self.arena.things]
-        self._decided: dict[str, DecisionMade] = {}
-        self._choices: dict[tuple[str, int], str] = {}
-        self._contradictions: set[str] = set()
-        self._reach: list[float] = []
-        self._parts_max = 1
+        self._movers = Movers(self.physics, ways, Random(f'{options.seed}/movers'))
+        # The positions of each object, sampled at every poll.
+        self._object_trails: list[list[Point]] = [[] for _ in self.arena.things]
+        self._decisions = _Decisions()
+        # The search and the questions as of the last poll; None until the search has started.
         self._search: SearchState | None = None
         self._questions: tuple[QuestionState, ...] = ()
+        # The names of the tasks of all second looks.
         self._second_looks: set[str] = set()
-        self._told: list[tuple[str, Output]] = []
-        self.swarm.listen(self._hear)
+        # The outputs of the runtimes that the robots have not handled yet, with the robot's name.
+        self._outputs: list[tuple[str, Output]] = []
+        self.swarm.listen(self._on_output)
 
     def __enter__(self) -> Search:
         return self
@@ -243,58 +314,47 @@ class Search:
         :raises TimeoutError: the robots never elect a leader.
         """
         began_s = time.perf_counter()
-        self._move()
+        self._update_links()
         leader = self.swarm.run_until_led()
         self._say(f'{self.swarm.now_s:6.1f} s  {leader} leads')
         offset_s = self.swarm.now_s
-        quiet_s, complete, step = 0.0, False, 0
-        while not complete and step * STEP_S < self._options.limit_s:
+        quiet_s = 0.0
+        step = 0
+        while quiet_s < QUIET_S and step * STEP_S < self._options.limit_s:
             step += 1
             now_s = step * STEP_S
             self._movers.step(STEP_S, now_s)
             self.physics.run(STEP_S)
-            self._move()
-            self._cut(now_s)
+            self._update_links()
+            self._split_or_heal(now_s)
             self.swarm.run(offset_s + now_s - self.swarm.now_s)
-            told, self._told = self._told, []
-            for name, output in told:
-                self.robots[name].hear(output, now_s)
-            for robot in self.robots.values():
-                robot.act(self.physics, now_s)
+            self._step_robots(now_s)
             watch(self.physics, now_s)
-            if step % 10 == 0:
-                for number, places in enumerate(self._stood):
-                    places.append(self.physics.thing(number))
+            if step % POLL_STEPS == 0:
+                for number, trail in enumerate(self._object_trails):
+                    trail.append(self.physics.thing(number))
                 self._poll()
-                quiet_s = quiet_s + 1.0 if self._is_quiet() else 0.0
-                complete = quiet_s >= QUIET_S
-        return self._outcome(step * STEP_S, time.perf_counter() - began_s, complete)
+                quiet_s = quiet_s + POLL_S if self._is_quiet() else 0.0
+        real_s = time.perf_counter() - began_s
+        return self._outcome(step * STEP_S, real_s, complete=quiet_s >= QUIET_S)
 
     # -- the world --------------------------------------------------------------------------------
 
-    def _places(self) -> dict[str, tuple[float, float]]:
-        return {name: self.physics.pose(name)[:2] for name in self.robots}
+    def _step_robots(self, now_s: float) -> None:
+        outputs = self._outputs
+        self._outputs = []
+        for name, output in outputs:
+            self.robots[name].handle(output, now_s)
+        for robot in self.robots.values():
+            robot.act(self.physics, now_s)
 
-    def _move(self) -> None:
-        """Update the radio model with the robots' positions."""
-        self._radio.move(self._places())
-        count = len(self.robots)
-        if count > 1:
-            self._reach.append(len(self._radio.links) / (count * (count - 1)))
-        self._parts_max = max(self._parts_max, len(self._parts()))
+    def _update_links(self) -> None:
+        self._connectivity.move({name: self.physics.pose(name)[:2] for name in self.robots})
 
-    def _parts(self) -> list[set[str]]:
-        parts: list[set[str]] = []
-        for name in self.robots:
-            near = {other for one, other in self._radio.links if one == name} | {name}
-            joined = [part for part in parts if part & near]
-            parts = [part for part in parts if not part & near] + [near.union(*joined)]
-        return parts
+    def _track_centrally(self, detections: Detections) -> None:
+        self._central_tracker.update(detections, detections.stamp_ns)
 
-    def _tell_centre(self, seen: Detections) -> None:
-        self._centre.update(seen, seen.stamp_ns)
-
-    def _cut(self, now_s: float) -> None:
+    def _split_or_heal(self, now_s: float) -> None:
         if not self._options.split:
             return
         names = tuple(self.robots)
@@ -317,27 +377,22 @@ class Search:
                 self.swarm.put(leader, SearchChangeRequest(key, order, '', SECOND))
             self.swarm.put(leader, SearchListRequest(key))
 
-    def _hear(self, _now_ns: int, name: str, output: Output) -> None:
-        # Handled between steps, because robots must not receive inputs during a step.
-        self._told.append((name, output))
+    def _on_output(self, _now_ns: int, name: str, output: Output) -> None:
+        # The robots handle outputs later, because a runtime must not receive inputs during a step.
+        self._outputs.append((name, output))
         if isinstance(output, SearchListResponse) and output.searches:
-            self._search, self._questions = output.searches[0], output.questions
+            self._search = output.searches[0]
+            self._questions = output.questions
         if isinstance(output, TaskChanged) and output.record.name.startswith(SECOND_LOOK):
             self._second_looks.add(output.record.name)
         if not isinstance(output, DecisionMade) or not output.decision.status.answered:
             return
         decision = output.decision
-        choice = self._choices.setdefault((decision.subject, decision.revision), decision.choice)
-        if choice != decision.choice:
-            self._contradictions.add(decision.subject)
-        before = self._decided.get(decision.subject)
-        if before is None or before.decision.revision < decision.revision:
-            self._decided[decision.subject] = output
-            if before is None or before.decision.choice != decision.choice:
-                self._say(
-                    f'{self.swarm.now_s:6.1f} s  {decision.subject} is a {decision.choice} '
-                    f'({decision.confidence:.2f}, {len(decision.voters)} robots)'
-                )
+        if self._decisions.add(decision):
+            self._say(
+                f'{self.swarm.now_s:6.1f} s  {decision.subject} is a {decision.choice} '
+                f'({decision.confidence:.2f}, {len(decision.voters)} robots)'
+            )
 
     def _is_quiet(self) -> bool:
         """Return whether the search has finished, and no question needs another look."""
@@ -349,7 +404,7 @@ class Search:
     def _outcome(self, seconds: float, real_s: float, complete: bool) -> SearchOutcome:
         # Some robots may lag behind, so use the most complete map.
         maps = {
-            name: [object_name(each.id) for _, each in robot.known()]
+            name: [object_name(each.id) for each in robot.known().values()]
             for name, robot in self.robots.items()
         }
         best = max(maps, key=lambda name: len(maps[name]))
@@ -358,9 +413,9 @@ class Search:
             options=self._options,
             arena=self.arena,
             things=tuple(self._things(self.robots[best])),
-            central=self._score(self._centre.tracks(now_ns, 0.5)),
+            central=self._score(self._central_tracker.tracks(now_ns, TRACK_EXISTENCE_MIN)),
             alone={
-                name: self._score(robot.tracker.tracks(now_ns, 0.5))
+                name: self._score(robot.tracker.tracks(now_ns, TRACK_EXISTENCE_MIN))
                 for name, robot in self.robots.items()
             },
             agreeing=sum(names == maps[best] for names in maps.values()),
@@ -371,12 +426,12 @@ class Search:
             seconds=seconds,
             real_s=real_s,
             complete=complete,
-            reach=float(np.mean(self._reach)) if self._reach else 1.0,
-            parts_max=self._parts_max,
-            contradictions=tuple(sorted(self._contradictions)),
+            reach=self._connectivity.mean_reach,
+            parts_max=self._connectivity.parts_max,
+            contradictions=tuple(sorted(self._decisions.contradictions)),
             trails={name: robot.trail for name, robot in self.robots.items()},
             top=self.physics.look_down(),
-            links=tuple(sorted(self._radio.links)),
+            links=tuple(sorted(self._connectivity.radio.links)),
         )
 
     def _things(self, robot: SearchRobot) -> Iterable[FoundObject]:
@@ -385,24 +440,28 @@ class Search:
         if objects is None:
             return
         known = robot.known()
-        truths = self._truths([objects.positions[place, :2].tolist() for place, _ in known])
-        for (place, identity), truth in zip(known, truths, strict=True):
-            x_m, y_m, _ = objects.positions[place].tolist()
-            made = robot.sharing.labels.decided(identity)
-            name = object_name(identity.id)
-            if made is None:
-                yield FoundObject(name, x_m, y_m, truth, '', 0.0, ())
-            else:
-                yield FoundObject(name, x_m, y_m, truth, made.choice, made.confidence, made.voters)
+        truths = self._truths([objects.positions[index, :2].tolist() for index in known])
+        for (index, identity), truth in zip(known.items(), truths, strict=True):
+            x_m, y_m, _ = objects.positions[index].tolist()
+            decision = robot.sharing.labels.decided(identity)
+            yield FoundObject(
+                name=object_name(identity.id),
+                x_m=x_m,
+                y_m=y_m,
+                truth=truth,
+                choice='' if decision is None else decision.choice,
+                confidence=0.0 if decision is None else decision.confidence,
+                voters=() if decision is None else decision.voters,
+            )
 
-    def _truths(self, places: Iterable[list[float]]) -> list[str]:
+    def _truths(self, places: list[list[float]]) -> list[str]:
         """Return the true label at each position; '' if no object is matched to it."""
-        places = list(places)
+        # `assign` takes a position, an object, and the gain of matching the two.
         pairs = [
-            (row, number, FOUND_M - min(math.dist(place, there) for there in stood))
+            (row, number, FOUND_M - min(math.dist(place, there) for there in trail))
             for row, place in enumerate(places)
-            for number, stood in enumerate(self._stood)
-            if stood
+            for number, trail in enumerate(self._object_trails)
+            if trail
         ]
         truths = [''] * len(places)
         for pair in assign(pairs):

@@ -19,10 +19,18 @@ from swarm_consensus.simulation.embedded.physics import Physics
 from swarm_consensus.simulation.node.pilot import Map
 
 SPEED_MPS = 0.2
-RESTS_S = (20.0, 60.0)
-# Maximum length of one trip, and minimum distance to a robot.
-WAY_M, ROOM_M = 4.0, 0.7
+# An object rests for a random time in this range. Its first rest may be shorter.
+REST_MIN_S = 20.0
+REST_MAX_S = 60.0
+# Maximum length of one trip.
+WAY_M = 4.0
+# An object does not move closer than this to a robot or another object.
+ROOM_M = 0.7
+# An object this close to its goal has arrived.
+ARRIVED_M = 0.01
+# An object that is blocked for this long picks a new goal.
 PATIENCE_S = 5.0
+# This many random positions are tried for a goal.
 TRIES_MAX = 100
 
 
@@ -50,7 +58,7 @@ class Movers:
         self._map = ways
         self._random = random
         self._movers = [
-            _Mover(number, 0.0, random.uniform(0.0, RESTS_S[1]))
+            _Mover(number, since_s=0.0, rests_s=random.uniform(0.0, REST_MAX_S))
             for number, thing in enumerate(physics.arena.things)
             if thing.moves
         ]
@@ -59,25 +67,25 @@ class Movers:
         """Advance the objects by one time step."""
         robots = [self._physics.pose(name)[:2] for name in self._physics.arena.starts]
         for mover in self._movers:
-            here = self._physics.thing(mover.number)
             if mover.goal is None:
                 if now_s - mover.since_s >= mover.rests_s:
-                    mover.goal, mover.since_s = self._goal(mover.number), now_s
+                    self._start_trip(mover, now_s)
                 continue
-            x_m, y_m = self._map.aim(*here, *mover.goal)
-            share = min(SPEED_MPS * seconds / max(math.dist(here, (x_m, y_m)), 1e-9), 1.0)
-            there = here[0] + share * (x_m - here[0]), here[1] + share * (y_m - here[1])
-            if any(
-                math.dist(there, other) < min(ROOM_M, math.dist(here, other))
-                for other in (*robots, *self._others(mover.number))
-            ):
+            here = self._physics.thing(mover.number)
+            there = _towards(here, self._map.aim(*here, *mover.goal), SPEED_MPS * seconds)
+            if _is_blocked(here, there, [*robots, *self._others(mover.number)]):
                 if now_s - mover.since_s > PATIENCE_S:
-                    mover.goal, mover.since_s = self._goal(mover.number), now_s
+                    self._start_trip(mover, now_s)
                 continue
             self._physics.move(mover.number, *there)
             mover.since_s = now_s
-            if math.dist(there, mover.goal) < 0.01:
-                mover.goal, mover.rests_s = None, self._random.uniform(*RESTS_S)
+            if math.dist(there, mover.goal) < ARRIVED_M:
+                mover.goal = None
+                mover.rests_s = self._random.uniform(REST_MIN_S, REST_MAX_S)
+
+    def _start_trip(self, mover: _Mover, now_s: float) -> None:
+        mover.goal = self._goal(mover.number)
+        mover.since_s = now_s
 
     def _others(self, number: int) -> list[Point]:
         """Return the positions of all other objects."""
@@ -98,3 +106,18 @@ class Movers:
             ):
                 return place
         return None
+
+
+def _towards(start: Point, target: Point, length_m: float) -> Point:
+    """Return the point that is at most `length_m` along a straight line."""
+    start_x_m, start_y_m = start
+    target_x_m, target_y_m = target
+    share = min(length_m / max(math.dist(start, target), 1e-9), 1.0)
+    x_m = start_x_m + share * (target_x_m - start_x_m)
+    y_m = start_y_m + share * (target_y_m - start_y_m)
+    return x_m, y_m
+
+
+def _is_blocked(here: Point, there: Point, others: list[Point]) -> bool:
+    """Return whether a step gets too close to another body; moving away from one is allowed."""
+    return any(math.dist(there, other) < min(ROOM_M, math.dist(here, other)) for other in others)

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Collection
-from dataclasses import astuple
 from pathlib import Path
 import statistics
 
@@ -13,6 +12,7 @@ from PIL import Image, ImageDraw, ImageFont
 from rich.table import Table
 
 from swarm_consensus.core.base.quantities import floor_percent
+from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.examples.demo.search.mission import (
     SPLIT_FROM_S,
     SPLIT_TO_S,
@@ -25,7 +25,8 @@ from swarm_consensus.simulation.embedded.model import TOP_FOV_DEG, TOP_HEIGHT_M
 
 # One colour per robot, chosen to stand out against the grey floor.
 _COLORS = ('#ffd24a', '#59c2ff', '#ff7fb0', '#7ee081', '#c79bff', '#ff9f5a', '#8ff0e6', '#e6e6e6')
-_RIGHT, _WRONG = '#37d67a', '#ff4d4d'
+_RIGHT = '#37d67a'
+_WRONG = '#ff4d4d'
 _TEXT_PX = 15
 
 
@@ -40,23 +41,25 @@ def conditions(outcome: SearchOutcome) -> str:
 
 def table(outcome: SearchOutcome) -> Table:
     """Return the table of scores for a search."""
-    objects, moving = outcome.options.objects, outcome.options.moving
-    what = f'{objects} objects' + (f', of which {moving} move' if moving else '')
-    title = f'{what}, {conditions(outcome)}'
-    swarm, central, alone = outcome.swarm, outcome.central, outcome.alone.values()
-    found = Table(title=title, title_justify='left')
-    for column in ('', 'found', 'right'):
-        found.add_column(column, justify='left' if not column else 'right')
-    best = max(alone, key=lambda each: each.right)
-    for name, each in (
-        ('swarm, committed', swarm),
-        ('central fusion of all observations', central),
-        ('the best single robot', best),
+    options = outcome.options
+    title = f'{options.objects} objects'
+    if options.moving:
+        title += f', of which {options.moving} move'
+    scores = Table(title=f'{title}, {conditions(outcome)}', title_justify='left')
+    scores.add_column('', justify='left')
+    scores.add_column('found', justify='right')
+    scores.add_column('right', justify='right')
+    alone = outcome.alone.values()
+    for name, score in (
+        ('swarm, committed', outcome.swarm),
+        ('central fusion of all observations', outcome.central),
+        ('the best single robot', max(alone, key=lambda each: each.right)),
     ):
-        found.add_row(name, str(each.found), str(each.right))
-    means = [statistics.mean(numbers) for numbers in zip(*map(astuple, alone), strict=True)]
-    found.add_row('single robots, mean', *(f'{mean:.1f}' for mean in means))
-    return found
+        scores.add_row(name, str(score.found), str(score.right))
+    mean_found = statistics.mean(each.found for each in alone)
+    mean_right = statistics.mean(each.right for each in alone)
+    scores.add_row('single robots, mean', f'{mean_found:.1f}', f'{mean_right:.1f}')
+    return scores
 
 
 def second_looks(questions: Collection[QuestionState], ordered: int) -> str:
@@ -70,7 +73,7 @@ def second_looks(questions: Collection[QuestionState], ordered: int) -> str:
 def lines(outcome: SearchOutcome) -> list[str]:
     """Return the remaining lines of the report."""
     done = ', '.join(f'{name} {count}' for name, count in outcome.done.items())
-    said = [
+    texts = [
         f'{outcome.seconds:.0f} s of search in {outcome.real_s:.0f} s '
         f'({outcome.seconds / max(outcome.real_s, 1e-9):.1f} times real time)',
         f'{floor_percent(outcome.share)}% of the floor seen; looks: {done}',
@@ -78,25 +81,25 @@ def lines(outcome: SearchOutcome) -> list[str]:
         f'{outcome.reach:.0%} of the pairs of robots heard each other; the radio had them in '
         f'{outcome.parts_max} part{"s" if outcome.parts_max > 1 else ""} at most',
     ]
-    said.append(f'{outcome.agreeing} of {outcome.options.robots} robots have the same map')
+    texts.append(f'{outcome.agreeing} of {outcome.options.robots} robots have the same map')
     false = [each.name for each in outcome.things if not each.truth]
     if false:
-        said.append(f'false objects on the map: {", ".join(false)}')
+        texts.append(f'false objects on the map: {", ".join(false)}')
     if not outcome.complete:
-        said.append('the search did not finish within the time limit')
-    said += [
+        texts.append('the search did not finish within the time limit')
+    texts += [
         f'FAULT: robots reported different answers on {each}' for each in outcome.contradictions
     ]
-    return said
+    return texts
 
 
 def draw(outcome: SearchOutcome, path: Path) -> None:
     """Write a top-down image with the robots' trails and the swarm's decisions."""
-    picture = Image.fromarray(outcome.top)
-    layer = Image.new('RGBA', picture.size, (0, 0, 0, 0))
+    image = Image.fromarray(outcome.top)
+    layer = Image.new('RGBA', image.size, (0, 0, 0, 0))
     pen = ImageDraw.Draw(layer)
     font = ImageFont.load_default(_TEXT_PX)
-    size = picture.size
+    size = image.size
     ends = {name: trail[-1] for name, trail in outcome.trails.items() if trail}
     for one, other in outcome.links:
         if one < other and {one, other} <= set(ends):
@@ -112,13 +115,13 @@ def draw(outcome: SearchOutcome, path: Path) -> None:
         color = _RIGHT if right else _WRONG
         x, y = _pixel((each.x_m, each.y_m), 0.2, size)
         pen.ellipse([x - 26, y - 26, x + 26, y + 26], outline=color, width=3)
-        _label(pen, font, (x, y + 34), _said(each), color)
-    picture = Image.alpha_composite(picture.convert('RGBA'), layer).convert('RGB')
+        _label(pen, font, (x, y + 34), _caption(each), color)
+    image = Image.alpha_composite(image.convert('RGBA'), layer).convert('RGB')
     path.parent.mkdir(parents=True, exist_ok=True)
-    picture.save(path)
+    image.save(path)
 
 
-def _said(found: FoundObject) -> str:
+def _caption(found: FoundObject) -> str:
     if not found.choice:
         return 'undecided'
     return f'{found.choice} {found.confidence:.2f} ({len(found.voters)})'
@@ -136,13 +139,13 @@ def _label(
     pen.text(at, text, fill=color, font=font, anchor='mm')
 
 
-def _pixel(
-    place: tuple[float, float], height_m: float, size: tuple[int, int]
-) -> tuple[float, float]:
+def _pixel(place: Point, height_m: float, size: tuple[int, int]) -> tuple[float, float]:
     """Project a position at a given height into the top-down image."""
-    focal = size[1] / 2.0 / np.tan(np.radians(TOP_FOV_DEG) / 2.0)
-    scale = focal / (TOP_HEIGHT_M - height_m)
+    x_m, y_m = place
+    width_px, height_px = size
+    focal_px = height_px / 2.0 / np.tan(np.radians(TOP_FOV_DEG) / 2.0)
+    px_per_m = focal_px / (TOP_HEIGHT_M - height_m)
     return (
-        float(size[0] / 2.0 + scale * (place[0] - WIDTH_M / 2)),
-        float(size[1] / 2.0 - scale * (place[1] - HEIGHT_M / 2)),
+        float(width_px / 2.0 + px_per_m * (x_m - WIDTH_M / 2)),
+        float(height_px / 2.0 - px_per_m * (y_m - HEIGHT_M / 2)),
     )
