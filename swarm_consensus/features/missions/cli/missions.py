@@ -74,7 +74,8 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 async def _list(arguments: argparse.Namespace, client: AsyncioMissionMethods) -> int:
-    first, more = 1, True
+    first = 1
+    more = True
     while more:
         found = await client.missions(arguments.prefix, first=first, timeout=arguments.timeout)
         for mission in found.raise_for_status().missions:
@@ -85,7 +86,8 @@ async def _list(arguments: argparse.Namespace, client: AsyncioMissionMethods) ->
 
 
 async def _show(arguments: argparse.Namespace, client: AsyncioMissionMethods) -> int:
-    first, more = 1, True
+    first = 1
+    more = True
     while more:
         found = await client.mission(
             arguments.mission, history_from=first, timeout=arguments.timeout

@@ -133,14 +133,14 @@ class MissionMethods(ClientMethods):
         """Wait for a started mission to end."""
         feedback = None
         if on_progress is not None:
-            tell, last = on_progress, None
+            last = None
 
             def feedback(message: RunMission.Feedback) -> None:
                 nonlocal last
                 # The robot repeats its feedback.
                 if message.state != last:
                     last = message.state
-                    tell(report_from(last))
+                    on_progress(report_from(last))
 
         unseen = f"mission '{goal.mission}' was not seen to end within {timeout:g} s; it may go on"
         return self._connection.run(
@@ -382,12 +382,15 @@ def _change_to_message(operation: UserOperation, request_id: str) -> ChangeMissi
     request = ChangeMission.Request(mission=operation.mission, request_id=request_id)
     if isinstance(operation, BeginMission):
         request.operation = request.BEGIN
-        request.name, request.payload = operation.name, operation.input.decode()
+        request.name = operation.name
+        request.payload = operation.input.decode()
     elif isinstance(operation, Signal):
         request.operation = request.SIGNAL
-        request.name, request.payload = operation.name, operation.payload.decode()
+        request.name = operation.name
+        request.payload = operation.payload.decode()
     elif isinstance(operation, CancelMission):
-        request.operation, request.payload = request.CANCEL, operation.reason
+        request.operation = request.CANCEL
+        request.payload = operation.reason
     else:
         request.operation = request.FORGET
     return request

@@ -333,7 +333,8 @@ class Mission:
         number: Any = await self.activity(SEARCH_ACTIVITY, given, robot=ANY_ROBOT)
         result: Any = await self.side_effect(lambda: read_search(self._engine.core, number))
         name, phase, share, found, gaps, notes = result
-        found, gaps = tuple(SeenObject(*x) for x in found), tuple(SearchGap(*x) for x in gaps)
+        found = tuple(SeenObject(*x) for x in found)
+        gaps = tuple(SearchGap(*x) for x in gaps)
         return FinishedSearch(name, SearchPhase(phase), share, found, gaps, tuple(notes))
 
     async def location(self, name: str) -> Location:

@@ -137,7 +137,8 @@ class Interpreter(MissionExecution):
 
     def close(self) -> None:
         """Tear down the mission code; the interpreter is unusable afterwards."""
-        self._halted = self._taken_down = True
+        self._halted = True
+        self._taken_down = True
         self.loop.close(Halted())
 
     # -- history ----------------------------------------------------------------------------------
@@ -280,7 +281,8 @@ class Interpreter(MissionExecution):
     def _cancel(self, event: CancelRequested) -> None:
         if self.cancel_requested:
             return
-        self.cancel_requested, self.cancel_reason = True, event.reason
+        self.cancel_requested = True
+        self.cancel_reason = event.reason
         for task in tuple(self.loop.tasks.values()):
             task.cancel()
 

@@ -97,8 +97,11 @@ class Future(Generic[ValueT]):
     def _end(self, value: Any, error: BaseException | None) -> None:
         if self._done:
             return
-        self._done, self._value, self._error = True, value, error
-        callbacks, self._callbacks = self._callbacks, None
+        self._done = True
+        self._value = value
+        self._error = error
+        callbacks = self._callbacks
+        self._callbacks = None
         for callback in callbacks or ():
             callback()
 
@@ -158,7 +161,8 @@ class MissionTask(Future[ValueT]):
                 if error is None:
                     given = self.coroutine.send(None)
                 else:
-                    raised, error = error, None
+                    raised = error
+                    error = None
                     given = self.coroutine.throw(raised)
             except StopIteration as end:
                 self.resolve(end.value)
@@ -221,7 +225,8 @@ class MissionLoop:
         ready = self.ready
         steps = 0
         while ready:
-            task = self.current = ready.popleft()
+            task = ready.popleft()
+            self.current = task
             task.step()
             steps += 1
             if steps > STEPS_MAX:

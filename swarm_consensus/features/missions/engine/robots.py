@@ -45,7 +45,8 @@ class RobotHandle(ActivityHandle):
 
     def started(self, event: ActivityStarted) -> None:
         """Record that a robot has been assigned or has returned."""
-        self.robot, self.away = event.robot, False
+        self.robot = event.robot
+        self.away = False
         self.found.resolve(event.robot)
 
     def interrupted(self) -> None:
@@ -126,7 +127,8 @@ class RobotBlock:
         self._over = False
 
     async def __aenter__(self) -> HeldRobot:
-        handle = self._handle = await self._begin()
+        handle = await self._begin()
+        self._handle = handle
         try:
             name = await handle.found
         except Cancelled:

@@ -76,7 +76,8 @@ class Signals:
 
         engine = self._engine
         # The handler is a top-level task and does not inherit the caller's shield.
-        current, engine.loop.current = engine.loop.current, None
+        current = engine.loop.current
+        engine.loop.current = None
         task = engine.loop.spawn(handled())
         engine.loop.current = current
         task.cancelled = engine.cancel_requested

@@ -39,7 +39,8 @@ from swarm_consensus.features.site.locations import Location
 
 # A server that is not discovered within this time is considered down.
 DISCOVERY_S = 10.0
-RETRY_S, RETRY_LONGEST_S = 0.5, 8.0
+RETRY_S = 0.5
+RETRY_LONGEST_S = 8.0
 
 # Timeout for a server to accept or reject a goal.
 ANSWER_S = 10.0
@@ -72,7 +73,9 @@ class OrphanCanceller:
 
     def sweep(self) -> None:
         """Cancel each orphan and request its result, which confirms that it finished."""
-        now, orphans, absent = time.monotonic(), self.journal.orphans(), {}
+        now = time.monotonic()
+        orphans = self.journal.orphans()
+        absent = {}
         self._retries = {goal: due for goal, due in self._retries.items() if goal in orphans}
         for goal, action in orphans.items():
             client = self._clients.get(action)
@@ -326,7 +329,10 @@ class _Goal:
 
         cancelled = False
         now = time.monotonic()
-        there, look, again, renew = now, now + _LOOK_S, now + RENEW_S, RENEW_S
+        there = now
+        look = now + _LOOK_S
+        again = now + RENEW_S
+        renew = RENEW_S
         ask()
         while not done.wait(_POLL_S):
             if self._closed.is_set():

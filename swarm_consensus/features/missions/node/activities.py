@@ -50,7 +50,8 @@ class ActivityThreads:
             if running is not None:
                 running.stop(output.reason)
             return
-        context = self._running[output.attempt] = ActivityContext(output, self._put, self._robot)
+        context = ActivityContext(output, self._put, self._robot)
+        self._running[output.attempt] = context
         if self._closed:  # another thread has just called stop()
             return
         context.stopped = self._stopped
@@ -62,7 +63,8 @@ class ActivityThreads:
     def stop(self) -> None:
         """Ask all activities to stop and discard their results."""
         self._closed = True
-        running, self._running = self._running, {}
+        running = self._running
+        self._running = {}
         for context in tuple(running.values()):
             context.stop('the robot shuts down')
 

@@ -80,7 +80,8 @@ class MissionInterface(LazyPart['MissionServices']):
         return GoalResponse.REJECT if self._driver is None else GoalResponse.ACCEPT
 
     def _on_matched(self, info: QoSPublisherMatchedInfo) -> None:
-        before, self._listened = self._listened, info.current_count > 0
+        before = self._listened
+        self._listened = info.current_count > 0
         if self._driver is not None and before != self._listened:
             self._update_watch(self._driver)
 

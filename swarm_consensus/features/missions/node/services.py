@@ -80,7 +80,8 @@ class MissionServices(NodePart):
         locations = context.config.of(SiteSettings).named()
         self._actions = RosActions(self._node, self._group, locations)
         self._registry = Registry()
-        missions, activities = context.values['missions'], context.values['activities']
+        missions = context.values['missions']
+        activities = context.values['activities']
         search_folder(context.values)
         try:
             self._register(missions, activities)
@@ -135,7 +136,8 @@ class MissionServices(NodePart):
         return lambda: not self._actions.unconfirmed() or time.monotonic() >= until
 
     def _end_activities(self) -> None:
-        threads, self._threads = self._threads, None
+        threads = self._threads
+        self._threads = None
         if threads is not None:
             threads.stop()
         self._actions.cancel_all()
@@ -223,7 +225,8 @@ class MissionServices(NodePart):
             )
         )
         if found is None:
-            response.status, response.reason = int(Status.REFUSED), INACTIVE
+            response.status = int(Status.REFUSED)
+            response.reason = INACTIVE
             return response
         status, response.reason = found.status_for(request.mission)
         response.status = int(status)

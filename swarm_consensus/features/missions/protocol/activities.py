@@ -124,8 +124,12 @@ class Activities:
         activity = row.activities.get(number)
         if activity is None or activity.state is not ActivityState.READY:
             return
-        timers, mission, scheduled = self._table.timers, row.mission, activity.scheduled
-        activity.state, activity.robot, activity.lease = ActivityState.RUNNING, robot, lease
+        timers = self._table.timers
+        mission = row.mission
+        scheduled = activity.scheduled
+        activity.state = ActivityState.RUNNING
+        activity.robot = robot
+        activity.lease = lease
         self._table.record(row, ActivityStarted(number, activity.attempt, robot, lease))
         timers.disarm(mission, TimerKind.SCHEDULE_TO_START, number)
         if scheduled.start_to_close_ms:
@@ -192,7 +196,8 @@ class Activities:
             self._again(row, activity, wait)
 
     def _ended(self, row: MissionRow, activity: Activity, asked: EndActivity) -> None:
-        record, number = self._table.record, activity.scheduled.number
+        record = self._table.record
+        number = activity.scheduled.number
         if asked.end is EndKind.COMPLETED:
             self._drop(row, number)
             record(row, ActivityCompleted(number, activity.attempt, asked.result))
@@ -215,9 +220,11 @@ class Activities:
         return activity.cancel_asked or activity.attempt >= activity.scheduled.retry.attempts_max
 
     def _again(self, row: MissionRow, activity: Activity, wait: bool) -> None:
-        number, retry = activity.scheduled.number, activity.scheduled.retry
+        number = activity.scheduled.number
+        retry = activity.scheduled.retry
         self._disarm(row, number)
-        activity.robot, activity.lease = '', 0
+        activity.robot = ''
+        activity.lease = 0
         wait_ms = retry.backoff_ms(activity.attempt) if wait else 0
         activity.attempt += 1
         activity.state = ActivityState.WAITING if wait_ms else ActivityState.READY

@@ -222,10 +222,16 @@ class MissionRow:
             raise ImageError(f'{what}: {error}') from error
         if self.status.closed != bool(image.ended):
             raise ImageError(f'{what} is {self.status.name}, but has end number {image.ended}')
-        self.ended, self.run = image.ended, image.run
-        self.worker, self.epoch, self.lease = image.worker, image.epoch, image.lease
-        self.parent, self.parent_number = image.parent, image.parent_number
-        self.cancel_asked, self.reason, self.codes = image.cancel_asked, image.reason, image.codes
+        self.ended = image.ended
+        self.run = image.run
+        self.worker = image.worker
+        self.epoch = image.epoch
+        self.lease = image.lease
+        self.parent = image.parent
+        self.parent_number = image.parent_number
+        self.cancel_asked = image.cancel_asked
+        self.reason = image.reason
+        self.codes = image.codes
         self.history = list(image.history)
         if not self.history or not isinstance(self.history[0].event, MissionStarted):
             raise ImageError(f'{what} has a history without a beginning')
@@ -244,12 +250,16 @@ class MissionRow:
             if number not in scheduled or number <= before or self.status.closed:
                 raise ImageError(f'{what} has no open activity {number}')
             before = number
-            activity = self.activities[number] = Activity(scheduled[number])
+            activity = Activity(scheduled[number])
+            self.activities[number] = activity
             if state not in _STATES:
                 raise ImageError(f'{what}: activity {number} is in state {state}')
-            activity.attempt, activity.state = attempt, ActivityState(state)
-            activity.robot, activity.lease = robot, lease
-            activity.cancel_asked, activity.repeated = cancel_asked, repeated
+            activity.attempt = attempt
+            activity.state = ActivityState(state)
+            activity.robot = robot
+            activity.lease = lease
+            activity.cancel_asked = cancel_asked
+            activity.repeated = repeated
             activity.beat = beat
         self.children = dict(image.children)
         return self

@@ -24,16 +24,18 @@ from swarm_consensus.features.tasks.protocol.operations import CancelTask
 
 def search_input(start: op.StartSearch) -> list[object]:
     """Return the input of the step that starts a search."""
-    grid, floor = start.grid, base64.b64encode(zlib.compress(start.floor)).decode()
+    grid = start.grid
+    floor = base64.b64encode(zlib.compress(start.floor)).decode()
     cells = grid.x, grid.y, grid.cell, grid.columns, grid.rows
     return [start.label, start.site, start.limit_ms, *cells, floor]
 
 
 def _operation(step_input: bytes) -> op.StartSearch:
     # A value that a snapshot cannot encode must not enter the state.
-    label, site, limit_ms, *cells, floor = given = json.loads(step_input)
+    fields = json.loads(step_input)
+    label, site, limit_ms, *cells, floor = fields
     if (
-        list(map(type, given)) != [str, str, int, float, float, float, int, int, str]
+        list(map(type, fields)) != [str, str, int, float, float, float, int, int, str]
         or any(len(x) > NAME_CHARACTERS_MAX or b'\0' in x.encode() for x in (label, site))
         or not (0 < limit_ms <= op.DURATION_MS_MAX and cells[-1] > 0)
     ):
@@ -55,7 +57,8 @@ class SearchSteps:
         end: Callable[[MissionRow, int, events.Event], None],
         cancel: Callable[[CancelTask], None],
     ) -> None:
-        self._end, self._cancel = end, cancel
+        self._end = end
+        self._cancel = cancel
         # Between two log entries, this is derived from the missions.
         self._steps: dict[tuple[str, int, int], tuple[MissionRow, Activity]] = {}
 
@@ -66,7 +69,8 @@ class SearchSteps:
     def advance(self, state: Any) -> bool:
         """Start or end one search or step, and return whether one was due."""
         for key, (row, activity) in sorted(self._steps.items()):
-            number, table = key[2], state.of(SearchTable)
+            number = activity.scheduled.number
+            table = state.of(SearchTable)
             waits = not row.status.closed and row.activities.get(number) is activity
             if activity.state is ActivityState.RUNNING and not activity.lease:
                 search = table.search(activity.beat.decode())
@@ -99,7 +103,8 @@ class SearchSteps:
         outcome = self._apply(state, start)
         if outcome.status is not op.SearchStatus.DONE:
             return f'{SEARCHES_MAX} searches are running'
-        activity.state, activity.beat = ActivityState.RUNNING, outcome.name.encode()
+        activity.state = ActivityState.RUNNING
+        activity.beat = outcome.name.encode()
         return ''
 
     def _apply(self, state: Any, asked: op.StartSearch | op.EndSearch) -> op.SearchCommandOutcome:

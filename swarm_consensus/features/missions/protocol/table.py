@@ -212,15 +212,18 @@ class Missions:
             return MissionResultStatus.FULL
         self._begun += 1
         row = MissionRow(mission, started.name, self._begun)
-        row.parent, row.parent_number = started.parent, started.parent_number
-        self._rows[mission] = self._open[mission] = row
+        row.parent = started.parent
+        row.parent_number = started.parent_number
+        self._rows[mission] = row
+        self._open[mission] = row
         self.record(row, started)
         if robot:
             self._employ(row, robot, lease)
         return _DONE
 
     def _employ(self, row: MissionRow, robot: str, lease: int) -> None:
-        row.worker, row.lease = robot, lease
+        row.worker = robot
+        row.lease = lease
         row.epoch += 1
         self.record(row, WorkerChanged(robot, row.epoch))
 
@@ -234,14 +237,16 @@ class Missions:
                 return MissionResultStatus.FENCED
         elif alive(row.lease) and (row.worker != asked.robot or row.lease == asked.lease):
             return MissionResultStatus.FENCED
-        row.status, row.reason = MissionStatus.RUNNING, ''
+        row.status = MissionStatus.RUNNING
+        row.reason = ''
         self._employ(row, asked.robot, asked.lease)
         return _DONE
 
     def _halt(self, row: MissionRow, asked: Halt) -> MissionResultStatus:
         if asked.epoch != row.epoch:
             return MissionResultStatus.FENCED
-        row.status, row.reason = MissionStatus.NONDETERMINISTIC, asked.reason
+        row.status = MissionStatus.NONDETERMINISTIC
+        row.reason = asked.reason
         row.codes = (*row.codes, asked.code)[-bounds.CODES_MAX :]
         self._touched[row.mission] = None
         return _DONE
@@ -370,7 +375,8 @@ class Missions:
     def _continue(self, row: MissionRow, event: MissionContinued) -> None:
         self._leave(row)
         self._bytes -= row.size
-        row.size = row.commands = 0
+        row.size = 0
+        row.commands = 0
         row.history = []
         row.activities = {}
         row.run += 1
@@ -423,7 +429,8 @@ class Missions:
         """Fail a mission whose history exceeds the per-mission or total limits."""
         if row.status.closed:
             return
-        events, size = len(row.history), row.size
+        events = len(row.history)
+        size = row.size
         if events > bounds.HISTORY_EVENTS_LIMIT or size > bounds.HISTORY_BYTES_LIMIT:
             message = (
                 f'the history of this run has {events} events and {size} bytes, at most '
@@ -477,13 +484,15 @@ class Missions:
         """
         self = cls()
         self.time_ms = time_ms
-        self._begun, self._ended = image.begun, image.ended
+        self._begun = image.begun
+        self._ended = image.ended
         before = ''
         for each in image.missions:
             if each.mission <= before:
                 raise ImageError(f"mission '{each.mission}' after '{before}'")
             before = each.mission
-            row = self._rows[each.mission] = MissionRow.restored(each)
+            row = MissionRow.restored(each)
+            self._rows[each.mission] = row
             self._bytes += row.size
             self._touched[row.mission] = None
         for row in sorted(self._rows.values(), key=lambda each: each.begun):

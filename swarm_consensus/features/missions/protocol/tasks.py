@@ -165,7 +165,8 @@ class TaskSteps:
         searches = state.format >= SEARCH_STEP_FORMAT
         while self._cancels or self._new or (searches and self._searches.advance(state)):
             if self._cancels:
-                now_ms, cancel = state.keyvalue.leases.time_ms, self._cancels.pop(0)
+                now_ms = state.keyvalue.leases.time_ms
+                cancel = self._cancels.pop(0)
                 _, tasks = state.roster.apply_to_book(state.tasks, state.index, now_ms, cancel)
                 events = forget_data(state.keyvalue, state.index, state.format, tasks)
                 self._note_ends(tasks)
@@ -192,17 +193,20 @@ class TaskSteps:
             # The text of an exception may differ between Python versions, and so between robots.
             self._end(row, number, _failed(number, 'TaskRefused', 'the task is invalid'))
             return [], ()
-        name, target = operation.add.task.task, (state.tasks, state.keyvalue, state.index)
+        name = operation.add.task.task
+        target = (state.tasks, state.keyvalue, state.index)
         if len(operation.places) == 2 or operation.places[0].location or operation.priority:
             result, tasks, events = apply_with_places(*target, operation)
         elif operation.data:
             keys = {data_key(name): operation.data}
             result, tasks, events = add_with_keys(*target, operation.add, keys)
         else:
-            now_ms, events = state.keyvalue.leases.time_ms, ()
+            now_ms = state.keyvalue.leases.time_ms
+            events = ()
             result, tasks = state.tasks.apply(state.index, now_ms, operation.add)
         if result.status is TaskResultStatus.DONE:
-            activity.state, activity.beat = ActivityState.RUNNING, name.encode()
+            activity.state = ActivityState.RUNNING
+            activity.beat = name.encode()
             self.track(row, activity)
         else:
             text = f"task '{name}' was not added: {REASONS_WITH_DATA[result.status]}"

@@ -178,9 +178,13 @@ class ActivityHost:
         if running.suspended:
             return
         key = told.attempt
-        end, result, kind, message = told.end, told.result, told.kind, told.message
+        end = told.end
+        result = told.result
+        kind = told.kind
+        message = told.message
         if len(result) > PAYLOAD_BYTES_MAX:
-            end, kind = EndKind.FAILED, 'ResultTooLarge'
+            end = EndKind.FAILED
+            kind = 'ResultTooLarge'
             message = f'the result has {len(result)} bytes, {PAYLOAD_BYTES_MAX} are allowed'
             result = b''
         running.end = EndActivity(
@@ -216,7 +220,8 @@ class ActivityHost:
                 continue
             if not may_run(row, activity, self._robot) or self.room <= 0:
                 continue
-            name, choice = activity.scheduled.name, activity.scheduled.robot
+            name = activity.scheduled.name
+            choice = activity.scheduled.robot
             if choice == ANY_ROBOT and (not self.has(name) or now_ns < turn_ns):
                 continue
             key = ActivityKey(row.mission, row.run, number, activity.attempt, lease)
@@ -314,7 +319,8 @@ class ActivityHost:
             running.under_way = True
             heartbeat_ns = activity.scheduled.heartbeat_ms * MILLISECOND
             running.beat_ns = now_ns + min(BEAT_NS, heartbeat_ns // BEATS_A_HEARTBEAT or BEAT_NS)
-            beat, running.beat = running.beat, None
+            beat = running.beat
+            running.beat = None
             operation = AttemptHeartbeat(_attempt(key), self._robot, key.lease, beat)
             self._proposals.propose(MISSIONS, operation, ended)
 
@@ -332,7 +338,8 @@ class ActivityHost:
             if key in self._running:
                 continue
             name = activity.scheduled.name
-            running = self._running[key] = _Running(key, name)
+            running = _Running(key, name)
+            self._running[key] = running
             self._starting.pop(key, None)
             if not self.has(name):
                 known = ', '.join(self._registry.activities) or 'none'
@@ -355,10 +362,13 @@ class ActivityHost:
         self, running: _Running, activity: Activity, now_ns: int, outputs: list[Output]
     ) -> None:
         """Emit the job of a suspended attempt, unless a stop or its `delivery` forbids it."""
-        key, stop = running.key, running.interrupted_by
+        key = running.key
+        stop = running.interrupted_by
         if not self.may_start(running.name, now_ns) or self._active >= self._parallel_max:
             return
-        running.suspended, running.told, running.interrupted_by = False, False, ''
+        running.suspended = False
+        running.told = False
+        running.interrupted_by = ''
         if stop and activity.scheduled.delivery is Delivery.AT_MOST_ONCE:
             text = f'interrupted ({stop}), and AT_MOST_ONCE forbids a second run'
             outputs.append(Notice(f"mission '{key.mission}', {running.name}: {text}", warning=True))
@@ -366,7 +376,8 @@ class ActivityHost:
             self.ended(ActivityEnded(key, end, kind=FLEET_STOP, message=text))
             return
         token = f'{key.mission}/{key.run}.{key.activity}'
-        repeated, beat = activity.repeated or bool(stop), running.beat or activity.beat
+        repeated = activity.repeated or bool(stop)
+        beat = running.beat or activity.beat
         outputs.append(
             ActivityJob(key, running.name, activity.scheduled.input, token, repeated, beat)
         )

@@ -100,7 +100,9 @@ class MissionPauses:
 
     def step(self, now_ns: int) -> None:
         """Propose the pauses that are new or due; call it at each tick of a stop."""
-        core, before, self._due_ns = self._core, self._due_ns, {}
+        core = self._core
+        before = self._due_ns
+        self._due_ns = {}
         if core.state.format < PAUSE_FORMAT:
             return
         for row in core.state.missions.running.values():
@@ -115,7 +117,8 @@ class MissionPauses:
 
     def _own(self, row: MissionRow) -> Iterator[int]:
         """Yield the numbers of the activities and timers that this robot pauses."""
-        robot, held = self._core.config.robot, self._held(row)
+        robot = self._core.config.robot
+        held = self._held(row)
         yield from (each for each in held if robot in (row.worker, row.activities[each].robot))
         interpreter = self._interpreter(row)
         if interpreter is not None and self._waits(row):
@@ -157,24 +160,20 @@ class MissionFeature(Feature):
     rounds_max = 16
 
     def __init__(self, core: Core) -> None:
-        config, state, proposals = core.config, core.state, core.proposals
+        config = core.config
+        state = core.state
+        proposals = core.proposals
         registry = core.arguments.get('missions') or Registry()
         self._robot = config.robot
-        self._tick_ns = config.tick_ns
         self._locations = config.of(SiteSettings).named()
         self._core = core
-        self._state = state
         self._registry = registry
         self._observer = core.shared(MissionObserver)
-        self._members = core.members
-        self._log_members = core.log_members
-        self._proposals = proposals
         self._lease = MissionLease(proposals, config.of(MissionSettings).mission_lease_ns)
         self._activities = ActivityHost(core, registry, self._lease)
         self._pauses = MissionPauses(core, self._interpreter)
         self._findings = MissionFindings(core)
         self._orphan_goals = 0
-        self._interlock = core.interlock
         core.interlock.on_change = self._activities.stop_changed
         core.interlock.busy = lambda: bool(self._orphan_goals or self._activities.moving())
         searches = core.shared(RobotSearches)
@@ -212,12 +211,12 @@ class MissionFeature(Feature):
             or self._activities.waits
             or self._robots.waits
             or self._free_ns
-            or (self._interlock.stopped and self._needs_lease)
-            or self._state.missions.was_touched
+            or (self._core.interlock.stopped and self._needs_lease)
+            or self._core.state.missions.was_touched
         ):
             return 1
         due_ns = self._lease.due_ns if self._needs_lease else None
-        return ticks_until(due_ns, now_ns, self._tick_ns)
+        return ticks_until(due_ns, now_ns, self._core.config.tick_ns)
 
     def _interpreter(self, row: MissionRow) -> Interpreter | None:
         """Return a mission's local interpreter if it has processed the whole history."""
@@ -245,26 +244,26 @@ class MissionFeature(Feature):
 
     def needs_time(self) -> bool:
         """Return whether any mission has a pending timer."""
-        return self._state.missions.timers.any
+        return self._core.state.missions.timers.any
 
     def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
         """Leave the dormant state when the first mission appears."""
-        self.dormant = not self._state.missions.used
+        self.dormant = not self._core.state.missions.used
 
     def installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Handle the installation of a snapshot."""
-        self.dormant = not self._state.missions.used
+        self.dormant = not self._core.state.missions.used
         self._observer.installed(outputs)
         # Missions that ended or were forgotten in the meantime produce no other notification.
         for mission in {**self._locals, **self._free_ns, **dict.fromkeys(sorted(self._mine))}:
-            if mission not in self._state.missions.running:
+            if mission not in self._core.state.missions.running:
                 self._let_go(mission)
 
     # -- every step -------------------------------------------------------------------------------
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Run the due work."""
-        missions = self._state.missions
+        missions = self._core.state.missions
         touched = missions.take_touched()
         if touched:
             self._observer.notify(touched, outputs)
@@ -285,10 +284,10 @@ class MissionFeature(Feature):
             if row is None:
                 self._let_go(mission)
             else:
-                self._look(row, now_ns, outputs)
+                self._review(row, now_ns, outputs)
         self._activities.step(now_ns, outputs)
         self._robots.step(now_ns)
-        if ticked and self._interlock.stopped:
+        if ticked and self._core.interlock.stopped:
             self._pauses.step(now_ns)
         if self._needs_lease and not self._lease.lease:
             self._lease.hold(now_ns)
@@ -297,48 +296,65 @@ class MissionFeature(Feature):
     def _needs_lease(self) -> bool:
         return bool(self._mine or self._activities.any or self._robots.needs_lease)
 
-    def _look(self, row: MissionRow, now_ns: int, outputs: list[Output]) -> None:
+    def _review(self, row: MissionRow, now_ns: int, outputs: list[Output]) -> None:
+        """Do this robot's part in a running mission: run its code, claim it, or run its steps."""
         self._end_old_leases(row)
-        mission, lease = row.mission, self._lease.lease
-        mine = row.worker == self._robot and row.lease == lease != 0
-        if mine and row.status is MissionStatus.RUNNING:
+        mission = row.mission
+        lease = self._lease.lease
+        is_worker = row.worker == self._robot and lease != 0 and row.lease == lease
+        if is_worker and row.status is MissionStatus.RUNNING:
             self._work_on(row, now_ns, outputs)
         else:
             self._drop(mission)
-        code = self._registry.mission(row.name)
-        if row.status is MissionStatus.NONDETERMINISTIC:
-            free = code is not None and code.fingerprint not in row.codes
+        claimable = self._claimable_code(row)
+        if claimable is not None or self._has_open_step(row):
+            self._free_ns.setdefault(mission, now_ns)
         else:
-            free = code is not None and not row.lease
-        open_to_all = any(
+            self._free_ns.pop(mission, None)
+        if row.worker == self._robot or claimable is not None or self._activities.wanted(row):
+            self._mine.add(mission)
+        else:
+            self._mine.discard(mission)
+        turn_ns = self._free_ns.get(mission, now_ns) + self._turn(mission, now_ns)
+        if claimable is not None and lease and now_ns >= turn_ns:
+            self._claim(row, lease, claimable)
+        self._robots.look(row)
+        if row.activities:
+            self._review_steps(row, now_ns, turn_ns, outputs)
+
+    def _claimable_code(self, row: MissionRow) -> MissionCode | None:
+        """Return this robot's code for a mission if it may claim the mission, or else None."""
+        code = self._registry.mission(row.name)
+        if code is None:
+            return None
+        if row.status is MissionStatus.NONDETERMINISTIC:
+            # Only a version of the code that has not failed on this history may try again.
+            return None if code.fingerprint in row.codes else code
+        return None if row.lease else code
+
+    def _has_open_step(self, row: MissionRow) -> bool:
+        """Return whether a step waits for any robot, and this robot has its code."""
+        return any(
             activity.scheduled.robot == ANY_ROBOT
             and activity.state is ActivityState.READY
             and self._activities.has(activity.scheduled.name)
             for activity in row.activities.values()
         )
-        if not free and not open_to_all:
-            self._free_ns.pop(mission, None)
-        else:
-            self._free_ns.setdefault(mission, now_ns)
-        if row.worker == self._robot or free or self._activities.wanted(row):
-            self._mine.add(mission)
-        else:
-            self._mine.discard(mission)
-        turn_ns = self._free_ns.get(mission, now_ns) + self._turn(mission, now_ns)
-        if free and code is not None and lease and now_ns >= turn_ns:
-            self._claim(row, lease, code)
-        self._robots.look(row)
-        if row.activities:
-            held = self._activities.look(row, now_ns, turn_ns)
-            self._activities.begun(row, now_ns, outputs)
-            if self._activities.wanted(row) and (
-                held or self._activities.room <= 0 or not self._lease.sure(now_ns)
-            ):
-                self._unfinished[mission] = None
+
+    def _review_steps(
+        self, row: MissionRow, now_ns: int, turn_ns: int, outputs: list[Output]
+    ) -> None:
+        """Start this robot's steps of a mission, and revisit the mission if one has to wait."""
+        held = self._activities.look(row, now_ns, turn_ns)
+        self._activities.begun(row, now_ns, outputs)
+        if self._activities.wanted(row) and (
+            held or self._activities.room <= 0 or not self._lease.sure(now_ns)
+        ):
+            self._unfinished[row.mission] = None
 
     def _turn(self, mission: str, now_ns: int) -> int:
         """Return this robot's delay before claiming free work, staggered to avoid conflicts."""
-        there = {self._robot, *self._log_members.among(self._members.alive(now_ns))}
+        there = {self._robot, *self._core.log_members.among(self._core.members.alive(now_ns))}
         ranks = sorted(there, key=lambda robot: _rank(mission, robot))
         return min(ranks.index(self._robot) * TURN_NS, TURNS_MAX_NS)
 
@@ -364,7 +380,7 @@ class MissionFeature(Feature):
             self._unfinished[mission] = None
 
         claim = ClaimMission(mission, row.epoch, self._robot, lease, code.fingerprint)
-        self._proposals.propose(MISSIONS, claim, ended)
+        self._core.proposals.propose(MISSIONS, claim, ended)
 
     def _work_on(self, row: MissionRow, now_ns: int, outputs: list[Output]) -> None:
         """Run a mission's code to the end of its history and propose its commands."""
@@ -376,7 +392,8 @@ class MissionFeature(Feature):
             if code is None:
                 # This robot lacks the code, e.g. of a child mission; other robots may have it.
                 return
-            local = self._locals[mission] = _Local(row, code)
+            local = _Local(row, code)
+            self._locals[mission] = local
             local.interpreter.locations = self._locations
             local.interpreter.core = self._core
         interpreter = local.interpreter
@@ -459,7 +476,7 @@ class MissionFeature(Feature):
                 local.retry_ns = now_ns + RETRY_NS
             self._unfinished[mission] = None
 
-        self._proposals.propose(MISSIONS, operation, ended)
+        self._core.proposals.propose(MISSIONS, operation, ended)
 
     def _drop(self, mission: str) -> None:
         local = self._locals.pop(mission, None)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
+from typing import NamedTuple
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
@@ -16,7 +17,7 @@ from swarm_consensus.features.missions.protocol.activity_policy import (
     TASK_ACTIVITY,
 )
 from swarm_consensus.features.missions.protocol.events import MissionFailed, MissionStatus
-from swarm_consensus.features.missions.protocol.rows import ActivityState
+from swarm_consensus.features.missions.protocol.rows import Activity, ActivityState, MissionRow
 from swarm_consensus.features.missions.runtime.requests import (
     SEARCH_NEEDS_UPDATE,
     TASK_NEEDS_UPDATE,
@@ -30,13 +31,36 @@ ATTEMPTS_MAX = 5
 ATTEMPT_MS = 60_000
 
 
+class _Blockage(NamedTuple):
+    """Why a step cannot proceed now; without a step, why the mission's code cannot."""
+
+    mission: str
+    run: int
+    step: int | None
+    reason: str
+
+
+class _Workload(NamedTuple):
+    """
+    The running work, which may explain why a ready step has to wait.
+
+    :param step_names: the names of the running steps.
+    :param full_robots: the robots that run as many steps as they may.
+    :param robots_busy: whether a mission or a task holds any robot.
+    """
+
+    step_names: set[str]
+    full_robots: set[str]
+    robots_busy: bool
+
+
 class MissionFindings:
     """Finds failed and stalled missions. Timers, signals and running steps are no stall."""
 
     def __init__(self, core: Core) -> None:
         self._core = core
         self._activities_max = core.config.of(MissionSettings).mission_activities_max
-        self._since_ns: dict[tuple[str, int, int, str], int] = {}
+        self._since_ns: dict[_Blockage, int] = {}
 
     def findings(self, now_ns: int) -> Iterator[Finding]:
         """Yield the current findings."""
@@ -63,7 +87,9 @@ class MissionFindings:
         blocked = () if self._core.interlock.stopped else self._blocked()
         self._since_ns = first_seen(self._since_ns, blocked, now_ns)
         stalled = {
-            x[0]: x[-1] for x, at_ns in self._since_ns.items() if now_ns - at_ns >= STALLED_NS
+            blockage.mission: blockage.reason
+            for blockage, since_ns in self._since_ns.items()
+            if now_ns - since_ns >= STALLED_NS
         }
         if stalled:
             first = min(stalled)
@@ -75,41 +101,69 @@ class MissionFindings:
                 shared=True,
             )
 
-    def _blocked(self) -> Iterator[tuple[str, int, int, str]]:
-        """Yield the mission, run, step and reason of everything that cannot proceed now."""
-        state = self._core.state
-        rows = state.missions.running.values()
-        steps = [(row, each) for row in rows for each in row.activities.values()]
-        running = [each for _, each in steps if each.state is ActivityState.RUNNING]
-        names = {each.scheduled.name for each in running}
-        load = Counter(each.robot for each in running if each.robot)
-        full = {robot for robot, count in load.items() if count >= self._activities_max}
-        busy = ROBOT_ACTIVITY in names or any(x.holders for x in state.tasks.live.values())
+    def _blocked(self) -> Iterator[_Blockage]:
+        """Yield everything that cannot proceed now."""
+        rows = self._core.state.missions.running.values()
         for row in rows:
             if row.status is MissionStatus.NONDETERMINISTIC:
-                yield row.mission, row.run, 0, 'its code differs from its history'
+                yield _Blockage(row.mission, row.run, None, 'its code differs from its history')
             elif not row.lease:
-                yield row.mission, row.run, 0, f"no robot runs its code '{row.name}'"
-        for row, activity in steps:
-            step, why = activity.scheduled, ''
-            ready, robot = activity.state is ActivityState.READY, step.robot or row.worker
-            if step.name == ROBOT_ACTIVITY:
-                if ready and activity.attempt > 1:
-                    why = 'its robot is paused or out of reach'
-                elif ready and not busy:
-                    why = 'no robot on duty suits it'
-            elif step.name == TASK_ACTIVITY:
-                why = TASK_NEEDS_UPDATE if ready else ''
-            elif step.name == SEARCH_ACTIVITY:
-                why = SEARCH_NEEDS_UPDATE if ready else ''
-            elif activity.attempt > ATTEMPTS_MAX and (
-                activity.state is not ActivityState.RUNNING
-                or state.missions.time_ms - row.history[-1].time_ms < ATTEMPT_MS
-            ):
-                why = f"the step '{step.name}' keeps failing"
-            elif ready and robot == ANY_ROBOT and not (full or step.name in names):
-                why = f"no robot starts the step '{step.name}'"
-            elif ready and robot not in (ANY_ROBOT, *full):
-                why = f"{robot} does not start the step '{step.name}'"
-            if why and row.lease:
-                yield row.mission, row.run, step.number, why
+                yield _Blockage(row.mission, row.run, None, f"no robot runs its code '{row.name}'")
+        workload = self._workload()
+        for row in rows:
+            if not row.lease:
+                continue
+            for activity in row.activities.values():
+                if reason := self._step_problem(row, activity, workload):
+                    yield _Blockage(row.mission, row.run, activity.scheduled.number, reason)
+
+    def _workload(self) -> _Workload:
+        state = self._core.state
+        running = [
+            activity
+            for row in state.missions.running.values()
+            for activity in row.activities.values()
+            if activity.state is ActivityState.RUNNING
+        ]
+        names = {activity.scheduled.name for activity in running}
+        load = Counter(activity.robot for activity in running if activity.robot)
+        full = {robot for robot, count in load.items() if count >= self._activities_max}
+        busy = ROBOT_ACTIVITY in names or any(task.holders for task in state.tasks.live.values())
+        return _Workload(step_names=names, full_robots=full, robots_busy=busy)
+
+    def _step_problem(self, row: MissionRow, activity: Activity, workload: _Workload) -> str:
+        """Return why a step cannot proceed, or '' if it can, or only waits for its turn."""
+        name = activity.scheduled.name
+        is_built_in = name in (ROBOT_ACTIVITY, TASK_ACTIVITY, SEARCH_ACTIVITY)
+        if not is_built_in and self._keeps_failing(row, activity):
+            return f"the step '{name}' keeps failing"
+        if activity.state is not ActivityState.READY:
+            return ''
+        if is_built_in:
+            return _why_built_in_waits(activity, workload)
+        robot = activity.scheduled.robot or row.worker
+        if robot == ANY_ROBOT:
+            waits_its_turn = bool(workload.full_robots) or name in workload.step_names
+            return '' if waits_its_turn else f"no robot starts the step '{name}'"
+        if robot in workload.full_robots:
+            return ''
+        return f"{robot} does not start the step '{name}'"
+
+    def _keeps_failing(self, row: MissionRow, activity: Activity) -> bool:
+        if activity.attempt <= ATTEMPTS_MAX:
+            return False
+        if activity.state is not ActivityState.RUNNING:
+            return True
+        return self._core.state.missions.time_ms - row.history[-1].time_ms < ATTEMPT_MS
+
+
+def _why_built_in_waits(activity: Activity, workload: _Workload) -> str:
+    """Return why a ready step for a task, a search or a robot has not started; '' if it will."""
+    name = activity.scheduled.name
+    if name == TASK_ACTIVITY:
+        return TASK_NEEDS_UPDATE
+    if name == SEARCH_ACTIVITY:
+        return SEARCH_NEEDS_UPDATE
+    if activity.attempt > 1:
+        return 'its robot is paused or out of reach'
+    return '' if workload.robots_busy else 'no robot on duty suits it'

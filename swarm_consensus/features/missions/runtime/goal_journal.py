@@ -34,7 +34,8 @@ class GoalJournal:
     """
 
     def __init__(self, files: JournalFiles, put: Callable[[OrphanGoals], object]) -> None:
-        self._files, self._put = files, put
+        self._files = files
+        self._put = put
         self._lock = threading.Lock()
         self._actions = {
             bytes.fromhex(name): files.read(name).decode(errors='replace')

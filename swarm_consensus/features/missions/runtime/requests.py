@@ -131,7 +131,8 @@ class MissionRequests:
         return None if row is None else self._view(row)
 
     def _look(self, request: MissionsRequest) -> MissionsResponse:
-        missions, index = self._state.missions, self._state.index
+        missions = self._state.missions
+        index = self._state.index
         if reason := self._log_members.guest_reason:
             return MissionsResponse(request.key, index, (), reason=reason)
         if request.mission:
@@ -175,7 +176,8 @@ class MissionRequests:
             if activity.scheduled.name == TASK_ACTIVITY:
                 if not activity.beat:
                     return replace(seen, reason=TASK_NEEDS_UPDATE)
-                book, task = self._state.tasks, activity.beat.decode(errors='replace')
+                book = self._state.tasks
+                task = activity.beat.decode(errors='replace')
                 unheld = task in book.live and not book.live[task].holders
                 if unheld and book.carried(task) and not book.itineraries[task].resumable:
                     return replace(seen, reason=f"'{task}' waits for `swarm tasks resolve`")
@@ -215,11 +217,14 @@ class MissionRequests:
 def view(row: MissionRow) -> MissionView:
     """Return the state of a mission."""
     last = row.history[-1].event
-    reason, kind, result = row.reason, '', b''
+    reason = row.reason
+    kind = ''
+    result = b''
     if isinstance(last, MissionCompleted):
         result = last.result
     elif isinstance(last, MissionFailed):
-        kind, reason = last.kind, last.message
+        kind = last.kind
+        reason = last.message
     elif isinstance(last, MissionCancelled):
         reason = last.message
     return MissionView(
