@@ -19,14 +19,21 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Task, Work
 from swarm_consensus.features.tasks.protocol.site_distances import SiteDistances
 
 GOALS = {'office_walls': 8, 'maze-32-32-2': 25}
-ROBOTS, TASKS, OPEN, BUNDLE, SEEDS = 5, 100, 15, 5, 5
+ROBOTS = 5
+TASKS = 100
+# This many tasks wait at a time, and a robot bids for up to BUNDLE of them.
+OPEN = 15
+BUNDLE = 5
+SEEDS = 5
 
 
 def driven_m(roadmap: Roadmap, points: list[list[float]], distances: TaskDistances) -> float:
     """Return the distance for all tasks, of which OPEN wait at a time; CBBA allocates the same."""
     robots = {f'r{n}': (0.0, (x, y)) for n, (x, y) in enumerate(points[:ROBOTS])}
     tasks = [Task(f't{n}', x, y) for n, (x, y) in enumerate(points[ROBOTS:])]
-    scoring, now_s, total_m = RuleScoring(ScoringSetting()), 0.0, 0.0
+    scoring = RuleScoring(ScoringSetting())
+    now_s = 0.0
+    total_m = 0.0
     while tasks:
         workers = [
             Worker(name, *at, free_in_s=max(0.0, free_s - now_s))
@@ -37,8 +44,10 @@ def driven_m(roadmap: Roadmap, points: list[list[float]], distances: TaskDistanc
         name = min((each for each in robots if bundles[each]), key=lambda each: robots[each][0])
         task = field.tasks[field.places[bundles[name].path[0]]]
         tasks.remove(task)
-        way_m = roadmap.distance(robots[name][1], (task.x_m, task.y_m))
-        now_s, total_m = max(now_s, robots[name][0]), total_m + way_m
+        free_s, at = robots[name]
+        way_m = roadmap.distance(at, (task.x_m, task.y_m))
+        now_s = max(now_s, free_s)
+        total_m += way_m
         robots[name] = now_s + way_m, (task.x_m, task.y_m)
     return total_m
 
@@ -48,7 +57,8 @@ def driving_rows(floors: dict[str, FloorGrid]) -> list[dict[str, Any]]:
     rows = []
     for name in sorted(GOALS.keys() & floors.keys()):
         roadmap = load_roadmap(floors[name], RADIUS_M)
-        by_path, points = SiteDistances(roadmap), roadmap.graph.points
+        by_path = SiteDistances(roadmap)
+        points = roadmap.graph.points
         # The graph also covers closed rooms; take the largest region.
         ways = by_path.rows(np.pad(points, ((0, 0), (0, 1))), inbound=False)
         regions = [ways((x, y, 0.0)) < 1e9 for x, y in points[:: len(points) // 8].tolist()]

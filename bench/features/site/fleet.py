@@ -20,7 +20,8 @@ def rows(seconds: float = 300.0) -> list[dict[str, Any]]:
     file = load_swarm(FILE)
     site = site_settings(file).load()
     assert site is not None
-    shift, begun = TransportShift(file, site), time.process_time()
+    shift = TransportShift(file, site)
+    begun = time.process_time()
     with tamed_garbage_collector():
         shift.swarm.run(seconds)
     factor = seconds / (time.process_time() - begun)

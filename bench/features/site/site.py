@@ -25,7 +25,11 @@ from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid
 from swarm_consensus.features.site.settings import MARGIN_M
 
-GOALS, STARTS, SAMPLES = 8, 60, 1000
+# Paths are compared for this many random goals, each from STARTS random places.
+GOALS = 8
+STARTS = 60
+# The coverage of the floor is measured at this many random places.
+SAMPLES = 1000
 
 
 def quality(name: str, floor: FloorGrid) -> list[dict[str, Any]]:
@@ -38,7 +42,8 @@ def quality(name: str, floor: FloorGrid) -> list[dict[str, Any]]:
     fits = np.pad(ndimage.distance_transform_edt(corners) * step >= RADIUS_M - 1e-9, 1)
     regions = ndimage.label(fits, np.ones((3, 3)))[0].ravel()
     cells = np.flatnonzero(regions == np.bincount(regions[regions > 0]).argmax())
-    width, inside = fits.shape[1], fits.ravel()
+    width = fits.shape[1]
+    inside = fits.ravel()
     moves = {1: step, width: step, width - 1: step * 2**0.5, width + 1: step * 2**0.5}
     starts = [cells[inside[cells + move]] for move in moves]
     counts = [len(each) for each in starts]
@@ -50,7 +55,8 @@ def quality(name: str, floor: FloorGrid) -> list[dict[str, Any]]:
         return floor.point((cell // width - 1) / split - 0.5, (cell % width - 1) / split - 0.5)
 
     random = np.random.default_rng(0)
-    ratios, covered = [], 0
+    ratios = []
+    covered = 0
     for goal in random.choice(cells, GOALS):
         shortest = dijkstra(grid, directed=False, indices=goal)
         for start in random.choice(cells[cells != goal], STARTS):
@@ -59,7 +65,8 @@ def quality(name: str, floor: FloorGrid) -> list[dict[str, Any]]:
         if roadmap.distance(at, point(goal)) < math.inf:
             # One step is a diagonal of the lattice.
             nearest = roadmap.graph.points[roadmap.entries(at)[0]]
-            covered += math.dist(at, nearest) <= roadmap.graph.spacing * 2**0.5
+            if math.dist(at, nearest) <= roadmap.graph.spacing * 2**0.5:
+                covered += 1
     return [
         row(f'{name}: floor within one step', 100 * covered / SAMPLES, '%', 'higher', 99),
         row(f'{name}: distance against the grid, mean', float(np.mean(ratios)), 'times', goal=1.1),

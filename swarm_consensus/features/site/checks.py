@@ -28,15 +28,24 @@ SITE = Section(
 FROM_SITE = {SiteSettings.prefix + each.name: f'site.{each.name}' for each in SITE.parameters}
 
 _KEYS = ('at', 'heading', 'charger')
-_METRES = Parameter('', 0.0, 'A coordinate in the frame of the map.', 'm', -1e8, 1e8)
+_METRES = Parameter(
+    '', 0.0, 'A coordinate in the frame of the map.', unit='m', minimum=-1e8, maximum=1e8
+)
 _CHARGER = Parameter('', False, 'Whether robots can charge here.')
-_ANGLE = re.compile(r'([+-]?(?:\d+\.?\d*|\.\d+))\s*(deg|\u00b0|rad)?')
+_ANGLE = re.compile(r'(?P<number>[+-]?(?:\d+\.?\d*|\.\d+))\s*(?P<unit>deg|\u00b0|rad)?')
+# A full turn, rounded up so that a user's rounded 2 pi passes.
+_HEADING_MAX_RAD = 6.3
 
 
 def site_parameters(swarm: Swarm) -> dict[str, Value]:
     """Return the parameters that give a node the site; none if the swarm has no site."""
-    given = swarm.site if swarm.site.get('map') else {}
-    return {SiteSettings.prefix + key: each for key, each in given.items() if each not in ('', [])}
+    if not swarm.site.get('map'):
+        return {}
+    return {
+        SiteSettings.prefix + key: setting
+        for key, setting in swarm.site.items()
+        if setting not in ('', [])
+    }
 
 
 def site_settings(swarm: Swarm) -> SiteSettings:
@@ -52,68 +61,86 @@ def _prepare(tree: Fields, state: ReadingState) -> Fields:
     field = site.value.get('locations')
     if field is None:
         return tree
-    given, items = field.value, []
-    if isinstance(given, Fields):
-        for entry in given:
+    items = []
+    if isinstance(field.value, Fields):
+        for entry in field.value:
             try:
-                items.append(Text(_location(entry).text(), True, False, entry.line))
+                location = _location(entry)
+                items.append(Text(location.text(), quoted=True, empty=False, line=entry.line))
             except ValueError as error:
                 state.note(entry.line, str(error))
-    elif given.items if isinstance(given, YamlList) else not given.empty:
+    elif not _is_empty(field.value):
         state.note(field.line, 'site.locations must be a mapping, such as `dock: [1.0, 2.5]`')
-    return _with(tree, site, _with(site.value, field, YamlList(tuple(items), field.line)))
+    section = _with_value(site.value, field, YamlList(tuple(items), field.line))
+    return _with_value(tree, site, section)
 
 
-def _with(fields: Fields, field: YamlField, value: Tree) -> Fields:
+def _is_empty(tree: YamlList | Text) -> bool:
+    return not tree.items if isinstance(tree, YamlList) else tree.empty
+
+
+def _with_value(fields: Fields, field: YamlField, value: Tree) -> Fields:
+    """Return a copy of a mapping in which one field has another value."""
     changed = replace(field, value=value)
     return replace(fields, fields=tuple(changed if each is field else each for each in fields))
 
 
 def _location(entry: YamlField) -> Location:
+    """Read `name: [x, y]` or `name: {at: [x, y], ...}`; raise ValueError if it is invalid."""
     path = f'site.locations.{entry.key}'
-    given = {'at': entry.value}
+    fields = {'at': entry.value}
     if isinstance(entry.value, Fields):
-        given = {each.key: each.value for each in entry.value}
-    for key in given:
+        fields = {each.key: each.value for each in entry.value}
+    for key in fields:
         if key not in _KEYS:
             hint = did_you_mean(key, _KEYS) or f'; known here: {", ".join(_KEYS)}'
             raise ValueError(f'{path}.{key}: unknown key{hint}')
-    at = given.get('at')
+    at = fields.get('at')
     if not isinstance(at, YamlList) or len(at.items) != 2:
         raise ValueError(f'{path} must be `[x, y]` or `{{at: [x, y], heading: 90 deg}}`')
     x, y = (float(str(read_value(_METRES, each, path))) for each in at.items)
-    heading = _heading(given['heading'], f'{path}.heading') if 'heading' in given else None
-    charger = 'charger' in given and read_value(_CHARGER, given['charger'], f'{path}.charger')
-    return Location(entry.key, x, y, heading, bool(charger))
+    heading = None
+    if 'heading' in fields:
+        heading = _heading_rad(fields['heading'], f'{path}.heading')
+    charger = False
+    if 'charger' in fields:
+        charger = bool(read_value(_CHARGER, fields['charger'], f'{path}.charger'))
+    return Location(entry.key, x, y, heading=heading, charger=charger)
 
 
-def _heading(tree: Tree, path: str) -> float:
-    found = _ANGLE.fullmatch(tree.text.strip()) if isinstance(tree, Text) else None
-    if found is None:
+def _heading_rad(tree: Tree, path: str) -> float:
+    match = _ANGLE.fullmatch(tree.text.strip()) if isinstance(tree, Text) else None
+    if match is None:
         raise ValueError(f'{path} must be an angle, such as `90 deg` or `1.57 rad`')
-    angle = float(found[1]) if found[2] in (None, 'rad') else math.radians(float(found[1]))
-    if abs(angle) > 6.3:
-        hint = '' if found[2] else f'; a number is in rad, so write `{found[1]} deg`'
-        raise ValueError(f'{path} is {found[0]}, which is more than a full turn{hint}')
-    return angle
+    number, unit = match.group('number', 'unit')
+    angle_rad = float(number) if unit in (None, 'rad') else math.radians(float(number))
+    if abs(angle_rad) > _HEADING_MAX_RAD:
+        hint = '' if unit else f'; a number is in rad, so write `{number} deg`'
+        raise ValueError(f'{path} is {match.group()}, which is more than a full turn{hint}')
+    return angle_rad
 
 
 def _complete(draft: SwarmDraft, state: ReadingState) -> SwarmDraft:
     """Make the paths absolute. Only nodes need the files, so a station may lack them."""
     settings = dict(draft.sections[SITE.key])
-    for key in (each.name for each in SITE.parameters if each.file):
-        if (setting := settings.get(key)) and setting.value:
-            try:
-                settings[key] = replace(setting, value=str(resolve(text(setting), state.folder)))
-            except ValueError as error:
-                state.note(setting.line, f'{setting.path} is "{setting.value}", but {error}')
-    changed = [
+    for parameter in SITE.parameters:
+        setting = settings.get(parameter.name)
+        if not (parameter.file and setting and setting.value):
+            continue
+        try:
+            absolute = resolve(text(setting), state.folder)
+            settings[parameter.name] = replace(setting, value=str(absolute))
+        except ValueError as error:
+            state.note(setting.line, f'{setting.path} is "{setting.value}", but {error}')
+    changed_lines = [
         setting.line
-        for each in SITE.parameters
-        if (setting := settings.get(each.name)) and setting.value != each.default
+        for parameter in SITE.parameters
+        if (setting := settings.get(parameter.name)) and setting.value != parameter.default
     ]
-    if changed and not ('map' in settings and settings['map'].value or 'site.map' in state.unread):
-        state.note(min(changed), 'site.map: missing; give the Nav2 map file of the site')
+    has_map = 'map' in settings and bool(settings['map'].value)
+    # An invalid `site.map` has been reported already.
+    if changed_lines and not has_map and 'site.map' not in state.unread:
+        state.note(min(changed_lines), 'site.map: missing; give the Nav2 map file of the site')
     return replace(draft, sections={**draft.sections, SITE.key: settings})
 
 

@@ -14,7 +14,7 @@ from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.features.site.locations import Location, find_location
+from swarm_consensus.features.site.locations import NAME_SHOWN_MAX, Location, find_location
 from swarm_consensus.srv import ListLocations
 
 T = TypeVar('T')
@@ -56,7 +56,7 @@ class SiteMethods(ClientMethods):
             ListLocations,
             'list_locations',
             ListLocations.Request(name=carried(name)),
-            convert=_converted,
+            convert=_from_response,
             otherwise=lambda why: SiteLocations(Status.UNKNOWN, why),
             timeout=timeout,
             retry=Resend.READ,
@@ -64,12 +64,18 @@ class SiteMethods(ClientMethods):
         )
 
 
-def _converted(response: ListLocations.Response) -> SiteLocations:
-    found = tuple(
-        Location(at.name, at.x, at.y, at.heading if at.has_heading else None, at.charger)
-        for at in response.locations
+def _from_response(response: ListLocations.Response) -> SiteLocations:
+    locations = tuple(
+        Location(
+            name=message.name,
+            x=message.x,
+            y=message.y,
+            heading=message.heading if message.has_heading else None,
+            charger=message.charger,
+        )
+        for message in response.locations
     )
-    return SiteLocations(Status(response.status), response.reason, found, response.digest)
+    return SiteLocations(Status(response.status), response.reason, locations, response.digest)
 
 
 class AsyncioSiteMethods(Twin):
@@ -94,12 +100,14 @@ def with_locations(
     names = [carried(each) for each in places if isinstance(each, str)]
     if not names:
         return send(())
-    asked = SiteMethods(connection).locations(timeout=timeout)
+    lookup = SiteMethods(connection).locations(timeout=timeout)
 
-    async def resolved() -> T:
-        found = await asked
+    async def send_after_lookup() -> T:
+        found = await lookup
         if not found.status.answered:
-            return failed(found.status, f'cannot look up "{names[0][:80]}": {found.reason}')
+            return failed(
+                found.status, f'cannot look up "{names[0][:NAME_SHOWN_MAX]}": {found.reason}'
+            )
         try:
             for name in names:
                 find_location(found.locations, name)
@@ -107,4 +115,4 @@ def with_locations(
             return failed(Status.REFUSED, str(error))
         return await send(found.locations)
 
-    return connection.loop.spawn(resolved())
+    return connection.loop.spawn(send_after_lookup())

@@ -9,7 +9,9 @@ from pathlib import Path
 import numpy as np
 from PIL import Image, ImageDraw, ImageFont, PngImagePlugin
 
+from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.site.graph.survey import narrow_passages, unreachable_floor
+from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.site.problems import start_of
 from swarm_consensus.features.site.site import Site
 
@@ -24,8 +26,34 @@ COLORS = {
     'charger': '#d96c00',
     'too narrow': '#d11a1a',
 }
-_SIDE, _BORDER = 1600, 50
+# The position of each kind in the palette of the floor's image.
+_PALETTE_INDEX = {kind: index for index, kind in enumerate(COLORS)}
+
+# A small map is enlarged until its longer side has this length.
+_SIDE_MIN_PX = 1600
+# A large map keeps one pixel for each cell, up to this length.
+_SIDE_MAX_PX = 4 * _SIDE_MIN_PX
+# The border holds the legend and the coordinates.
+_BORDER_PX = 50
+_LEGEND_WIDTH_PX = 1100
+_LEGEND_ITEM_PX = 140
+_LEGEND_Y_PX = 28
+_FONT_PX = 15
+# Ticks are further apart than this, so that their numbers do not overlap.
+_TICK_GAP_MIN_PX = 60
+# No edge of the floor has room for more ticks.
+_TICKS_MAX = 160
+_LABEL_DOT_PX = 7
+_PARKING_DOT_MAX_PX = 4.0
+_HEADING_ARROW_PX = 26
+_ARROW_HEAD_PX = 11
+_ARROW_HEAD_RAD = 0.45
+
+# This entry of the PNG's metadata marks a file as a drawing that may be replaced.
 _SOFTWARE = 'swarm site'
+
+# x to the right and y downwards, from the upper left corner of the image.
+_Pixel = tuple[float, float]
 
 
 def write_drawing(site: Site, path: Path) -> None:
@@ -39,27 +67,50 @@ def write_drawing(site: Site, path: Path) -> None:
         raise FileExistsError('it exists and is no drawing of a site; choose another --output')
     start = start_of(site)
     canvas = _Canvas(site, start)
-    points = [canvas.pixel(each) for each in site.graph.points]
-    edges = {(a, b) for a, b in site.graph.edges.tolist()}
-    for a, b in edges:
-        canvas.draw.line((points[a], points[b]), COLORS['graph'])
-        if (b, a) not in edges:
-            canvas.arrow(points[a], points[b], 'graph')
-    parking = site.roadmap.parking_spots([each.point for each in site.locations], corridors=True)
-    for index in parking:
-        canvas.dot(points[index], min(4.0, canvas.scale * site.graph.spacing / 4), 'parking spot')
+    _draw_graph(canvas, site)
     for passage in narrow_passages(site.roadmap, start):
-        canvas.label(canvas.pixel(passage.at), f'{passage.width:.2f} m', 'too narrow')
-    for each in site.locations:
-        kind, at = 'charger' if each.charger else 'location', canvas.pixel(each.point)
-        if each.heading is not None:
-            reach = 26 / canvas.scale
-            tip = each.x + reach * math.cos(each.heading), each.y + reach * math.sin(each.heading)
-            canvas.arrow(at, canvas.pixel(tip), kind)
-        canvas.label(at, each.name, kind)
+        canvas.label(canvas.pixel(passage.at), f'{passage.width_m:.2f} m', 'too narrow')
+    for location in site.locations:
+        _draw_location(canvas, location)
     info = PngImagePlugin.PngInfo()
     info.add_text('Software', _SOFTWARE)
     canvas.image.save(path, 'PNG', pnginfo=info)
+
+
+def _draw_graph(canvas: _Canvas, site: Site) -> None:
+    """Draw the edges, with an arrow on the one-way ones, and the parking spots."""
+    pixels = [canvas.pixel(point) for point in site.graph.points]
+    edges = {(start, end) for start, end in site.graph.edges.tolist()}
+    for start, end in edges:
+        canvas.line(pixels[start], pixels[end], 'graph')
+        if (end, start) not in edges:
+            canvas.arrow(pixels[start], pixels[end], 'graph')
+    radius_px = min(_PARKING_DOT_MAX_PX, canvas.px_per_m * site.graph.spacing / 4)
+    keep_free = [location.point for location in site.locations]
+    for spot in site.roadmap.parking_spots(keep_free, corridors=True):
+        canvas.dot(pixels[spot], radius_px, 'parking spot')
+
+
+def _draw_location(canvas: _Canvas, location: Location) -> None:
+    kind = 'charger' if location.charger else 'location'
+    at = canvas.pixel(location.point)
+    if location.heading is not None:
+        tip = location.ahead(_HEADING_ARROW_PX / canvas.px_per_m)
+        canvas.arrow(at, canvas.pixel(tip), kind)
+    canvas.label(at, location.name, kind)
+
+
+def _floor_image(site: Site, start: Point | None) -> Image.Image:
+    """Return the floor with one pixel for each cell."""
+    floor = site.floor
+    kinds = np.full(floor.walls.shape, _PALETTE_INDEX['floor'], np.uint8)
+    kinds[unreachable_floor(site.roadmap, start)] = _PALETTE_INDEX['unreachable']
+    kinds[floor.blocked] = _PALETTE_INDEX['keepout']
+    kinds[floor.walls] = _PALETTE_INDEX['wall or unknown']
+    # The grid begins with its bottom row, and an image with its top row.
+    image = Image.fromarray(kinds[::-1])
+    image.putpalette(bytes.fromhex(''.join(color.removeprefix('#') for color in COLORS.values())))
+    return image
 
 
 def _is_drawing(path: Path) -> bool:
@@ -69,57 +120,94 @@ def _is_drawing(path: Path) -> bool:
 
 
 class _Canvas:
-    """The floor with its axes and legend; `scale` is in pixels per metre."""
+    """The floor with its axes and legend. A `kind` is a key of COLORS."""
 
-    def __init__(self, site: Site, start: tuple[float, float] | None) -> None:
-        floor = self._floor = site.floor
-        kinds = (unreachable_floor(site.roadmap, start) * 3).astype(np.uint8)
-        kinds[floor.blocked] = 2
-        kinds[floor.walls] = 1
-        plan = Image.fromarray(kinds[::-1])
-        plan.putpalette(bytes.fromhex(''.join(color[1:] for color in COLORS.values())))
-        zoom = max(_SIDE / max(plan.size), min(1.0, 4 * _SIDE / max(plan.size)))
-        width, self._height = (max(1, round(side * zoom)) for side in plan.size)
-        self.scale = zoom / floor.resolution
-        size = max(width, 1100) + 2 * _BORDER, self._height + 2 * _BORDER
-        self.image = Image.new('RGB', size, 'white')
-        self.image.paste(plan.resize((width, self._height)), (_BORDER, _BORDER))
-        self.draw, self._font = ImageDraw.Draw(self.image), ImageFont.load_default(15)
-        for number, kind in enumerate(list(COLORS)[1:]):
-            self.label((_BORDER + 140 * number, 28), kind, kind, 'black')
-        step = next(10**n * m for n in range(7) for m in (1, 2, 5) if 10**n * m * self.scale > 60)
-        x, y, yaw = floor.origin
-        # The edges of a rotated map are not the axes of its frame.
-        for n in () if yaw else range(_SIDE // 10):
-            along, up = (step * (math.ceil(low / step) + n) for low in (x, y))
-            column, row = self.pixel((along, up))
-            if column <= _BORDER + width:
-                self._text((column, _BORDER + self._height + 4), f'|\n{along}', 'black', 'ma')
-            if row >= _BORDER:
-                self._text((_BORDER - 2, row), f'{up} -', 'black', 'rm')
+    def __init__(self, site: Site, start: Point | None) -> None:
+        self._floor = site.floor
+        plan = _floor_image(site, start)
+        longer_side = max(plan.size)
+        px_per_cell = max(_SIDE_MIN_PX / longer_side, min(1.0, _SIDE_MAX_PX / longer_side))
+        self.px_per_m = px_per_cell / site.floor.resolution
+        # The size of the floor, without the border.
+        self._width_px = max(1, round(plan.width * px_per_cell))
+        self._height_px = max(1, round(plan.height * px_per_cell))
+        image_width_px = max(self._width_px, _LEGEND_WIDTH_PX) + 2 * _BORDER_PX
+        image_height_px = self._height_px + 2 * _BORDER_PX
+        self.image = Image.new('RGB', (image_width_px, image_height_px), 'white')
+        self.image.paste(plan.resize((self._width_px, self._height_px)), (_BORDER_PX, _BORDER_PX))
+        self._draw = ImageDraw.Draw(self.image)
+        self._font = ImageFont.load_default(_FONT_PX)
+        self._draw_legend()
+        self._draw_ticks()
 
-    def pixel(self, point: tuple[float, float]) -> tuple[float, float]:
-        x, y, yaw = self._floor.origin
-        turned = complex(point[0] - x, point[1] - y) * complex(math.cos(yaw), -math.sin(yaw))
-        return _BORDER + turned.real * self.scale, _BORDER + self._height - turned.imag * self.scale
+    def pixel(self, point: Point) -> _Pixel:
+        """Return where a point of the map is drawn."""
+        x_m, y_m = point
+        origin_x_m, origin_y_m, yaw = self._floor.origin
+        from_origin = complex(x_m - origin_x_m, y_m - origin_y_m)
+        on_grid = from_origin * complex(math.cos(yaw), -math.sin(yaw))
+        x_px = _BORDER_PX + on_grid.real * self.px_per_m
+        y_px = _BORDER_PX + self._height_px - on_grid.imag * self.px_per_m
+        return x_px, y_px
 
-    def dot(self, at: tuple[float, float], radius: float, kind: str) -> None:
+    def line(self, start: _Pixel, end: _Pixel, kind: str) -> None:
+        self._draw.line((start, end), COLORS[kind])
+
+    def dot(self, at: _Pixel, radius_px: float, kind: str) -> None:
         x, y = at
-        self.draw.ellipse((x - radius, y - radius, x + radius, y + radius), COLORS[kind])
+        box = x - radius_px, y - radius_px, x + radius_px, y + radius_px
+        self._draw.ellipse(box, COLORS[kind])
 
-    def label(self, at: tuple[float, float], text: str, kind: str, color: str = '') -> None:
-        self.dot(at, 7, kind)
-        self._text((at[0] + 10, at[1] - 4), text, color or COLORS[kind], 'ls')
+    def label(self, at: _Pixel, text: str, kind: str, text_color: str | None = None) -> None:
+        """Draw a dot, and a text to the right of it."""
+        x, y = at
+        self.dot(at, _LABEL_DOT_PX, kind)
+        self._text((x + 10, y - 4), text, text_color or COLORS[kind], anchor='ls')
 
-    def arrow(self, start: tuple[float, float], tip: tuple[float, float], kind: str) -> None:
-        angle = math.atan2(start[1] - tip[1], start[0] - tip[0])
+    def arrow(self, start: _Pixel, tip: _Pixel, kind: str) -> None:
+        start_x, start_y = start
+        tip_x, tip_y = tip
+        backwards = math.atan2(start_y - tip_y, start_x - tip_x)
         left, right = (
-            (tip[0] + 11 * math.cos(angle + turn), tip[1] + 11 * math.sin(angle + turn))
-            for turn in (-0.45, 0.45)
+            (tip_x + _ARROW_HEAD_PX * math.cos(angle), tip_y + _ARROW_HEAD_PX * math.sin(angle))
+            for angle in (backwards - _ARROW_HEAD_RAD, backwards + _ARROW_HEAD_RAD)
         )
-        self.draw.line((start, tip, left, right, tip), COLORS[kind], 2)
+        self._draw.line((start, tip, left, right, tip), COLORS[kind], width=2)
 
-    def _text(self, at: tuple[float, float], text: str, color: str, anchor: str) -> None:
-        self.draw.text(
-            at, text, color, self._font, anchor, 0, 'center', stroke_width=2, stroke_fill='white'
+    def _draw_legend(self) -> None:
+        kinds = [kind for kind in COLORS if kind != 'floor']
+        for index, kind in enumerate(kinds):
+            at = _BORDER_PX + _LEGEND_ITEM_PX * index, _LEGEND_Y_PX
+            self.label(at, kind, kind, text_color='black')
+
+    def _draw_ticks(self) -> None:
+        """Write coordinates along the bottom edge and the left edge."""
+        origin_x_m, origin_y_m, yaw = self._floor.origin
+        if yaw:
+            # The edges of a rotated map are not the axes of its frame.
+            return
+        round_gaps_m = (digit * 10**power for power in range(7) for digit in (1, 2, 5))
+        gap_m = next(each for each in round_gaps_m if each * self.px_per_m > _TICK_GAP_MIN_PX)
+        for index in range(_TICKS_MAX):
+            x_m = gap_m * (math.ceil(origin_x_m / gap_m) + index)
+            y_m = gap_m * (math.ceil(origin_y_m / gap_m) + index)
+            x_px, y_px = self.pixel((x_m, y_m))
+            if x_px <= _BORDER_PX + self._width_px:
+                below_floor_px = _BORDER_PX + self._height_px + 4
+                self._text((x_px, below_floor_px), f'|\n{x_m}', 'black', anchor='ma')
+            if y_px >= _BORDER_PX:
+                self._text((_BORDER_PX - 2, y_px), f'{y_m} -', 'black', anchor='rm')
+
+    def _text(self, at: _Pixel, text: str, color: str, *, anchor: str) -> None:
+        """Write with a white outline; `anchor` is Pillow's code for the point that is at `at`."""
+        self._draw.text(
+            at,
+            text,
+            fill=color,
+            font=self._font,
+            anchor=anchor,
+            spacing=0,
+            align='center',
+            stroke_width=2,
+            stroke_fill='white',
         )

@@ -22,34 +22,36 @@ from swarm_consensus.features.site.problems import location_problems
 from swarm_consensus.features.site.site import Site
 
 
-def checked_site(settings: SiteSource, recorded: object = None) -> Site:
+def checked_site(source: SiteSource, recorded: object = None) -> Site:
     """Implement `SiteSettings.load`. Robots in one process share one `Site`."""
     if recorded is not None:
-        return _restored(settings, recorded)
-    site, problems = examined_site(settings)
+        return _restore_site(source, recorded)
+    site, problems = examined_site(source)
     if problems:
         raise ValueError('\n'.join(problems))
     return site
 
 
-def examined_site(settings: SiteSource) -> tuple[Site, tuple[str, ...]]:
+def examined_site(source: SiteSource) -> tuple[Site, tuple[str, ...]]:
     """Return a site and the problems of its locations; raise ValueError for an unusable file."""
-    return _read(settings, _fingerprint(settings))
+    return _read(source, _fingerprint(source))
 
 
-def _fingerprint(settings: SiteSource) -> tuple[bytes, ...]:
+def _fingerprint(source: SiteSource) -> tuple[bytes, ...]:
     """Hash the files, which is much faster than decoding them."""
     files = []
-    for key in ('map', 'keepout', 'graph'):
-        if name := getattr(settings, key):
-            if problem := missing(path := Path(name)):
-                raise ValueError(f'site.{key}: {problem}')
-            files.append(path)
-            if key != 'graph':
-                # `read_floor` reports an invalid file.
-                with suppress(yaml.YAMLError, TypeError, KeyError), path.open('rb') as file:
-                    files.append(path.parent / yaml.safe_load(file)['image'])
-    return tuple(_file_hash(each) for each in files if not missing(each))
+    for key, name in (('map', source.map), ('keepout', source.keepout), ('graph', source.graph)):
+        if not name:
+            continue
+        path = Path(name)
+        if problem := missing(path):
+            raise ValueError(f'site.{key}: {problem}')
+        files.append(path)
+        if key != 'graph':
+            # A map file names an image. If the file is invalid, `read_floor` reports it later.
+            with suppress(yaml.YAMLError, TypeError, KeyError), path.open('rb') as file:
+                files.append(path.parent / yaml.safe_load(file)['image'])
+    return tuple(_file_hash(path) for path in files if not missing(path))
 
 
 def _file_hash(path: Path) -> bytes:
@@ -58,19 +60,27 @@ def _file_hash(path: Path) -> bytes:
 
 
 @lru_cache(maxsize=4)
-def _read(settings: SiteSource, fingerprint: tuple[bytes, ...]) -> tuple[Site, tuple[str, ...]]:
+def _read(source: SiteSource, fingerprint: tuple[bytes, ...]) -> tuple[Site, tuple[str, ...]]:
+    """Load a site. The fingerprint is only part of the cache key, so changed files are reread."""
+    keepout = Path(source.keepout) if source.keepout else None
+    graph = Path(source.graph) if source.graph else None
     try:
-        floor = read_floor(Path(settings.map), Path(settings.keepout) if settings.keepout else None)
-        site = _built(settings, floor, Path(settings.graph) if settings.graph else None)
+        site = _build_site(source, read_floor(Path(source.map), keepout), graph)
     except ValueError as error:
         raise ValueError(f'site: {error}') from None
     return site, tuple(location_problems(site))
 
 
-def _built(settings: SiteSource, floor: FloorGrid, graph: Path | None) -> Site:
-    locations, radius, margin = settings.locations, settings.robot_radius, settings.margin
-    roadmap = load_roadmap(floor, radius, margin=margin, route_graph=graph, cache=default_cache())
-    return Site(roadmap, margin, locations, graph.read_text('utf-8') if graph else '')
+def _build_site(source: SiteSource, floor: FloorGrid, graph: Path | None) -> Site:
+    roadmap = load_roadmap(
+        floor,
+        source.robot_radius_m,
+        margin=source.margin_m,
+        route_graph=graph,
+        cache=default_cache(),
+    )
+    geojson = graph.read_text('utf-8') if graph else ''
+    return Site(roadmap, source.margin_m, source.locations, geojson)
 
 
 def content_of(site: Site) -> dict[str, Any]:
@@ -85,15 +95,24 @@ def content_of(site: Site) -> dict[str, Any]:
     }
 
 
-def _restored(settings: SiteSource, content: Any) -> Site:
+def _restore_site(source: SiteSource, content: Any) -> Site:
+    """Return the site of a result of `content_of`."""
     try:
-        bits = np.unpackbits(np.frombuffer(zlib.decompress(b64decode(content['masks'])), np.uint8))
-        walls, *keepout = bits[: np.prod(content['shape'])].reshape(content['shape']).astype(bool)
-        resolution, x, y, yaw = content['place']
-        floor = FloorGrid(walls, resolution, (x, y, yaw), keepout[0] if keepout else None)
-        with TemporaryDirectory() as folder:
-            graph = Path(folder, 'graph.geojson')
+        floor = _restore_floor(content)
+        # `load_roadmap` reads a route graph from a file.
+        with TemporaryDirectory() as directory:
+            graph = Path(directory, 'graph.geojson')
             graph.write_text(content['graph'], 'utf-8')
-            return _built(settings, floor, graph if content['graph'] else None)
+            return _build_site(source, floor, graph if content['graph'] else None)
     except (KeyError, TypeError, ValueError, zlib.error) as error:
         raise ValueError(f'the site in the recording is damaged: {error}') from None
+
+
+def _restore_floor(content: Any) -> FloorGrid:
+    packed = zlib.decompress(b64decode(content['masks']))
+    bits = np.unpackbits(np.frombuffer(packed, np.uint8))
+    shape = content['shape']
+    # The last byte is padded with bits that belong to no cell.
+    walls, *keepout = bits[: np.prod(shape)].reshape(shape).astype(bool)
+    resolution_m, x_m, y_m, yaw = content['place']
+    return FloorGrid(walls, resolution_m, (x_m, y_m, yaw), keepout[0] if keepout else None)

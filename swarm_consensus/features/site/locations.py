@@ -9,9 +9,14 @@ import math
 import re
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.core.settings.problems import did_you_mean
 
 NO_SITE = 'swarm.yaml has no `site`'
+# An error message repeats at most this many characters of a name.
+NAME_SHOWN_MAX = 80
+# The message about an unknown name lists at most this many locations.
+_SUGGESTIONS_MAX = 5
 # A name begins with a letter, so that it is never mistaken for coordinates.
 _NAME = re.compile(r'[A-Za-z][\w.-]{0,63}', re.ASCII)
 _TEXT = re.compile(r'(\S+) (\S+) (\S+)(?: heading (\S+))?( charger)?')
@@ -35,8 +40,8 @@ class Location:
     def __post_init__(self) -> None:
         if not _NAME.fullmatch(self.name):
             raise ValueError(
-                f'invalid location name {self.name[:80]!r}: use a letter, followed by up to 63 '
-                'letters, digits, `_`, `-` or `.`'
+                f'invalid location name {self.name[:NAME_SHOWN_MAX]!r}: use a letter, followed by '
+                'up to 63 letters, digits, `_`, `-` or `.`'
             )
         if re.fullmatch(r'object_\d+', self.name):
             raise ValueError(f'invalid location name {self.name!r}: it is the id of a map object')
@@ -44,19 +49,20 @@ class Location:
             raise ValueError(f'location "{self.name}" has a number that is not finite')
 
     @property
-    def point(self) -> tuple[float, float]:
+    def point(self) -> Point:
         """Return x and y."""
         return self.x, self.y
 
-    def ahead(self, distance: float) -> tuple[float, float]:
+    def ahead(self, distance_m: float) -> Point:
         """Return the point at a distance along the heading; without a heading, the location."""
-        step = 0j if self.heading is None else cmath.rect(distance, self.heading)
+        step = 0j if self.heading is None else cmath.rect(distance_m, self.heading)
         return self.x + step.real, self.y + step.imag
 
     def text(self) -> str:
         """Return the entry of the parameter `site_locations`."""
         heading = '' if self.heading is None else f' heading {float(self.heading)}'
-        return f'{self.name} {float(self.x)} {float(self.y)}{heading}{" charger" * self.charger}'
+        charger = ' charger' if self.charger else ''
+        return f'{self.name} {float(self.x)} {float(self.y)}{heading}{charger}'
 
 
 @value
@@ -66,8 +72,8 @@ class SiteSource:
     map: str
     keepout: str
     graph: str
-    robot_radius: float
-    margin: float
+    robot_radius_m: float
+    margin_m: float
     locations: tuple[Location, ...]
 
 
@@ -77,7 +83,13 @@ def location_from(text: str) -> Location:
     if found is None:
         raise ValueError(f'location {text!r} must be `<name> <x> <y> [heading <rad>] [charger]`')
     name, x, y, heading, charger = found.groups()
-    return Location(name, float(x), float(y), float(heading) if heading else None, bool(charger))
+    return Location(
+        name=name,
+        x=float(x),
+        y=float(y),
+        heading=float(heading) if heading else None,
+        charger=bool(charger),
+    )
 
 
 def find_location(locations: Sequence[Location], name: str) -> Location:
@@ -89,10 +101,17 @@ def find_location(locations: Sequence[Location], name: str) -> Location:
     by_name = {each.name: each for each in locations}
     if name in by_name:
         return by_name[name]
-    name = name[:80]
-    hint = did_you_mean(name, by_name)
-    if not hint:
-        near = ', '.join(difflib.get_close_matches(name, by_name, 5, 0.0))
-        more = f' and {len(by_name) - 5} more' if len(by_name) > 5 else ''
-        hint = f'; the site has {near}{more}' if near else '; swarm.yaml has no `site.locations`'
+    name = name[:NAME_SHOWN_MAX]
+    hint = did_you_mean(name, by_name) or _known_names_hint(name, list(by_name))
     raise ValueError(f'no location "{name}"{hint}')
+
+
+def _known_names_hint(unknown: str, names: list[str]) -> str:
+    """Return the end of an error message that lists the names most similar to an unknown one."""
+    if not names:
+        return '; swarm.yaml has no `site.locations`'
+    similar = difflib.get_close_matches(unknown, names, n=_SUGGESTIONS_MAX, cutoff=0.0)
+    hint = f'; the site has {", ".join(similar)}'
+    if len(names) > _SUGGESTIONS_MAX:
+        hint += f' and {len(names) - _SUGGESTIONS_MAX} more'
+    return hint

@@ -7,7 +7,7 @@ from typing import Any
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.same_fields import to_message
-from swarm_consensus.features.site.locations import NO_SITE
+from swarm_consensus.features.site.locations import NO_SITE, Location
 from swarm_consensus.features.site.settings import RECORDED, SiteSettings
 from swarm_consensus.msg import SiteLocation
 from swarm_consensus.srv import ListLocations
@@ -32,7 +32,8 @@ class SiteServices(NodePart):
     async def _on_list(
         self, request: ListLocations.Request, response: ListLocations.Response
     ) -> ListLocations.Response:
-        site, response.status = self._site, int(Status.REFUSED)
+        site = self._site
+        response.status = int(Status.REFUSED)
         if site is None:
             response.reason = NO_SITE
             return response
@@ -43,10 +44,12 @@ class SiteServices(NodePart):
             response.reason = str(error)
             return response
         response.status = int(Status.DECIDED)
-        response.locations = [
-            to_message(
-                SiteLocation(), at, has_heading=at.heading is not None, heading=at.heading or 0.0
-            )
-            for at in found
-        ]
+        response.locations = [_location_message(location) for location in found]
         return response
+
+
+def _location_message(location: Location) -> SiteLocation:
+    has_heading = location.heading is not None
+    return to_message(
+        SiteLocation(), location, has_heading=has_heading, heading=location.heading or 0.0
+    )

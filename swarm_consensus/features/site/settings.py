@@ -15,11 +15,12 @@ from swarm_consensus.features.site.locations import Location, SiteSource, locati
 if TYPE_CHECKING:
     from swarm_consensus.features.site.site import Site
 
-# Key of the content of the site's files among the settings of a recording.
+# A recording keeps the content of the site's files under this key of its settings.
 RECORDED = 'site_content'
 # With right of way, a robot may be half of this from its path, even if the margin is smaller.
 MARGIN_MIN_M = 0.2
-# For each of two robots: 0.1 m of tracking, and three times a localization error of 0.05 m.
+# The default gives each of two robots 0.1 m for tracking, and three times a localization error of
+# 0.05 m.
 MARGIN_M = 0.5
 
 
@@ -69,8 +70,14 @@ class SiteSettings(FeatureSettings):
 
     def source(self) -> SiteSource:
         """Return the inputs of the loader."""
-        files = self.map, self.keepout, self.graph
-        return SiteSource(*files, self.robot_radius, self.margin, self.named())
+        return SiteSource(
+            map=self.map,
+            keepout=self.keepout,
+            graph=self.graph,
+            robot_radius_m=self.robot_radius,
+            margin_m=self.margin,
+            locations=self.named(),
+        )
 
     def load(self, recorded: object = None) -> Site | None:
         """

@@ -11,6 +11,9 @@ from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.features.site.graph.waypoints import WaypointGraph
 from swarm_consensus.features.site.locations import Location, find_location
 
+# The hashes appear in messages for users, so they have only this many hexadecimal digits.
+_HASH_LENGTH = 12
+
 
 @dataclass(frozen=True, eq=False)
 class Site:
@@ -18,6 +21,7 @@ class Site:
     The floor plan, its graph and its locations. It does not change while a node runs.
 
     :param roadmap: answers questions about distances and paths.
+    :param margin: the gap in m between robots on neighbouring waypoints.
     :param route_graph: the GeoJSON of the graph; '' if the graph is computed.
     """
 
@@ -53,18 +57,23 @@ class Site:
     def parts(self) -> dict[str, str | float | tuple[str, ...]]:
         """Return what robots compare, by its key in swarm.yaml."""
         floor = self.floor
-        keepout = None if floor.keepout is None or not floor.keepout.any() else floor.keepout
         place = repr((floor.walls.shape, float(floor.resolution), *map(float, floor.origin)))
-        return {
+        keepout = 'none'
+        if floor.keepout is not None and floor.keepout.any():
+            keepout = _hash(floor.keepout.tobytes())
+        parts: dict[str, str | float | tuple[str, ...]] = {
             'site.map': _hash(place.encode() + floor.walls.tobytes()),
-            'site.keepout': 'none' if keepout is None else _hash(keepout.tobytes()),
-            'site.graph': self.graph.digest[:12],
+            'site.keepout': keepout,
+            'site.graph': self.graph.digest[:_HASH_LENGTH],
             'site.robot_radius': self.robot_radius,
             'site.margin': self.margin,
             'site.locations': tuple(sorted(each.name for each in self.locations)),
-            **{f'site.locations.{x.name}': x.text().partition(' ')[2] for x in self.locations},
         }
+        for location in self.locations:
+            without_name = location.text().removeprefix(f'{location.name} ')
+            parts[f'site.locations.{location.name}'] = without_name
+        return parts
 
 
 def _hash(data: bytes) -> str:
-    return hashlib.sha256(data).hexdigest()[:12]
+    return hashlib.sha256(data).hexdigest()[:_HASH_LENGTH]

@@ -1,4 +1,8 @@
-"""Gets the roadmap of a floor, and keeps computed graphs on disk."""
+"""
+Gets the roadmap of a floor, and keeps computed graphs on disk.
+
+The name of a file is a hash of all inputs. It holds a checksum and `WaypointGraph.to_bytes`.
+"""
 
 from __future__ import annotations
 
@@ -8,16 +12,15 @@ import os
 from pathlib import Path
 import uuid
 
-import numpy as np
-
 from swarm_consensus.features.site.graph.build import build_graph
-from swarm_consensus.features.site.graph.grid import FloorGrid, digest_of
+from swarm_consensus.features.site.graph.grid import DIGEST_LENGTH, FloorGrid, digest_of
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.features.site.graph.route_graph import parse_route_graph
-from swarm_consensus.features.site.graph.waypoints import MICROMETRES, WaypointGraph
+from swarm_consensus.features.site.graph.waypoints import MAP_ORIGIN, WaypointGraph
 
 # The version of the algorithm and of the file.
 VERSION = 2
+# The cache keeps this many graphs, and deletes the oldest.
 FILES_MAX = 32
 
 
@@ -29,14 +32,14 @@ def default_cache() -> Path:
 
 def load_roadmap(
     floor: FloorGrid,
-    radius: float,
+    radius_m: float,
     *,
     margin: float = 0.1,
     route_graph: Path | None = None,
     cache: Path | None = None,
 ) -> Roadmap:
     """
-    Return the roadmap of a floor, for robots with a radius in m.
+    Return the roadmap of a floor, for robots with a radius.
 
     :param margin: the gap in m between robots on neighbouring waypoints.
     :param route_graph: a GeoJSON file to use instead of a computed graph.
@@ -44,55 +47,75 @@ def load_roadmap(
     :raises ValueError: an input is invalid or too large.
     """
     try:
-        text = None if route_graph is None else route_graph.read_bytes()
-        inputs = VERSION, floor.digest, float(radius), float(margin), text
-        key = digest_of(repr(inputs).encode())
-        graph = None if cache is None else _read(cache / key, floor, given=text is not None)
-        if graph is None:
-            if text is None:
-                graph = build_graph(floor, radius, margin)
-            else:
-                graph = parse_route_graph(text, floor, radius, margin)
-            if cache is not None:
-                _write(cache / key, graph)
+        geojson = None if route_graph is None else route_graph.read_bytes()
+        graph = _cached_graph(floor, radius_m, margin, geojson=geojson, cache=cache)
     except (OSError, ValueError) as error:
         if route_graph is None:
             raise
         reason = getattr(error, 'strerror', None) or error
         raise ValueError(f'cannot use the route graph {route_graph}: {reason}') from None
-    return Roadmap(floor, graph, radius)
+    return Roadmap(floor, graph, radius_m)
 
 
-def _read(path: Path, floor: FloorGrid, *, given: bool) -> WaypointGraph | None:
+def _cached_graph(
+    floor: FloorGrid, radius_m: float, margin_m: float, *, geojson: bytes | None, cache: Path | None
+) -> WaypointGraph:
+    if cache is None:
+        return _new_graph(floor, radius_m, margin_m, geojson)
+    inputs = VERSION, floor.digest, float(radius_m), float(margin_m), geojson
+    path = cache / digest_of(repr(inputs).encode())
+    content = _read(path)
+    if content is None:
+        graph = _new_graph(floor, radius_m, margin_m, geojson)
+        _write(path, graph.to_bytes())
+        return graph
+    is_route_graph = geojson is not None
+    origin = MAP_ORIGIN if is_route_graph else floor.origin
+    return WaypointGraph.from_bytes(content, origin, is_route_graph=is_route_graph)
+
+
+def _new_graph(
+    floor: FloorGrid, radius_m: float, margin_m: float, geojson: bytes | None
+) -> WaypointGraph:
+    if geojson is None:
+        return build_graph(floor, radius_m, margin_m)
+    return parse_route_graph(geojson, floor, radius_m, margin_m)
+
+
+def _checksum(path: Path, content: bytes) -> bytes:
+    """Return a hash that includes the file's name, so that a renamed file is invalid."""
+    return digest_of(path.name.encode(), content).encode()
+
+
+def _read(path: Path) -> bytes | None:
+    """Return the content of a file after its checksum; None if it is missing or damaged."""
     try:
-        content = path.read_bytes()
+        stored = path.read_bytes()
     except OSError:
         return None
-    if content[:32] != digest_of(path.name.encode(), content[32:]).encode():
-        return None
-    numbers = np.frombuffer(content[32:], '<i8').astype(np.int64)
-    count, spacing = numbers[:2].tolist()
-    offsets, kinds, edges = np.split(numbers[2:], [2 * count, 3 * count])
-    origin = (0.0, 0.0, 0.0) if given else floor.origin
-    return WaypointGraph(
-        offsets.reshape(-1, 2), edges.reshape(-1, 2), kinds, origin, spacing / MICROMETRES, given
-    )
+    content = stored[DIGEST_LENGTH:]
+    return content if stored[:DIGEST_LENGTH] == _checksum(path, content) else None
 
 
-def _write(path: Path, graph: WaypointGraph) -> None:
-    content = graph.to_bytes()
-    # Several robots may share the directory.
+def _write(path: Path, content: bytes) -> None:
+    # Several robots may share the directory, so each writes a file of its own and renames it.
     unfinished = path.with_suffix(f'.{uuid.uuid4().hex}')
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
-        unfinished.write_bytes(digest_of(path.name.encode(), content).encode() + content)
+        unfinished.write_bytes(_checksum(path, content) + content)
         unfinished.replace(path)
-        # Another robot may delete the same files.
-        with contextlib.suppress(FileNotFoundError):
-            files = sorted(path.parent.glob('[0-9a-f]' * 32 + '*'), key=os.path.getmtime)
-            for old in files[:-FILES_MAX]:
-                old.unlink()
+        _delete_oldest(path.parent)
     except OSError as error:
         logging.getLogger(__name__).warning('cannot cache the graph of the site: %s', error)
         with contextlib.suppress(OSError):
             unfinished.unlink()
+
+
+def _delete_oldest(directory: Path) -> None:
+    """Keep the newest graphs, and all files whose names do not begin with a hash."""
+    pattern = '[0-9a-f]' * DIGEST_LENGTH + '*'
+    # Another robot may delete the same files.
+    with contextlib.suppress(FileNotFoundError):
+        oldest_first = sorted(directory.glob(pattern), key=os.path.getmtime)
+        for old in oldest_first[:-FILES_MAX]:
+            old.unlink()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 import math
 from typing import Any
 
@@ -10,59 +9,86 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.geometry.types import Point
-from swarm_consensus.features.site.graph.grid import FloorGrid
+from swarm_consensus.features.site.graph.grid import FloorGrid, Mask
 
 Ints = NDArray[np.int64]
-# Clearances count in this fraction of the distance between two nodes.
+
+# Clearances are in fine units, of which this many make the distance between two nodes.
 FINE = 64
+# No clearance reaches this value.
+CLEARANCE_UNLIMITED = 2**15
 # Building a graph takes about 18 bytes for each node.
 NODES_MAX = 70_000_000
+
+# Cells are merged while the radius stays at least this many cells.
+_MERGED_CELLS_PER_RADIUS = 8
+# The distance transform works on blocks of this many nodes, which stay in the processor's cache.
+_BLOCK_NODES = 2**17
 
 
 class ClearanceField:
     """
     Clearances at the corners and centres of the cells, so that every door has a middle node.
 
-    A node is an index into `values`. A blocked border of two spacings surrounds the floor.
+    A node is an index into `values`, row by row. A blocked border of two spacings surrounds the
+    floor, so adding an offset to a free node never leaves the lattice.
 
+    :ivar values: the clearance of each node, in fine units.
+    :ivar radius: the clearance at which the robot fits, in fine units.
+    :ivar lane: the clearance at which it also has its half of the margin, in fine units.
+    :ivar spacing: the distance between two robots, in nodes.
+    :ivar nodes_per_cell: the nodes along the side of a cell, after cells have been merged.
+    :ivar step_m: the distance between two nodes.
+    :ivar border: the width of the border, in nodes.
+    :ivar width: the nodes in a row. `height` is the number of rows.
     :raises ValueError: the floor is too large, or the radius or the margin is invalid.
     """
 
-    def __init__(self, floor: FloorGrid, radius: float, margin: float) -> None:
-        if not (0.001 <= radius <= 100.0 and 0.0 <= margin <= 6 * radius):
+    def __init__(self, floor: FloorGrid, radius_m: float, margin_m: float) -> None:
+        if not (0.001 <= radius_m <= 100.0 and 0.0 <= margin_m <= 6 * radius_m):
             raise ValueError(
-                f'the radius ({radius:g} m) must be from 0.001 to 100 m, and the margin '
-                f'({margin:g} m) from 0 to 6 times the radius'
+                f'the radius ({radius_m:g} m) must be from 0.001 to 100 m, and the margin '
+                f'({margin_m:g} m) from 0 to 6 times the radius'
             )
         self.floor = floor
         free = ~floor.blocked
-        rows, columns = np.flatnonzero(free.any(axis=1)), np.flatnonzero(free.any(axis=0))
+        rows = np.flatnonzero(free.any(axis=1))
+        columns = np.flatnonzero(free.any(axis=0))
         if not len(rows):
             raise ValueError('the map has no free floor')
-        free = free[rows[0] : rows[-1] + 1, columns[0] : columns[-1] + 1]
-        size = ' x '.join(f'{side * floor.resolution:g}' for side in free.shape[::-1])
+        cropped = free[rows[0] : rows[-1] + 1, columns[0] : columns[-1] + 1]
+
         # Cells are merged or split, so that the radius is 4 to 32 nodes.
-        merged = max(1, int(radius / floor.resolution / 8))
-        for axis in (0, 1) if merged > 1 else ():
-            whole = free.shape[axis] // merged
-            free = np.logical_and.reduceat(free, np.arange(0, free.shape[axis], merged), axis)
-            free = free.take(np.arange(whole), axis)
-        self.split = split = 2 * math.ceil(2 * merged * floor.resolution / radius - 1e-9)
-        self.step = merged * floor.resolution / split
-        self.spacing = math.ceil((2 * radius + margin) / self.step - 1e-9)
-        self.radius = math.ceil(FINE * radius / self.step - 1e-9)
-        self.lane = math.ceil(FINE * (radius + margin / 2) / self.step - 1e-9)
-        self.border = border = 2 * self.spacing + 2
-        height, self.width = (side * split + 2 * border + 1 for side in free.shape)
-        if height * self.width > NODES_MAX:
+        merged = max(1, int(radius_m / floor.resolution / _MERGED_CELLS_PER_RADIUS))
+        cells = _merge_cells(cropped, merged)
+        cell_m = merged * floor.resolution
+        self.nodes_per_cell = 2 * _round_up(2 * cell_m / radius_m)
+        self.step_m = cell_m / self.nodes_per_cell
+        self.spacing = _round_up((2 * radius_m + margin_m) / self.step_m)
+        self.radius = _round_up(FINE * radius_m / self.step_m)
+        self.lane = _round_up(FINE * (radius_m + margin_m / 2) / self.step_m)
+
+        self.border = 2 * self.spacing + 2
+        self.height, self.width = (
+            side * self.nodes_per_cell + 2 * self.border + 1 for side in cells.shape
+        )
+        if self.height * self.width > NODES_MAX:
+            height_m, width_m = (side * floor.resolution for side in cropped.shape)
             raise ValueError(
-                f'the floor of {size} m is too large for a resolution of {floor.resolution:g} m '
-                f'and a radius of {radius:g} m; check `resolution`, or crop the map'
+                f'the floor of {width_m:g} x {height_m:g} m is too large for a resolution of '
+                f'{floor.resolution:g} m and a radius of {radius_m:g} m; check `resolution`, or '
+                'crop the map'
             )
-        self._corner = np.array([columns[0], rows[0]]) * floor.resolution - border * self.step
-        fine = np.pad(free.repeat(split, 0).repeat(split, 1), border + 1)
-        fine = fine[1:] & fine[:-1]
-        self.values = _clearances((fine[:, 1:] & fine[:, :-1]).ravel(), self.width, border - 2)
+        # The position of node 0 in the frame of the grid.
+        first_cell_m = np.array([columns[0], rows[0]]) * floor.resolution
+        self._corner_m = first_cell_m - self.border * self.step_m
+        free_nodes = _free_nodes(cells, self.nodes_per_cell, self.border)
+        self.values = _clearances(free_nodes, self.width, limit=2 * self.spacing)
+
+    @property
+    def two_lanes(self) -> int:
+        """The clearance in the middle of the narrowest passage that has two lanes."""
+        return self.lane + FINE * self.spacing // 2
 
     def xy(self, nodes: Ints) -> Ints:
         """Return the column and row of each node."""
@@ -70,18 +96,25 @@ class ClearanceField:
 
     def metres(self, nodes: Ints) -> NDArray[np.float64]:
         """Return the positions of nodes in the frame of the grid."""
-        return np.asarray(self._corner + self.xy(nodes) * self.step, np.float64)
+        return np.asarray(self._corner_m + self.xy(nodes) * self.step_m, np.float64)
 
     def point(self, node: int) -> Point:
         """Return the position of a node in the frame of the map."""
-        x, y = (self.metres(np.array(node)) / self.floor.resolution - 0.5).tolist()
-        return self.floor.point(y, x)
+        column, row = (self.metres(np.array(node)) / self.floor.resolution - 0.5).tolist()
+        return self.floor.point(row, column)
 
     def nodes(self, cells: NDArray[np.float64]) -> Ints:
-        """Return the nearest node to each position, given in cells in the frame of the grid."""
-        xy = np.rint((cells * self.floor.resolution - self._corner) / self.step).astype(np.int64)
-        xy = xy.clip(0, [self.width - 1, len(self.values) // self.width - 1])
+        """Return the nearest node to each position, which is in cells in the frame of the grid."""
+        from_corner_m = cells * self.floor.resolution - self._corner_m
+        xy = np.rint(from_corner_m / self.step_m).astype(np.int64)
+        xy = xy.clip(0, [self.width - 1, self.height - 1])
         return np.asarray(xy[..., 1] * self.width + xy[..., 0])
+
+    def distance(self, a: int, b: int) -> int:
+        """Return the straight distance between two nodes, in fine units."""
+        a_row, a_column = divmod(a, self.width)
+        b_row, b_column = divmod(b, self.width)
+        return fine_length(a_column - b_column, a_row - b_row)
 
     def ring(self, inner: int, outer: int) -> Ints:
         """Return the offsets of the nodes from `inner` to less than `outer` away, nearest first."""
@@ -94,88 +127,69 @@ class ClearanceField:
     def along(self, starts: Ints, ends: Ints) -> Ints:
         """Return the least clearance of the nodes on both sides of each straight line."""
         dx, dy = (self.xy(ends) - self.xy(starts)).T
-        count = np.maximum(np.maximum(abs(dx), abs(dy)), 1)
+        step_counts = np.maximum(np.maximum(abs(dx), abs(dy)), 1)
         least = self.values[starts].astype(np.int64)
-        for index in range(1, int(count.max(initial=0)) + 1):
-            done = np.minimum(index, count)
-            for up in (0, count - 1):
-                offsets = (dy * done + up) // count * self.width + (dx * done + up) // count
-                np.minimum(least, self.values[starts + offsets], out=least)
+        for step in range(1, int(step_counts.max(initial=0)) + 1):
+            # A shorter line stays on its end.
+            done = np.minimum(step, step_counts)
+            # Rounding down and rounding up give the nodes on the two sides of the line.
+            for rounding in (0, step_counts - 1):
+                rows = (dy * done + rounding) // step_counts
+                columns = (dx * done + rounding) // step_counts
+                np.minimum(least, self.values[starts + rows * self.width + columns], out=least)
         return least
 
 
-def _clearances(free: NDArray[np.bool_], width: int, limit: int) -> NDArray[np.uint16]:
-    """Return the exact Euclidean distance transform, rounded down, up to `limit` nodes."""
-    squares: NDArray[Any] = free.astype(np.uint16 if 2 * limit * limit < 2**16 else np.uint32)
+def fine_length(dx: int, dy: int) -> int:
+    """Return the length of an offset in nodes, in fine units and rounded down."""
+    return math.isqrt((dx * dx + dy * dy) * FINE * FINE)
+
+
+def _round_up(number: float) -> int:
+    """Round up, unless only a floating-point error lifts the number above an integer."""
+    return math.ceil(number - 1e-9)
+
+
+def _merge_cells(free: Mask, factor: int) -> Mask:
+    """Merge squares of cells. One is free if all its cells are; incomplete ones are dropped."""
+    if factor == 1:
+        return free
+    for axis in (0, 1):
+        complete = free.shape[axis] // factor
+        free = np.logical_and.reduceat(free, np.arange(0, free.shape[axis], factor), axis)
+        free = free.take(np.arange(complete), axis)
+    return free
+
+
+def _free_nodes(cells: Mask, nodes_per_cell: int, border: int) -> Mask:
+    """Return for each node whether the four squares of the lattice around it are free."""
+    squares = np.pad(cells.repeat(nodes_per_cell, 0).repeat(nodes_per_cell, 1), border + 1)
+    above_and_below = squares[1:] & squares[:-1]
+    return np.asarray(above_and_below[:, 1:] & above_and_below[:, :-1]).ravel()
+
+
+def _clearances(free: Mask, width: int, limit: int) -> NDArray[np.uint16]:
+    """
+    Return the exact Euclidean distance transform in fine units, rounded down, up to `limit` nodes.
+
+    The squared distance is separable: one pass takes the minimum along the columns, and a second
+    pass takes the minimum of those results along the rows.
+    """
+    fits_16_bits = 2 * limit * limit < 2**16
+    squares: NDArray[Any] = free.astype(np.uint16 if fits_16_bits else np.uint32)
     squares *= limit * limit
     for stride in (width, 1):
-        before, border = squares.copy(), limit * stride
-        # Blocks stay in the processor's cache.
-        for start in range(border, len(free) - border, 2**17):
-            end = min(start + 2**17, len(free) - border)
+        previous = squares.copy()
+        # The nodes at both ends are in the blocked border, and stay 0.
+        first = limit * stride
+        last = len(free) - first
+        for start in range(first, last, _BLOCK_NODES):
+            end = min(start + _BLOCK_NODES, last)
             block = squares[start:end]
             for distance in range(1, limit):
                 shift = distance * stride
-                sides = before[start - shift : end - shift], before[start + shift : end + shift]
-                np.minimum(block, np.minimum(*sides) + distance * distance, out=block)
+                behind = previous[start - shift : end - shift]
+                ahead = previous[start + shift : end + shift]
+                np.minimum(block, np.minimum(behind, ahead) + distance * distance, out=block)
     roots = [math.isqrt(square * FINE * FINE) for square in range(limit * limit + 1)]
     return np.asarray(np.array(roots, np.uint16)[squares])
-
-
-class Territories:
-    """
-    Regions that grow around the walls until they meet.
-
-    :param owners: for each node the number of its region, or 0; it is changed in place.
-    :param levels: falling clearances. The regions fill all floor of one before they use the next.
-    """
-
-    def __init__(
-        self, field: ClearanceField, owners: NDArray[np.int32], levels: Iterable[int]
-    ) -> None:
-        self._field, self._owners = field, owners
-        width, values = field.width, field.values
-        self._steps = (1, width, width + 1, width - 1, -1, -width, -width - 1, 1 - width)
-        self._came = np.full(len(owners), -1, np.int8)
-        above = 2**15
-        for level in levels:
-            front = np.flatnonzero((owners > 0) & (values < above + 2 * FINE))
-            vacant = (owners == 0) & (values >= level)
-            while len(front):
-                reached = []
-                for way in (0, 1, 4, 5, 2, 3, 6, 7):
-                    sources = front[vacant[front + self._steps[way]]]
-                    nodes = sources + self._steps[way]
-                    owners[nodes], self._came[nodes], vacant[nodes] = owners[sources], way, False
-                    reached.append(nodes)
-                front = np.concatenate(reached)
-            above = level
-
-    def crossings(self, enough: int) -> list[list[int]]:
-        """Return two regions and a node of each, wherever regions meet with most clearance."""
-        owners, values, found = self._owners, self._field.values, []
-        for start in range(0, len(owners), 2**19):
-            for step in self._steps[:4]:
-                there = owners[start + step : start + step + 2**19]
-                here = owners[start : start + len(there)]
-                a = np.flatnonzero((here != there) & (here > 0) & (there > 0)) + start
-                b = a + step
-                a, b = np.where(owners[a] < owners[b], [a, b], [b, a])
-                room = np.minimum(np.minimum(values[a], values[b]), enough).astype(np.int64)
-                found.append(_best(np.stack([owners[a], owners[b], -room, a, b])))
-        return list(_best(np.concatenate(found, axis=1))[[0, 1, 3, 4]].T.tolist())
-
-    def trail(self, a: int, b: int) -> Ints:
-        """Return the nodes from the source of `a` through `a` and `b` to the source of `b`."""
-        halves = [a], [b]
-        for half in halves:
-            while (way := self._came[half[-1]]) >= 0:
-                half.append(half[-1] - self._steps[way])
-        return np.array(halves[0][::-1] + halves[1], np.int64)
-
-
-def _best(table: Ints) -> Ints:
-    """Return the least column among those that begin with the same two numbers."""
-    pairs = table[0] << 32 | table[1]
-    order = np.lexsort((table[3], table[2], pairs))
-    return table[:, order[np.diff(pairs[order], prepend=-1) != 0]]

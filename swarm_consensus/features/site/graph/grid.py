@@ -12,10 +12,16 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.geometry.occupancy import FREE, OCCUPIED
-from swarm_consensus.core.geometry.types import Point
-from swarm_consensus.features.site.graph.map_file import read_map_cells
+from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.features.site.graph.map_file import MapCells, read_map_cells
 
 Mask = NDArray[np.bool_]
+_Floats = NDArray[np.float64]
+
+# The hexadecimal digits of `digest_of`.
+DIGEST_LENGTH = 32
+# Cells that overlap by less than this share of their side only touch.
+_OVERLAP_MIN = 1e-6
 
 
 @dataclass(frozen=True, eq=False)
@@ -24,13 +30,14 @@ class FloorGrid:
     Where robots may drive. Everything outside the grid is a wall.
 
     :param walls: shape (rows, columns), with the bottom row first.
+    :param resolution: the side of a cell in m.
     :param origin: x and y in m of the lower left corner, and the rotation around it in rad.
     :param keepout: cells that robots must not enter, although they can see across them.
     """
 
     walls: Mask
     resolution: float
-    origin: tuple[float, float, float] = (0.0, 0.0, 0.0)
+    origin: Pose = (0.0, 0.0, 0.0)
     keepout: Mask | None = None
 
     @cached_property
@@ -41,14 +48,19 @@ class FloorGrid:
     @cached_property
     def digest(self) -> str:
         """A hash of the content, independent of file names and image formats."""
+        # Adding 0.0 turns -0.0 into 0.0, which has another repr.
         place = [float(each) + 0.0 for each in (self.resolution, *self.origin)]
         cells = np.packbits(self.walls).tobytes() + np.packbits(self.blocked).tobytes()
         return digest_of(repr((self.walls.shape, place)).encode(), cells)
 
     def local(self, point: Point) -> Point:
-        """Return a point in the frame of the grid, in cells."""
-        x, y = point[0] - self.origin[0], point[1] - self.origin[1]
-        cos, sin = math.cos(self.origin[2]), math.sin(self.origin[2])
+        """Return a point in the frame of the grid, in cells. A height or a yaw is ignored."""
+        x_m, y_m = point[:2]
+        origin_x_m, origin_y_m, yaw = self.origin
+        x = x_m - origin_x_m
+        y = y_m - origin_y_m
+        cos = math.cos(yaw)
+        sin = math.sin(yaw)
         return (cos * x + sin * y) / self.resolution, (cos * y - sin * x) / self.resolution
 
     def cell(self, point: Point) -> tuple[int, int]:
@@ -58,79 +70,117 @@ class FloorGrid:
 
     def point(self, row: float, column: float) -> Point:
         """Return the centre of a cell."""
-        x, y = (column + 0.5) * self.resolution, (row + 0.5) * self.resolution
-        cos, sin = math.cos(self.origin[2]), math.sin(self.origin[2])
-        return self.origin[0] + cos * x - sin * y, self.origin[1] + sin * x + cos * y
+        x = (column + 0.5) * self.resolution
+        y = (row + 0.5) * self.resolution
+        origin_x_m, origin_y_m, yaw = self.origin
+        cos = math.cos(yaw)
+        sin = math.sin(yaw)
+        return origin_x_m + cos * x - sin * y, origin_y_m + sin * x + cos * y
 
     def contains(self, point: Point) -> bool:
         """Return whether a point is on the grid."""
         x, y = self.local(point)
-        return bool(0 <= y < self.walls.shape[0] and 0 <= x < self.walls.shape[1])
+        rows, columns = self.walls.shape
+        return bool(0 <= y < rows and 0 <= x < columns)
 
-    def clearance(self, point: Point, limit: float = 2.0) -> float:
-        """Return the distance in m to the nearest blocked cell, or `limit` if that is less."""
-        return self.clearance_along(point, point, limit)
+    def clearance(self, point: Point, limit_m: float = 2.0) -> float:
+        """Return the distance in m to the nearest blocked cell, or the limit if that is less."""
+        return self.clearance_along(point, point, limit_m)
 
-    def clearance_along(self, a: Point, b: Point, limit: float) -> float:
-        """Return the least clearance on a straight line, or `limit` if that is less."""
-        return self._gap(self.blocked, a, b, limit)
+    def clearance_along(self, a: Point, b: Point, limit_m: float) -> float:
+        """Return the least clearance in m on a straight line, or the limit if that is less."""
+        return self._distance_m(self.blocked, a, b, limit_m)
 
     def in_sight(self, a: Point, b: Point) -> bool:
         """Return whether the straight line between two points touches no wall."""
-        return self._gap(self.walls, a, b, self.resolution) > 0.0
+        return self._distance_m(self.walls, a, b, self.resolution) > 0.0
 
     @cached_property
     def _opaque(self) -> Mask:
         """The walls, without the gaps between cells that touch only at a corner."""
-        walls, closed = self.walls, self.walls.copy()
+        walls = self.walls
+        closed = walls.copy()
+        # In each square of four cells whose diagonal is walls, one more cell becomes a wall.
         closed[:-1, 1:] |= walls[:-1, :-1] & walls[1:, 1:] & ~walls[1:, :-1]
         closed[:-1, :-1] |= walls[:-1, 1:] & walls[1:, :-1] & ~walls[1:, 1:]
         return closed
 
-    def walls_at(self, points: NDArray[np.float64]) -> Mask:
+    def walls_at(self, points: _Floats) -> Mask:
         """Return which points [..., 2] are in a wall; steps of 0.7 cells cannot skip one."""
-        x, y = points[..., 0] - self.origin[0], points[..., 1] - self.origin[1]
-        cos, sin = (each(self.origin[2]) / self.resolution for each in (math.cos, math.sin))
-        row, column = cos * y - sin * x, cos * x + sin * y
+        origin_x_m, origin_y_m, yaw = self.origin
+        x = points[..., 0] - origin_x_m
+        y = points[..., 1] - origin_y_m
+        cos = math.cos(yaw) / self.resolution
+        sin = math.sin(yaw) / self.resolution
+        row = cos * y - sin * x
+        column = cos * x + sin * y
         rows, columns = self.walls.shape
         inside = (row >= 0) & (row < rows) & (column >= 0) & (column < columns)
-        at = (row * inside).astype(np.intp), (column * inside).astype(np.intp)
-        return np.asarray(self._opaque[at] | ~inside)
+        # A point outside the grid reads the first cell, and is a wall whatever that holds.
+        row_index = np.where(inside, row, 0.0).astype(np.intp)
+        column_index = np.where(inside, column, 0.0).astype(np.intp)
+        return np.asarray(self._opaque[row_index, column_index] | ~inside)
 
-    def hides(self, eyes: NDArray[np.float64], points: NDArray[np.float64]) -> Mask:
+    def hides(self, eyes: _Floats, points: _Floats) -> Mask:
         """Return which points [..., 2] are behind a wall; one in a wall may be on a shelf."""
-        ways = points - eyes
-        longest = np.abs(ways).max(initial=0.0) / self.resolution
-        shares = np.linspace(0.0, 1.0, int(2 * min(longest, sum(self.walls.shape))) + 2)
-        walls = self.walls_at(eyes[..., None, :] + ways[..., None, :] * shares[:, None])
-        return np.asarray((walls[..., :-1] & ~walls[..., 1:]).any(axis=-1))
+        rays = points - eyes
+        longest_cells = np.abs(rays).max(initial=0.0) / self.resolution
+        # Each ray gets two samples for each cell, but no ray crosses more cells than the grid has.
+        samples = int(2 * min(longest_cells, sum(self.walls.shape))) + 2
+        shares = np.linspace(0.0, 1.0, samples)
+        in_wall = self.walls_at(eyes[..., None, :] + rays[..., None, :] * shares[:, None])
+        leaves_a_wall = in_wall[..., :-1] & ~in_wall[..., 1:]
+        return np.asarray(leaves_a_wall.any(axis=-1))
 
-    def _gap(self, cells: Mask, a: Point, b: Point, limit: float) -> float:
+    def _distance_m(self, cells: Mask, a: Point, b: Point, limit_m: float) -> float:
+        """Return the distance from a line to the marked cells or the grid's edge, up to a limit."""
         if not (self.contains(a) and self.contains(b)):
             return 0.0
-        (ax, ay), (bx, by) = self.local(a), self.local(b)
-        x0, x1, y0, y1 = min(ax, bx), max(ax, bx), min(ay, by), max(ay, by)
-        reach = min(limit / self.resolution, x0, y0, cells.shape[1] - x1, cells.shape[0] - y1)
-        left, bottom = max(int(x0 - reach) - 1, 0), max(int(y0 - reach) - 1, 0)
-        rows, columns = np.nonzero(cells[bottom : int(y1 + reach) + 1, left : int(x1 + reach) + 1])
+        # From here on, all lengths are in cells.
+        ax, ay = self.local(a)
+        bx, by = self.local(b)
+        min_x, max_x = sorted((ax, bx))
+        min_y, max_y = sorted((ay, by))
+        height, width = cells.shape
+        limit = limit_m / self.resolution
+        distance = min(limit, min_x, min_y, width - max_x, height - max_y)
+
+        # Only the cells in a window around the line can be nearer.
+        left = max(int(min_x - distance) - 1, 0)
+        bottom = max(int(min_y - distance) - 1, 0)
+        right = int(max_x + distance) + 1
+        top = int(max_y + distance) + 1
+        rows, columns = np.nonzero(cells[bottom:top, left:right])
         if len(rows):
-            x, y = columns + (left + 0.5 - ax), rows + (bottom + 0.5 - ay)
-            dx, dy = bx - ax, by - ay
-            crossed = 2 * abs(x * dy - y * dx) <= abs(dx) + abs(dy) + 1e-9
-            crossed &= (abs(2 * x - dx) <= abs(dx) + 1) & (abs(2 * y - dy) <= abs(dy) + 1)
-            if crossed.any():
-                return 0.0
-            # The least distance is at an end of the line or at a corner of a cell.
-            ends = np.hypot(*np.maximum(np.abs([[x, x - dx], [y, y - dy]]) - 0.5, 0.0))
-            x, y = x + [[-0.5], [-0.5], [0.5], [0.5]], y + [[-0.5], [0.5], [-0.5], [0.5]]
-            share = np.clip((x * dx + y * dy) / (dx * dx + dy * dy or 1.0), 0.0, 1.0)
-            reach = min(reach, ends.min(), np.hypot(x - share * dx, y - share * dy).min())
-        return limit if reach == limit / self.resolution else float(reach * self.resolution)
+            centres_x = columns + (left + 0.5 - ax)
+            centres_y = rows + (bottom + 0.5 - ay)
+            to_cells = _distance_to_cells(centres_x, centres_y, dx=bx - ax, dy=by - ay)
+            distance = min(distance, to_cells)
+        # Callers compare the result with their limit, so it must not suffer from rounding.
+        return limit_m if distance == limit else float(distance * self.resolution)
+
+
+def _distance_to_cells(x: _Floats, y: _Floats, *, dx: float, dy: float) -> float:
+    """Return the distance from the line (0, 0) to (dx, dy) to unit squares with centres x, y."""
+    on_endless_line = 2 * abs(x * dy - y * dx) <= abs(dx) + abs(dy) + 1e-9
+    in_bounding_box = (abs(2 * x - dx) <= abs(dx) + 1) & (abs(2 * y - dy) <= abs(dy) + 1)
+    if (on_endless_line & in_bounding_box).any():
+        return 0.0
+    # The least distance is at an end of the line or at a corner of a cell.
+    gaps_x, gaps_y = np.maximum(np.abs([[x, x - dx], [y, y - dy]]) - 0.5, 0.0)
+    from_ends = np.hypot(gaps_x, gaps_y)
+    corners_x = x + [[-0.5], [-0.5], [0.5], [0.5]]
+    corners_y = y + [[-0.5], [0.5], [-0.5], [0.5]]
+    # A line of length 0 must not divide by zero.
+    square = dx * dx + dy * dy or 1.0
+    along = np.clip((corners_x * dx + corners_y * dy) / square, 0.0, 1.0)
+    from_corners = np.hypot(corners_x - along * dx, corners_y - along * dy)
+    return float(min(from_ends.min(), from_corners.min()))
 
 
 def digest_of(*parts: bytes) -> str:
-    """Return a hash as 32 hexadecimal digits."""
-    return hashlib.blake2b(b''.join(parts), digest_size=16).hexdigest()
+    """Return a hash as hexadecimal digits."""
+    return hashlib.blake2b(b''.join(parts), digest_size=DIGEST_LENGTH // 2).hexdigest()
 
 
 def read_floor(map_file: Path, keepout_file: Path | None = None) -> FloorGrid:
@@ -141,20 +191,31 @@ def read_floor(map_file: Path, keepout_file: Path | None = None) -> FloorGrid:
 
     :raises ValueError: a file is missing, invalid or too large.
     """
-    cells, resolution, origin = read_map_cells(map_file)
-    walls = (cells < FREE) | (cells >= OCCUPIED)
+    plan = read_map_cells(map_file)
+    walls = (plan.cells < FREE) | (plan.cells >= OCCUPIED)
     if keepout_file is None:
-        return FloorGrid(walls, resolution, origin)
-    cells, size, corner = read_map_cells(keepout_file)
-    if corner[2] != origin[2]:
+        return FloorGrid(walls, plan.resolution_m, plan.origin)
+    mask = read_map_cells(keepout_file)
+    _, _, plan_yaw = plan.origin
+    _, _, mask_yaw = mask.origin
+    if mask_yaw != plan_yaw:
         raise ValueError(f'the keepout mask {keepout_file} must have the same yaw as the map')
-    mask = cells == OCCUPIED
-    shift = FloorGrid(mask, size, corner).local(origin[:2])
-    for axis in (0, 1):
-        # A cell is kept out if it overlaps a cell of the mask, so thin lines are not lost.
-        borders = shift[1 - axis] + np.arange(walls.shape[axis] + 1) * (resolution / size)
-        first = np.floor(borders[:-1] + 1e-6).clip(0, mask.shape[axis]).astype(int)
-        last = np.ceil(borders[1:] - 1e-6).clip(0, mask.shape[axis]).astype(int)
-        sums = np.insert(mask.cumsum(axis, dtype=np.int32), 0, 0, axis)
-        mask = sums.take(last, axis) > sums.take(first, axis)
-    return FloorGrid(walls, resolution, origin, mask)
+    return FloorGrid(walls, plan.resolution_m, plan.origin, _keepout_cells(plan, mask))
+
+
+def _keepout_cells(plan: MapCells, mask: MapCells) -> Mask:
+    """Return the cells of a plan that overlap an occupied one of a mask; thin lines are kept."""
+    keepout = mask.cells == OCCUPIED
+    origin_x_m, origin_y_m, _ = plan.origin
+    mask_grid = FloorGrid(keepout, mask.resolution_m, mask.origin)
+    first_column, first_row = mask_grid.local((origin_x_m, origin_y_m))
+    scale = plan.resolution_m / mask.resolution_m
+    for axis, start in enumerate((first_row, first_column)):
+        # The borders between the cells of the plan, in cells of the mask.
+        borders = start + np.arange(plan.cells.shape[axis] + 1) * scale
+        first = np.floor(borders[:-1] + _OVERLAP_MIN).clip(0, keepout.shape[axis]).astype(int)
+        end = np.ceil(borders[1:] - _OVERLAP_MIN).clip(0, keepout.shape[axis]).astype(int)
+        # A range has an occupied cell if the running count rises within it.
+        counts = np.insert(keepout.cumsum(axis, dtype=np.int32), 0, 0, axis)
+        keepout = counts.take(end, axis) > counts.take(first, axis)
+    return np.asarray(keepout)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from pathlib import Path
-from typing import Annotated, Literal
+from typing import Annotated, Any, Literal, NamedTuple
 import warnings
 
 import msgspec
@@ -14,6 +14,7 @@ from PIL import Image
 import yaml
 
 from swarm_consensus.core.geometry.occupancy import FREE, OCCUPIED, UNKNOWN
+from swarm_consensus.core.geometry.types import Pose
 
 # Reading takes up to 16 bytes for each cell.
 CELLS_MAX = 64_000_000
@@ -31,9 +32,17 @@ class _Description(msgspec.Struct):
     mode: Literal['trinary', 'scale', 'raw'] = 'trinary'
 
 
-def read_map_cells(path: Path) -> tuple[NDArray[np.int8], float, tuple[float, float, float]]:
+class MapCells(NamedTuple):
+    """The cells of a map with the bottom row first, and the pose of its lower left corner."""
+
+    cells: NDArray[np.int8]
+    resolution_m: float
+    origin: Pose
+
+
+def read_map_cells(path: Path) -> MapCells:
     """
-    Return the cells of a map file with the bottom row first, its resolution and its origin.
+    Return the content of a map file.
 
     :raises ValueError: the file or its image is missing or invalid.
     """
@@ -42,7 +51,7 @@ def read_map_cells(path: Path) -> tuple[NDArray[np.int8], float, tuple[float, fl
         cells = _read_cells(path.parent / described.image, described)
         if (cells == UNKNOWN).all():
             raise ValueError('the map has no free or occupied cell')
-        return cells, described.resolution, described.origin
+        return MapCells(cells, described.resolution, described.origin)
     except ValueError as error:
         raise ValueError(f'cannot use the map {path}: {error}') from None
 
@@ -83,15 +92,7 @@ def _read_cells(path: Path, described: _Description) -> NDArray[np.int8]:
                     f'it has {image.width} x {image.height} cells, and the limit is '
                     f'{CELLS_MAX:,}; crop it or use a coarser resolution'
                 )
-            if image.mode.startswith('I'):
-                # Pillow would clip 16-bit values instead of scaling them.
-                shades, opaque = np.asarray(image) >> 8, np.True_
-            elif image.mode == 'L' and 'transparency' not in image.info:
-                shades, opaque = np.asarray(image), np.True_
-            else:
-                pixels = np.asarray(image.convert('RGBA'))
-                shades = pixels[..., :3].sum(axis=2, dtype=np.uint16) // 3
-                opaque = pixels[..., 3] == 255
+            shades, opaque = _shades_and_opacity(image)
     except (OSError, ValueError, SyntaxError, Image.DecompressionBombError) as error:
         reason = getattr(error, 'strerror', None) or error
         raise ValueError(f'cannot read the map image {path}: {reason}') from None
@@ -100,13 +101,27 @@ def _read_cells(path: Path, described: _Description) -> NDArray[np.int8]:
     return cells[::-1]
 
 
+def _shades_and_opacity(image: Image.Image) -> tuple[NDArray[Any], NDArray[np.bool_] | np.bool_]:
+    """Return the shade of each pixel from 0 to 255, and which pixels are fully opaque."""
+    if image.mode.startswith('I'):
+        # Pillow would clip 16-bit values instead of scaling them.
+        return np.asarray(image) >> 8, np.True_
+    if image.mode == 'L' and 'transparency' not in image.info:
+        return np.asarray(image), np.True_
+    pixels = np.asarray(image.convert('RGBA'))
+    colors = pixels[..., :3]
+    alpha = pixels[..., 3]
+    return colors.sum(axis=2, dtype=np.uint16) // 3, alpha == 255
+
+
 def _values(described: _Description) -> NDArray[np.int8]:
     """Return the cell value of each of the 256 shades."""
     shades = np.arange(256)
     if described.mode == 'raw':
         return np.where(shades <= OCCUPIED, shades, UNKNOWN).astype(np.int8)
     occupancy = shades / 255 if described.negate else 1 - shades / 255
-    low, high = described.free_thresh, described.occupied_thresh
+    low = described.free_thresh
+    high = described.occupied_thresh
     scaled = np.rint(OCCUPIED * (occupancy - low) / (high - low))
     between = scaled if described.mode == 'scale' else UNKNOWN
     return np.select([occupancy > high, occupancy < low], [OCCUPIED, FREE], between).astype(np.int8)

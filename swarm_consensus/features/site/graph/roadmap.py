@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from functools import cached_property, lru_cache
 import math
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -19,18 +20,68 @@ from swarm_consensus.features.site.graph.waypoints import WaypointGraph
 
 # The memory for the searches towards recent goals.
 _SEARCHES_BYTES = 32_000_000
+# A search keeps a distance and a successor for each waypoint.
+_SEARCH_BYTES_PER_WAYPOINT = 12
+# The number of recent points whose entries are cached.
+_CACHED_POINTS = 4096
+
+# A path may be a straight line beside the graph if it is at most this many spacings long.
+_SHORTCUT_SPACINGS = 6
+_ROUTE_GRAPH_SHORTCUT_SPACINGS = 1
+# The number of nearest waypoints that are tried as entries. A route graph is sparse, so its
+# nearest waypoints are often behind a wall.
+_ENTRY_CANDIDATES = 16
+_ROUTE_GRAPH_ENTRY_CANDIDATES = 128
+# No robot parks within this many spacings of a location.
+_LOCATION_SPACINGS = 1.5
+
+# A line may lack this much clearance, because waypoints are rounded.
+_TOLERANCE_M = 0.001
+# A point with less clearance counts as inside a wall.
+_IN_WALL_M = 0.002
+
+
+class _Entry(NamedTuple):
+    """A waypoint at which a point joins the graph, and the straight distance between them."""
+
+    waypoint: int
+    distance_m: float
+
+
+class _PathsToGoal(NamedTuple):
+    """The result of a search. The goal is one more node, after the waypoints."""
+
+    remaining_m: NDArray[np.float64]
+    successors: NDArray[np.int32]
+
+
+class _BestPath(NamedTuple):
+    """The length of a shortest path, and its first waypoint; None if it uses no waypoint."""
+
+    length_m: float
+    first_waypoint: int | None
 
 
 class Roadmap:
-    """A graph on its floor. Points join the graph on a straight line to a near waypoint."""
+    """
+    A graph on its floor. Points join the graph on a straight line to a near waypoint.
 
-    def __init__(self, floor: FloorGrid, graph: WaypointGraph, radius: float) -> None:
-        self.floor, self.graph, self.radius = floor, graph, radius
+    :ivar radius: the radius of the robots in m.
+    """
+
+    def __init__(self, floor: FloorGrid, graph: WaypointGraph, radius_m: float) -> None:
+        self.floor = floor
+        self.graph = graph
+        self.radius = radius_m
         self._tree = KDTree(graph.points)
+        count = len(graph.points)
         starts, ends = graph.edges.T
-        self._reverse = csr_matrix((graph.lengths, (ends, starts)), (len(graph.points),) * 2)
-        self._entries = lru_cache(4096)(self._find_entries)
-        self._towards = lru_cache(_SEARCHES_BYTES // (12 * len(graph.points)) + 1)(self._search)
+        # The edges are reversed, because a search begins at its goal.
+        self._reverse = csr_matrix((graph.lengths, (ends, starts)), shape=(count, count))
+        # The caches take x and y, because a caller's point may be a list, which has no hash.
+        self._entries = lru_cache(_CACHED_POINTS)(self._find_entries)
+        cached_searches = _SEARCHES_BYTES // (_SEARCH_BYTES_PER_WAYPOINT * count) + 1
+        self._towards = lru_cache(cached_searches)(self._search)
 
     @cached_property
     def digest(self) -> str:
@@ -43,37 +94,43 @@ class Roadmap:
 
     def entries(self, point: Point) -> list[int]:
         """Return the waypoints at which a point joins the graph, nearest first."""
-        return [waypoint for waypoint, _ in self._entries(*point)]
+        return [entry.waypoint for entry in self._entries(*point)]
 
     def distance(self, a: Point, b: Point) -> float:
         """Return the length in m of the path from `a` to `b`, or infinity if there is none."""
-        return self._best(a, b)[0]
+        return self._best(a, b).length_m
 
     def distances_to(self, point: Point) -> NDArray[np.float64]:
         """Return the length of the path from each waypoint to a point, without caching it."""
         if not self.reaches(point):
             return np.full(len(self.graph.points), math.inf)
-        return self._search(*point)[0][:-1]
+        return self._search(*point).remaining_m[:-1]
 
-    def waypoints_within(self, point: Point, radius: float) -> list[int]:
+    def waypoints_within(self, point: Point, radius_m: float) -> list[int]:
         """Return the waypoints within a straight distance of a point."""
-        return list(self._tree.query_ball_point(point, radius))
+        return list(self._tree.query_ball_point(point, radius_m))
 
     def farthest(self, goals: Iterable[Point]) -> float:
         """Return the longest path in m from a waypoint to its nearest goal; 0 if there is none."""
-        ways = [self._towards(*each)[0] for each in goals if self.reaches(each)]
-        nearest = np.min(ways or [np.zeros(1)], axis=0)
-        return float(nearest[np.isfinite(nearest)].max())
+        by_goal_m = [self._towards(*goal).remaining_m for goal in goals if self.reaches(goal)]
+        if not by_goal_m:
+            return 0.0
+        nearest_m = np.min(by_goal_m, axis=0)
+        return float(nearest_m[np.isfinite(nearest_m)].max())
 
     def path(self, a: Point, b: Point) -> list[Point] | None:
         """Return `a`, the waypoints on the way and `b`, or None if there is no path."""
-        length, waypoint = self._best(a, b)
-        if length == math.inf:
+        length_m, waypoint = self._best(a, b)
+        if length_m == math.inf:
             return None
+        if waypoint is None:
+            return [a, b]
+        successors = self._towards(*b).successors
+        goal = len(self.graph.points)
         points = [a]
-        while 0 <= waypoint < len(self.graph.points):
+        while waypoint != goal:
             points.append(self._point(waypoint))
-            waypoint = self._towards(*b)[1][waypoint]
+            waypoint = int(successors[waypoint])
         return [*points, b]
 
     def parking_spots(
@@ -86,71 +143,103 @@ class Roadmap:
             the locations, or else in the largest region.
         :param corridors: add spots in corridors that have several lanes, after the others.
         """
+        _, regions = connected_components(self._reverse, connection='strong')
+        # The addition includes the waypoints at exactly that distance, despite rounding.
+        around_m = _LOCATION_SPACINGS * self.graph.spacing + 1e-7
         kept: set[int] = set()
-        regions = connected_components(self._reverse, connection='strong')[1]
-        used = []
+        used_regions = []
         for point in keep_free:
-            kept.update(entry := self.entries(point)[:1])
-            used += regions[entry].tolist()
-            kept.update(self._tree.query_ball_point(point, 1.5 * self.graph.spacing + 1e-7))
-        kept.update(
-            np.flatnonzero(~np.isin(regions, used or np.bincount(regions).argmax())).tolist()
-        )
+            kept.update(self.waypoints_within(point, around_m))
+            if entries := self.entries(point):
+                kept.add(entries[0])
+                used_regions.append(regions[entries[0]])
+        if not used_regions:
+            used_regions.append(np.bincount(regions).argmax())
+        kept.update(np.flatnonzero(~np.isin(regions, used_regions)).tolist())
         return find_parking_spots(self.graph, kept, corridors=corridors)
 
     def _point(self, waypoint: int) -> Point:
         x, y = self.graph.points[waypoint].tolist()
         return x, y
 
-    def _best(self, a: Point, b: Point) -> tuple[float, int]:
-        """Return the length of the shortest path, and its first waypoint or -1."""
+    def _best(self, a: Point, b: Point) -> _BestPath:
         if not (self.reaches(a) and self.reaches(b)):
-            return math.inf, -1
-        direct = math.dist(a, b)
-        if direct <= self.graph.spacing * (1 if self.graph.given else 6) and self._drivable(a, b):
-            return direct, -1
-        remaining = self._towards(*b)[0]
-        return min((gap + float(remaining[each]), each) for each, gap in self._entries(*a))
+            return _BestPath(math.inf, None)
+        straight_m = math.dist(a, b)
+        is_route_graph = self.graph.is_route_graph
+        spacings = _ROUTE_GRAPH_SHORTCUT_SPACINGS if is_route_graph else _SHORTCUT_SPACINGS
+        if straight_m <= self.graph.spacing * spacings and self._is_drivable(a, b):
+            return _BestPath(straight_m, None)
+        remaining_m = self._towards(*b).remaining_m
+        length_m, first_waypoint = min(
+            (distance_m + float(remaining_m[waypoint]), waypoint)
+            for waypoint, distance_m in self._entries(*a)
+        )
+        return _BestPath(length_m, first_waypoint)
 
-    def _drivable(self, a: Point, b: Point) -> bool:
+    def _is_drivable(self, a: Point, b: Point) -> bool:
         """Return whether the robot fits on a line, or is no nearer to a wall than at its ends."""
-        room = self.floor.clearance_along(a, b, self.radius) + 0.001
-        if room >= self.radius:
+        room_m = self.floor.clearance_along(a, b, self.radius) + _TOLERANCE_M
+        if room_m >= self.radius:
             return True
-        ends = min(self.floor.clearance(each, self.radius) for each in (a, b))
-        return room >= ends and room > 0.001 and math.dist(a, b) <= 2 * self.graph.spacing
+        at_ends_m = min(self.floor.clearance(end, self.radius) for end in (a, b))
+        touches_wall = room_m <= _TOLERANCE_M
+        is_short = math.dist(a, b) <= 2 * self.graph.spacing
+        return room_m >= at_ends_m and is_short and not touches_wall
 
-    def _find_entries(self, x: float, y: float) -> tuple[tuple[int, float], ...]:
-        """Return the waypoints at which a point joins the graph, with their distances."""
+    def _find_entries(self, x: float, y: float) -> tuple[_Entry, ...]:
+        """Return the waypoints at which a point joins the graph, nearest first."""
         if not self.floor.contains((x, y)):
             return ()
-        start: Point | None = x, y
-        if self.floor.clearance((x, y), 0.002) < 0.002:
-            # Localization errors can put a robot slightly inside a wall.
-            steps = [(dx, dy) for dx in range(-2, 3) for dy in range(-2, 3)]
-            steps.sort(key=lambda step: math.hypot(*step))
-            near = ((x + dx * self.radius / 5, y + dy * self.radius / 5) for dx, dy in steps)
-            start = next((at for at in near if self.floor.clearance(at, 0.002) >= 0.002), None)
+        start = self._out_of_wall(x, y)
         if start is None:
             return ()
-        given = self.graph.given
-        gaps, waypoints = self._tree.query((x, y), range(1, 129 if given else 17))
-        entries: list[tuple[int, float]] = []
-        for gap, waypoint in sorted(zip(gaps.tolist(), waypoints.tolist(), strict=True)):
-            # Only the nearest waypoint of a route graph counts, or one-way edges could be skipped.
-            if gap == math.inf or (entries and (given or gap > 2 * self.graph.spacing)):
+        is_route_graph = self.graph.is_route_graph
+        entries: list[_Entry] = []
+        for candidate in self._nearest_waypoints(x, y):
+            if entries and candidate.distance_m > 2 * self.graph.spacing:
                 break
-            if self._drivable(start, self._point(waypoint)):
-                entries.append((waypoint, gap))
+            if self._is_drivable(start, self._point(candidate.waypoint)):
+                entries.append(candidate)
+                if is_route_graph:
+                    # With more than the nearest waypoint, a robot could skip one-way edges.
+                    break
         return tuple(entries)
 
-    def _search(self, x: float, y: float) -> tuple[NDArray[np.float64], NDArray[np.int32]]:
-        """Return each waypoint's distance to a goal and its successor; the goal is an extra one."""
-        waypoints, gaps = zip(*self._entries(x, y), strict=True)
-        old, goal = self._reverse, len(self.graph.points)
-        rows = np.concatenate((old.indptr, [old.nnz + len(gaps)]))
-        matrix = csr_matrix(
-            (np.append(old.data, gaps), np.append(old.indices, waypoints), rows), (goal + 1,) * 2
-        )
-        remaining, successors = dijkstra(matrix, indices=goal, return_predecessors=True)
-        return remaining, successors
+    def _nearest_waypoints(self, x: float, y: float) -> list[_Entry]:
+        count = _ROUTE_GRAPH_ENTRY_CANDIDATES if self.graph.is_route_graph else _ENTRY_CANDIDATES
+        distances_m, waypoints = self._tree.query((x, y), range(1, count + 1))
+        nearest_first = sorted(zip(distances_m.tolist(), waypoints.tolist(), strict=True))
+        # If the graph has fewer waypoints, the tree fills the result with infinite distances.
+        return [
+            _Entry(waypoint, distance_m)
+            for distance_m, waypoint in nearest_first
+            if distance_m != math.inf
+        ]
+
+    def _out_of_wall(self, x: float, y: float) -> Point | None:
+        """Return a point, or a free one beside it: localization can put a robot into a wall."""
+        if not self._is_in_wall((x, y)):
+            return x, y
+        steps = [(dx, dy) for dx in range(-2, 3) for dy in range(-2, 3)]
+        for dx, dy in sorted(steps, key=lambda step: math.hypot(*step)):
+            beside = x + dx * self.radius / 5, y + dy * self.radius / 5
+            if not self._is_in_wall(beside):
+                return beside
+        return None
+
+    def _is_in_wall(self, point: Point) -> bool:
+        return self.floor.clearance(point, _IN_WALL_M) < _IN_WALL_M
+
+    def _search(self, x: float, y: float) -> _PathsToGoal:
+        """Return the shortest paths from all waypoints to a goal that joins the graph."""
+        waypoints, distances_m = zip(*self._entries(x, y), strict=True)
+        reverse = self._reverse
+        goal = len(self.graph.points)
+        # The goal is one more row of the matrix, with an edge for each of its entries.
+        lengths_m = np.append(reverse.data, distances_m)
+        columns = np.append(reverse.indices, waypoints)
+        row_starts = np.concatenate((reverse.indptr, [reverse.nnz + len(waypoints)]))
+        matrix = csr_matrix((lengths_m, columns, row_starts), shape=(goal + 1, goal + 1))
+        remaining_m, successors = dijkstra(matrix, indices=goal, return_predecessors=True)
+        return _PathsToGoal(remaining_m, successors)

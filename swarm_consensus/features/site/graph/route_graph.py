@@ -14,7 +14,12 @@ from swarm_consensus.features.site.graph.build import classify
 from swarm_consensus.features.site.graph.clearance import ClearanceField
 from swarm_consensus.features.site.graph.grid import FloorGrid
 from swarm_consensus.features.site.graph.placement import CentreLines
-from swarm_consensus.features.site.graph.waypoints import MICROMETRES, WaypointGraph
+from swarm_consensus.features.site.graph.waypoints import MAP_ORIGIN, UM_PER_M, WaypointGraph, to_um
+
+# x and y in whole micrometres.
+_PointUm = tuple[int, int]
+# Rounding must not bring two waypoints of an edge nearer than the spacing.
+_ROUNDING_UM = 2
 
 
 class _Geometry(msgspec.Struct):
@@ -37,7 +42,9 @@ class _Collection(msgspec.Struct):
     features: list[_Feature]
 
 
-def parse_route_graph(text: bytes, floor: FloorGrid, radius: float, margin: float) -> WaypointGraph:
+def parse_route_graph(
+    text: bytes, floor: FloorGrid, radius_m: float, margin_m: float
+) -> WaypointGraph:
     """
     Return a route graph, with waypoints along its edges. As in Nav2, each edge is one-way.
 
@@ -45,37 +52,50 @@ def parse_route_graph(text: bytes, floor: FloorGrid, radius: float, margin: floa
 
     :raises ValueError: the graph is invalid, or does not belong to this floor.
     """
-    field = ClearanceField(floor, radius, margin)
-    spacing = round((2 * radius + margin) * MICROMETRES)
-    numbers: dict[tuple[int, int], int] = {}
-    edges = set()
-    blocked = set(blocked_edges(text, floor, radius))
-    for a, b in (line for line in _lines(text, floor) if line not in blocked):
-        ax, ay, bx, by = (round(each * MICROMETRES) for each in (*a, *b))
-        count = max(1, math.isqrt((bx - ax) ** 2 + (by - ay) ** 2) // (spacing + 2))
-        # Both directions of an edge get the same waypoints.
-        chain = [
-            ((ax * (count - n) + bx * n) // count, (ay * (count - n) + by * n) // count)
-            for n in range(count + 1)
-        ]
-        edges |= set(pairwise(numbers.setdefault(each, len(numbers)) for each in chain))
-    pairs = np.array(sorted(edge for edge in edges if edge[0] != edge[1]), np.int64)
-    if not len(pairs):
-        raise ValueError(f'it has no edge with room for a robot with a radius of {radius:g} m')
-    nodes = field.nodes(
-        np.array([floor.local((x / MICROMETRES, y / MICROMETRES)) for x, y in numbers])
+    field = ClearanceField(floor, radius_m, margin_m)
+    spacing_um = to_um(2 * radius_m + margin_m)
+    blocked = set(blocked_edges(text, floor, radius_m))
+    # The waypoints are numbered in the order in which they first appear.
+    numbers: dict[_PointUm, int] = {}
+    edges: set[tuple[int, int]] = set()
+    for a, b in _lines(text, floor):
+        if (a, b) in blocked:
+            continue
+        chain = [numbers.setdefault(point, len(numbers)) for point in _divide(a, b, spacing_um)]
+        edges.update([(start, end) for start, end in pairwise(chain) if start != end])
+    if not edges:
+        raise ValueError(f'it has no edge with room for a robot with a radius of {radius_m:g} m')
+    cells = np.array([floor.local((x_um / UM_PER_M, y_um / UM_PER_M)) for x_um, y_um in numbers])
+    return WaypointGraph(
+        offsets=np.array(list(numbers), np.int64),
+        edges=np.array(sorted(edges), np.int64),
+        kinds=classify(field, CentreLines(field), field.nodes(cells)),
+        origin=MAP_ORIGIN,
+        spacing=spacing_um / UM_PER_M,
+        is_route_graph=True,
     )
-    kinds = classify(field, CentreLines(field), nodes)
-    offsets = np.array(list(numbers), np.int64)
-    return WaypointGraph(offsets, pairs, kinds, (0.0, 0.0, 0.0), spacing / MICROMETRES, given=True)
 
 
-def blocked_edges(text: bytes, floor: FloorGrid, radius: float) -> list[tuple[Point, Point]]:
+def blocked_edges(text: bytes, floor: FloorGrid, radius_m: float) -> list[tuple[Point, Point]]:
     """Return the ends of each edge of a route graph that has no room for the robot."""
-    return [(a, b) for a, b in _lines(text, floor) if floor.clearance_along(a, b, radius) < radius]
+    lines = _lines(text, floor)
+    return [(a, b) for a, b in lines if floor.clearance_along(a, b, radius_m) < radius_m]
+
+
+def _divide(a: Point, b: Point, spacing_um: int) -> list[_PointUm]:
+    """Return evenly spaced points from `a` to `b`. Both directions get the same points."""
+    ax, ay = map(to_um, a)
+    bx, by = map(to_um, b)
+    length_um = math.isqrt((bx - ax) ** 2 + (by - ay) ** 2)
+    count = max(1, length_um // (spacing_um + _ROUNDING_UM))
+    return [
+        ((ax * (count - n) + bx * n) // count, (ay * (count - n) + by * n) // count)
+        for n in range(count + 1)
+    ]
 
 
 def _lines(text: bytes, floor: FloorGrid) -> list[tuple[Point, Point]]:
+    """Return the start and the end of each edge; raise ValueError if the graph is invalid."""
     points: dict[int | None, Point] = {}
     edges = []
     try:
@@ -86,9 +106,10 @@ def _lines(text: bytes, floor: FloorGrid) -> list[tuple[Point, Point]]:
                 continue
             if number is None or number in points:
                 raise ValueError(f'each node needs an `id` of its own, but one has {number}')
-            x, y = points[number] = msgspec.convert(feature.geometry.coordinates[:2], Point)
+            x, y = msgspec.convert(feature.geometry.coordinates[:2], Point)
             if not floor.contains((x, y)):
                 raise ValueError(f'node {number} at ({x:.2f}, {y:.2f}) is outside the map')
+            points[number] = x, y
     except msgspec.DecodeError as error:
         raise ValueError(f'invalid GeoJSON: {error}') from None
     for edge in edges:

@@ -9,12 +9,34 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.geometry.types import Pose
 from swarm_consensus.features.site.graph.grid import digest_of
 
-MICROMETRES = 1_000_000
-# The kinds of waypoint: in the open, beside a wall, beside a wall of a corridor that has two or
-# three lanes, and in or before a passage that has one.
-OPEN, BY_WALL, CORRIDOR, PASSAGE = range(4)
+# Waypoints are stored in whole micrometres (um), so that all processors have the same numbers.
+UM_PER_M = 1_000_000
+
+# The kinds of waypoint. They are plain integers, because arrays and the cached file hold them.
+# Away from the walls.
+OPEN = 0
+# Beside a wall.
+BY_WALL = 1
+# Beside a wall of a corridor that has two or three lanes.
+CORRIDOR = 2
+# In or before a passage that has one lane.
+PASSAGE = 3
+
+# The origin of a graph whose offsets are in the frame of the map.
+MAP_ORIGIN: Pose = (0.0, 0.0, 0.0)
+
+# The stored form is a sequence of these: the header, the offsets, the kinds and the edges.
+_STORED_INTEGER = '<i8'
+# The header has the number of waypoints, and the spacing in um.
+_HEADER_LENGTH = 2
+
+
+def to_um(length_m: float) -> int:
+    """Return a length in whole micrometres."""
+    return round(length_m * UM_PER_M)
 
 
 @dataclass(frozen=True, eq=False)
@@ -22,37 +44,56 @@ class WaypointGraph:
     """
     Waypoints, and the straight edges between them.
 
-    :param offsets: x and y of each waypoint in micrometres, in the frame of `origin`.
+    :param offsets: x and y of each waypoint in um, in the frame of `origin`.
     :param edges: start and end of each edge, sorted. A two-way edge is listed twice.
+    :param kinds: OPEN, BY_WALL, CORRIDOR or PASSAGE for each waypoint.
     :param spacing: waypoints that are less than this many metres apart exclude each other.
-    :param given: the graph is a route graph, so robots take no shortcuts beside it.
+    :param is_route_graph: the user supplied the graph, so robots take no shortcuts beside it.
     """
 
     offsets: NDArray[np.int64]
     edges: NDArray[np.int64]
     kinds: NDArray[np.int64]
-    origin: tuple[float, float, float]
+    origin: Pose
     spacing: float
-    given: bool = False
+    is_route_graph: bool = False
 
     @cached_property
     def points(self) -> NDArray[np.float64]:
         """The waypoints in m, in the frame of the map."""
-        x, y = self.offsets.T / MICROMETRES
-        cos, sin = math.cos(self.origin[2]), math.sin(self.origin[2])
-        return np.stack([self.origin[0] + cos * x - sin * y, self.origin[1] + sin * x + cos * y], 1)
+        x, y = self.offsets.T / UM_PER_M
+        origin_x, origin_y, yaw = self.origin
+        cos = math.cos(yaw)
+        sin = math.sin(yaw)
+        return np.stack([origin_x + cos * x - sin * y, origin_y + sin * x + cos * y], axis=1)
 
     @cached_property
     def lengths(self) -> NDArray[np.float64]:
         """The length of each edge in m."""
-        steps = self.offsets[self.edges[:, 1]] - self.offsets[self.edges[:, 0]]
-        return np.asarray(np.sqrt((steps * steps).sum(axis=1)) / MICROMETRES)
+        starts, ends = self.edges.T
+        steps_um = self.offsets[ends] - self.offsets[starts]
+        return np.asarray(np.sqrt((steps_um * steps_um).sum(axis=1)) / UM_PER_M)
 
     def to_bytes(self) -> bytes:
-        """Return the arrays, with the same bytes on every processor."""
-        sizes = [len(self.offsets), round(self.spacing * MICROMETRES)]
-        parts = sizes, self.offsets.ravel(), self.kinds, self.edges.ravel()
-        return np.concatenate(parts).astype('<i8').tobytes()
+        """Return the stored form, which has the same bytes on every processor."""
+        header = [len(self.offsets), to_um(self.spacing)]
+        numbers = np.concatenate([header, self.offsets.ravel(), self.kinds, self.edges.ravel()])
+        return numbers.astype(_STORED_INTEGER).tobytes()
+
+    @classmethod
+    def from_bytes(cls, content: bytes, origin: Pose, *, is_route_graph: bool) -> WaypointGraph:
+        """Return the graph of a result of `to_bytes`, which lacks the other two arguments."""
+        numbers = np.frombuffer(content, _STORED_INTEGER).astype(np.int64)
+        count, spacing_um = numbers[:_HEADER_LENGTH].tolist()
+        offsets, kinds, edges = np.split(numbers[_HEADER_LENGTH:], [2 * count, 3 * count])
+        return cls(
+            offsets=offsets.reshape(-1, 2),
+            edges=edges.reshape(-1, 2),
+            kinds=kinds,
+            origin=origin,
+            spacing=spacing_um / UM_PER_M,
+            is_route_graph=is_route_graph,
+        )
 
     @cached_property
     def digest(self) -> str:

@@ -191,7 +191,7 @@ def test_one_way_edges_are_respected():
     ring = [(1, 1), (3, 1), (5, 1), (5, 3), (3, 3), (1, 3)]
     edges = np.array([(i, (i + 1) % 6) for i in range(6)])
     offsets = np.array([mm(cell) for cell in ring]) * 1000
-    graph = WaypointGraph(offsets, edges, np.zeros(6, int), (0, 0, 0), 0.6, given=True)
+    graph = WaypointGraph(offsets, edges, np.zeros(6, int), (0, 0, 0), 0.6, is_route_graph=True)
     floor = Floor(Roadmap(FloorGrid(np.zeros((5, 7), bool), 0.7), graph, 0.25), a=ring[1])
     assert floor.go('a', ring[0]).points[:6] == tuple(map(mm, [*ring[1:], ring[0]]))
 

@@ -122,7 +122,7 @@ def test_a_narrow_door_is_found_with_the_floor_behind_it():
     roadmap = load_roadmap(rooms(8), RADIUS)
     assert roadmap.distance((1, 1), (9, 1)) == math.inf
     (passage,) = narrow_passages(roadmap, (1, 1))
-    assert math.dist(passage.at, (5.05, 4.5)) < 0.1 and passage.width == pytest.approx(0.4)
+    assert math.dist(passage.at, (5.05, 4.5)) < 0.1 and passage.width_m == pytest.approx(0.4)
     lost = unreachable_floor(roadmap, (1, 1))
     assert lost[:, 106:].all() and not lost[:, :100].any()
     assert (roadmap.graph.points[list(roadmap.parking_spots([(9, 1)])), 0] > 5).all()
