@@ -113,9 +113,9 @@ def test_a_circular_wait_is_refused_unless_the_route_may_go_last():
     # b would cross late behind a, and then ahead of a at an earlier point of a's route.
     path = (2, -2), (6, -2), (6, 2), (3, 2), (3, -1)
     early = {'a': [0, 1, 2, 10**5, 10**5, 3, 4, 5, 6]}
-    assert table.go('b', *path, estimates=early) == Status.CIRCULAR
+    assert table.go('b', *path, estimates_ms=early) == Status.CIRCULAR
     assert len(table['b'].points) == 1
-    assert table.go('b', *path, estimates=early, last=True) == Status.DONE
+    assert table.go('b', *path, estimates_ms=early, last=True) == Status.DONE
     assert table.drive()
 
 
