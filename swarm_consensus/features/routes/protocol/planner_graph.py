@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from functools import lru_cache
 import math
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -11,73 +13,144 @@ from scipy.sparse import csr_matrix
 from scipy.sparse.csgraph import dijkstra
 from scipy.spatial import KDTree
 
+from swarm_consensus.core.base.units import MM_PER_M, to_mm
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol.geometry import close_pairs
-from swarm_consensus.features.routes.protocol.operations import Spot
 from swarm_consensus.features.routes.protocol.parking import Segment
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 
-# The number of a waypoint or an edge, or a segment that is not in the graph.
+# A piece of floor: the number of a waypoint or an edge, or a segment that is not in the graph.
 Part = int | Segment
-# The next node, the floor on the way there, its length in mm, and its direction.
-Link = tuple[int, Part, float, float, float]
+# The cost in mm of driving over each numbered part. Infinity forbids the part.
+Weights = NDArray[np.float64]
+
+# Rounding to mm can bring two waypoints nearer than the spacing. They must not exclude each other.
+_ROUNDING_MM = 3
+# This keeps every weight positive, so that multiplying it by infinity gives infinity.
+_LENGTH_MIN_MM = 0.001
+# `near` computes all parts within this many clearances at once.
+_BATCH_CLEARANCES = 3
+_CACHED_SEGMENTS = 4096
 
 
-def link(node: int, part: Part, a: Spot, b: Spot) -> Link:
-    """Return the link to a node at `b`."""
-    length = math.dist(a, b) or 1.0
-    return node, part, length, (b[0] - a[0]) / length, (b[1] - a[1]) / length
+def segment_at(point: PointMm) -> Segment:
+    """Return the segment of length 0 on which a robot stands."""
+    return point + point
+
+
+@value
+class GraphLink:
+    """A straight move to `node` over the floor `part`. `dx` and `dy` are its unit direction."""
+
+    node: int
+    part: Part
+    length_mm: float
+    dx: float
+    dy: float
+
+
+def link_between(start: PointMm, end: PointMm, *, node: int, part: Part) -> GraphLink:
+    """Return the link to the node at `end`."""
+    start_x, start_y = start
+    end_x, end_y = end
+    # A link between equal points has no direction, and must not divide by zero.
+    length_mm = math.dist(start, end) or 1.0
+    dx = (end_x - start_x) / length_mm
+    dy = (end_y - start_y) / length_mm
+    return GraphLink(node=node, part=part, length_mm=length_mm, dx=dx, dy=dy)
+
+
+class ShortestPaths(NamedTuple):
+    """For each waypoint, the cost to the nearest target, and the next waypoint on the way there."""
+
+    remaining_mm: list[float]
+    # Negative at a target, and where there is no path.
+    successors: NDArray[np.int32]
 
 
 class PlannerGraph:
-    """Numbers the waypoints and then the edges. Both directions of an edge have one number."""
+    """
+    Numbers the waypoints and then the edges. Both directions of an edge have one number.
+
+    :ivar clearance: two parts that are nearer than this many mm exclude each other.
+    :ivar segments: the floor of each part, one in each row.
+    :ivar numbers: the number of each part, by its two ends. Both ends of a waypoint are equal.
+    :ivar links: the links that leave each waypoint.
+    """
 
     def __init__(self, roadmap: Roadmap) -> None:
         graph = roadmap.graph
-        self.clearance = round(graph.spacing * 1000) - 3
-        points = np.rint(graph.points * 1000).astype(np.int64)
-        self.points: list[Spot] = [(x, y) for x, y in points.tolist()]
-        pairs, edges = np.unique(np.sort(graph.edges), axis=0, return_inverse=True)
-        self.segments = np.concatenate([np.tile(points, 2), points[pairs].reshape(-1, 4)])
-        self.numbers = {at * 2: number for number, at in enumerate(self.points)}
-        self.links: list[list[Link]] = [[] for _ in self.points]
-        parts = edges.ravel() + len(points)
-        for (a, b), part in zip(graph.edges.tolist(), parts.tolist(), strict=True):
-            start, end = self.points[a], self.points[b]
-            self.numbers[start + end] = self.numbers[end + start] = part
-            self.links[a].append(link(b, part, start, end))
-        self._reverse = csr_matrix((parts, graph.edges.T[::-1]), (len(points),) * 2)
-        self.lengths = np.hypot(*(self.segments[:, 2:] - self.segments[:, :2]).T) + 0.001
-        self._tree = KDTree((self.segments[:, :2] + self.segments[:, 2:]) / 2)
-        self._reach = self.lengths.max() / 2 + 1
+        points = np.rint(graph.points * MM_PER_M).astype(np.int64)
+        count = len(points)
+        two_way_edges, edge_numbers = np.unique(np.sort(graph.edges), axis=0, return_inverse=True)
+        edge_parts = edge_numbers.ravel() + count
+
+        self.clearance = to_mm(graph.spacing) - _ROUNDING_MM
+        self.points: list[PointMm] = [(x, y) for x, y in points.tolist()]
+        self.segments = np.concatenate([np.tile(points, 2), points[two_way_edges].reshape(-1, 4)])
+        self.numbers = {(point, point): number for number, point in enumerate(self.points)}
+        self.links: list[list[GraphLink]] = [[] for _ in self.points]
+        for (source, target), part in zip(graph.edges.tolist(), edge_parts.tolist(), strict=True):
+            start = self.points[source]
+            end = self.points[target]
+            self.numbers[start, end] = part
+            self.numbers[end, start] = part
+            self.links[source].append(link_between(start, end, node=target, part=part))
+        starts, ends = np.hsplit(self.segments, 2)
+        self.lengths_mm: Weights = np.hypot(*(ends - starts).T) + _LENGTH_MIN_MM
+
+        # The part of each edge, with the edges reversed, because searches begin at their targets.
+        sources, targets = graph.edges.T
+        self._reverse_parts = csr_matrix((edge_parts, (targets, sources)), shape=(count, count))
+        self._centres = KDTree((starts + ends) / 2)
+        # No part extends further than this from its centre.
+        self._extent_mm = self.lengths_mm.max() / 2 + 1
         self._near: dict[int, list[int]] = {}
-        self.touching = lru_cache(4096)(self._touching)
+        self.touching = lru_cache(_CACHED_SEGMENTS)(self._touching)
 
     def near(self, part: int) -> list[int]:
         """Return the parts that a part excludes."""
         if part not in self._near:
-            # One call for a neighbourhood is much cheaper than one for each part.
-            centre, radius = self._tree.data[part], 3 * self.clearance
-            batch = [i for i in self._tree.query_ball_point(centre, radius) if i not in self._near]
-            others = self._around(centre, radius + self._reach + self.clearance)
-            a, b = close_pairs(self.segments[batch], self.segments[others], self.clearance)
-            self._near.update({each: others[b[a == i]].tolist() for i, each in enumerate(batch)})
+            self._compute_near_around(part)
         return self._near[part]
 
-    def distances(
-        self, targets: NDArray[np.int64] | list[int], weights: NDArray[np.float64]
-    ) -> tuple[list[float], NDArray[np.int32]]:
-        """Return each waypoint's distance to the nearest target, and the next waypoint."""
-        old = self._reverse
-        matrix = csr_matrix((weights[old.data], old.indices, old.indptr), old.shape)
-        found = dijkstra(matrix, indices=targets, min_only=True, return_predecessors=True)
-        return found[0].tolist(), found[1]
+    def parts_under(self, segments: Iterable[Segment], clearance_mm: int = 0) -> list[int]:
+        """Return the parts that a robot on the segments excludes, with at least our clearance."""
+        clearance_mm = max(clearance_mm, self.clearance)
+        return [part for segment in segments for part in self.touching(segment, clearance_mm)]
 
-    def _around(self, centre: NDArray[np.float64], radius: float) -> NDArray[np.int64]:
-        return np.array(self._tree.query_ball_point(centre, radius + self._reach), np.int64)
+    def shortest_paths(self, targets: list[int], weights: Weights) -> ShortestPaths:
+        """Return the cheapest path from each waypoint to any of the targets."""
+        parts = self._reverse_parts
+        matrix = csr_matrix((weights[parts.data], parts.indices, parts.indptr), parts.shape)
+        remaining_mm, successors, _ = dijkstra(
+            matrix, indices=targets, min_only=True, return_predecessors=True
+        )
+        return ShortestPaths(remaining_mm.tolist(), successors)
 
-    def _touching(self, segment: Segment, clearance: int) -> list[int]:
-        """Return the parts that any segment excludes."""
-        a, b = segment[:2], segment[2:]
-        others = self._around(np.add(a, b) / 2, math.dist(a, b) / 2 + clearance)
-        found = close_pairs(np.array([segment]), self.segments[others], clearance)[1]
+    def _compute_near_around(self, part: int) -> None:
+        """Fill the cache for a whole neighbourhood, which is much cheaper than part by part."""
+        centre = self._centres.data[part]
+        radius_mm = _BATCH_CLEARANCES * self.clearance
+        around = self._centres.query_ball_point(centre, radius_mm)
+        batch = [each for each in around if each not in self._near]
+        others = self._candidates(centre, radius_mm + self._extent_mm + self.clearance)
+        in_batch, in_others = close_pairs(
+            self.segments[batch], self.segments[others], self.clearance
+        )
+        for index, each in enumerate(batch):
+            self._near[each] = others[in_others[in_batch == index]].tolist()
+
+    def _candidates(self, centre: NDArray[np.float64], radius_mm: float) -> NDArray[np.int64]:
+        """Return all parts that may reach into a circle."""
+        found = self._centres.query_ball_point(centre, radius_mm + self._extent_mm)
+        return np.array(found, np.int64)
+
+    def _touching(self, segment: Segment, clearance_mm: int) -> list[int]:
+        """Return the parts that a segment excludes. The segment need not be in the graph."""
+        start = segment[:2]
+        end = segment[2:]
+        others = self._candidates(np.add(start, end) / 2, math.dist(start, end) / 2 + clearance_mm)
+        _, found = close_pairs(np.array([segment]), self.segments[others], clearance_mm)
         return list(others[found].tolist())

@@ -1,151 +1,245 @@
-"""Estimates when the routes in the table use the floor, and finds the gaps between them."""
+"""
+Estimates when the routes in the table use the floor, and finds the gaps between them.
+
+All times are in ms from now. They only guide the planner: safety rests on the order alone.
+"""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterator
 import math
 
 import numpy as np
 
+from swarm_consensus.core.base.units import MS_PER_S
+from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol.geometry import close_pairs
 from swarm_consensus.features.routes.protocol.ordering import NO_ARRAYS
 from swarm_consensus.features.routes.protocol.parking import Segment
 from swarm_consensus.features.routes.protocol.planner_graph import Part, PlannerGraph
 from swarm_consensus.features.routes.protocol.view import STRIDE, RobotRoute, RouteView
 
+# A start and an end in ms. It is a plain tuple, like a point, because each plan sorts thousands.
 Interval = tuple[int, int]
-FOREVER = 2**60
-# The time in ms from passing a point until the next robot learns of it.
-_LAG = 300
-# A robot that is this many ms late on one step has stalled, and is expected to stay so long.
-_OVERDUE, _STALL = 1000, 6000
+# The end of an interval that does not end. It is an integer, so that times stay exact.
+FOREVER_MS = 2**60
+
+# The time from passing a point until the next robot learns of it through the log.
+_LAG_MS = 300
+# A robot that is this late on one step has stalled.
+_OVERDUE_MS = 1000
+# A stalled robot is expected to stay at least this long.
+_STALL_MS = 6000
+# A robot at work is expected to need at least this much longer, unless its whole work is shorter.
+_WORK_LEFT_MIN_MS = 1000
+# The speed that is assumed for a route that states none.
+_DEFAULT_SPEED_MM_PER_S = 500
+_STEPS_PER_PAUSE = 64
 
 
-def duration(length: float, speed: int) -> int:
-    """Return the time in ms for a length in mm, at a speed in mm/s."""
-    return int(length * 1000 / speed) + 1
+def drive_time_ms(length_mm: float, speed_mm_per_s: int) -> int:
+    """Return the time for a length. It is at least 1 ms, so times rise along a route."""
+    return int(length_mm * MS_PER_S / speed_mm_per_s) + 1
+
+
+class RouteEstimates:
+    """
+    The times of all routes, if each robot moves as soon as the order allows.
+
+    :ivar arrivals_ms: by robot, when it arrives at each point; 0 for the points that it reached.
+    :ivar departures_ms: by robot, when it begins the step to each point.
+    """
+
+    def __init__(self, view: RouteView, pause: Callable[[], None]) -> None:
+        self.view = view
+        self._pause = pause
+        self.arrivals_ms = {name: [0] * (route.reached + 1) for name, route in view.routes.items()}
+        self.departures_ms = {name: list(times) for name, times in self.arrivals_ms.items()}
+
+        # The keys of the steps that a step waits for, by its key.
+        self._awaited: dict[int, list[int]] = defaultdict(list)
+        _, order = view.arrays or NO_ARRAYS
+        for waiting, awaited in zip(*order.tolist(), strict=True):
+            self._awaited[waiting].append(awaited)
+        # When other robots learn that a step is finished, by its key. FOREVER_MS until estimated.
+        self._released_ms: dict[int, int] = defaultdict(lambda: FOREVER_MS)
+        for route in view.routes.values():
+            # A stay is never finished, so a wait for one must not stop the estimate.
+            self._released_ms[route.slot * STRIDE + len(route.points)] = 0
+        # The routes whose estimate cannot continue before that of a step, by the key of that step.
+        self._suspended: dict[int, list[RobotRoute]] = defaultdict(list)
+
+        ready = list(view.routes.values())
+        while ready:
+            ready += self._advance(ready.pop())
+
+    def has_wait(self, route: RobotRoute, step: int) -> bool:
+        """Return whether a step of a route waits for another robot."""
+        return route.slot * STRIDE + step in self._awaited
+
+    def _advance(self, route: RobotRoute) -> list[RobotRoute]:
+        """Estimate a route up to a wait of unknown length; return the routes that can resume."""
+        points = route.points
+        speed_mm_per_s = route.speed or _DEFAULT_SPEED_MM_PER_S
+        arrivals_ms = self.arrivals_ms[route.robot]
+        departures_ms = self.departures_ms[route.robot]
+        released_ms = self._released_ms
+        resumed: list[RobotRoute] = []
+        for step in range(len(arrivals_ms), len(points)):
+            key = route.slot * STRIDE + step
+            departure_ms = arrivals_ms[-1]
+            if step == route.goal + 1:
+                departure_ms += _work_left_ms(self.view, route)
+            if awaited := self._awaited.get(key):
+                latest = max(awaited, key=released_ms.__getitem__)
+                if released_ms[latest] == FOREVER_MS:
+                    self._suspended[latest].append(route)
+                    break
+                departure_ms = max(departure_ms, released_ms[latest])
+            elif step == route.reached + 1 and step <= route.held:
+                departure_ms += _stall_ms(self.view, route)
+            length_mm = math.dist(points[step - 1], points[step])
+            arrival_ms = departure_ms + drive_time_ms(length_mm, speed_mm_per_s)
+            departures_ms.append(departure_ms)
+            arrivals_ms.append(arrival_ms)
+            released_ms[key] = arrival_ms + _LAG_MS
+            resumed += self._suspended.pop(key, ())
+            if step % _STEPS_PER_PAUSE == 0:
+                self._pause()
+        return resumed
+
+
+def _work_left_ms(view: RouteView, route: RobotRoute) -> int:
+    """Return how long a robot is still expected to stay at its goal."""
+    if route.reached < route.goal:
+        return route.work_ms
+    if not route.paused:
+        return 0
+    worked_ms = view.time_ms - route.reported_ms
+    # A robot that has overrun its announced work is expected to need as long again as the overrun.
+    left_ms = abs(route.work_ms - worked_ms)
+    return max(left_ms, min(route.work_ms, _WORK_LEFT_MIN_MS))
+
+
+def _stall_ms(view: RouteView, route: RobotRoute) -> int:
+    """Return the further delay of a robot that is overdue on a step that it holds."""
+    length_mm = math.dist(route.points[route.reached], route.points[route.reached + 1])
+    expected_ms = drive_time_ms(length_mm, route.speed or _DEFAULT_SPEED_MM_PER_S)
+    overdue_ms = view.time_ms - route.reported_ms - expected_ms
+    return max(_STALL_MS, overdue_ms) if overdue_ms > _OVERDUE_MS else 0
 
 
 class Timetable:
     """
-    The times in ms from now, if each robot moves as soon as the order allows.
+    When the floor is free for one robot.
 
+    :param estimates: they include the robot's present route, so following it remains a solution.
     :param passed: robots that are assumed to wait at the end of what they hold.
     """
 
     def __init__(
         self,
         graph: PlannerGraph,
-        view: RouteView,
+        estimates: RouteEstimates,
         robot: str,
         pause: Callable[[], None],
         passed: Collection[str] = (),
     ) -> None:
-        self._graph, self._pause = graph, pause
-        self._waits: dict[int, list[int]] = defaultdict(list)
-        for key, other in zip(*(view.arrays or NO_ARRAYS)[1].tolist(), strict=True):
-            self._waits[key].append(other)
-        self.arrivals = {name: [0] * (route.reached + 1) for name, route in view.routes.items()}
-        self._departures = {name: list(times) for name, times in self.arrivals.items()}
-        # The robot's present route counts here, so that following it remains a solution.
-        self._estimate(view)
-        self._visits: dict[int, list[Interval]] = defaultdict(list)
-        self._beside: dict[int, list[Interval]] = defaultdict(list)
-        self._off_graph: list[tuple[Segment, Interval]] = []
-        for name, route in view.routes.items():
+        self._graph = graph
+        self._estimates = estimates
+        # When another robot is on a part of the graph.
+        self._on_part: dict[int, list[Interval]] = defaultdict(list)
+        # When a part is excluded by a robot that is off the graph, or has a wider clearance.
+        self._beside_part: dict[int, list[Interval]] = defaultdict(list)
+        # The segments of those robots, and at the same index the time of each.
+        self._off_graph_segments: list[Segment] = []
+        self._off_graph_times: list[Interval] = []
+        for name, route in estimates.view.routes.items():
             if name != robot:
-                self._enter(route, name in passed)
+                self._reserve(route, is_passed=name in passed)
                 pause()
-        self._segments = np.array([each for each, _ in self._off_graph], np.int64).reshape(-1, 4)
+        self._off_graph_array = np.array(self._off_graph_segments, np.int64).reshape(-1, 4)
         self._gaps: dict[Part, list[Interval]] = {}
 
     def gaps(self, part: Part) -> list[Interval]:
         """Return the safe intervals of a part, in order."""
-        if part in self._gaps:
-            return self._gaps[part]
+        gaps = self._gaps.get(part)
+        if gaps is None:
+            gaps = _gaps_between(self._busy_times(part))
+            self._gaps[part] = gaps
+        return gaps
+
+    def _busy_times(self, part: Part) -> list[Interval]:
+        """Return the intervals in which another robot excludes a part. They may overlap."""
+        graph = self._graph
         if isinstance(part, int):
-            near, busy = self._graph.near(part), self._beside[part]
+            near = graph.near(part)
+            busy = list(self._beside_part.get(part, ()))
         else:
-            near = self._graph.touching(part, self._graph.clearance)
-            found = close_pairs(np.array([part]), self._segments, self._graph.clearance)[1]
-            busy = [self._off_graph[each][1] for each in found]
-        for each in self._visits.keys() & near:
-            busy += self._visits[each]
-        gaps, free = [], 0
-        for start, end in sorted(busy):
-            if start > free:
-                gaps.append((free, start))
-            if end > free:
-                free = end
-        self._gaps[part] = gaps if free >= FOREVER else [*gaps, (free, FOREVER)]
-        return self._gaps[part]
+            near = graph.touching(part, graph.clearance)
+            _, found = close_pairs(np.array([part]), self._off_graph_array, graph.clearance)
+            busy = [self._off_graph_times[index] for index in found]
+        for each in self._on_part.keys() & near:
+            busy += self._on_part[each]
+        return busy
 
-    def _estimate(self, view: RouteView) -> None:
-        """Advance each robot until it waits for a time that is not yet known."""
-        ready = list(view.routes.values())
-        waiting: dict[int, list[RobotRoute]] = defaultdict(list)
-        # When other robots learn that a step is finished, by its key. Nobody waits for an end.
-        known = defaultdict(lambda: FOREVER, {r.slot * STRIDE + len(r.points): 0 for r in ready})
-        while ready:
-            route = ready.pop()
-            points, speed, base = route.points, route.speed or 500, route.slot * STRIDE
-            times, departures = self.arrivals[route.robot], self._departures[route.robot]
-            for step in range(len(times), len(points)):
-                leaves = times[-1] + (_work_left(view, route) if step == route.goal + 1 else 0)
-                if waits := self._waits.get(key := base + step):
-                    if (after := known[last := max(waits, key=known.__getitem__)]) == FOREVER:
-                        waiting[last].append(route)
-                        break
-                    leaves = max(leaves, after)
-                elif step == route.reached + 1 <= route.held:
-                    leaves += _stall(view, route)
-                departures.append(leaves)
-                times.append(leaves + duration(math.dist(points[step - 1], points[step]), speed))
-                known[key] = times[-1] + _LAG
-                ready += waiting.pop(key, ())
-                if step % 64 == 0:
-                    self._pause()
+    def _reserve(self, route: RobotRoute, *, is_passed: bool) -> None:
+        """Mark the floor of another robot's route as busy."""
+        graph = self._graph
+        clearance_mm = max(route.clearance, graph.clearance)
+        # The graph knows which parts exclude each other only for its own clearance.
+        numbers = graph.numbers if clearance_mm == graph.clearance else {}
+        for start, end, interval in self._floor_use(route, is_passed=is_passed):
+            number = numbers.get((start, end))
+            if number is not None:
+                self._on_part[number].append(interval)
+                continue
+            segment = start + end
+            self._off_graph_segments.append(segment)
+            self._off_graph_times.append(interval)
+            for part in graph.touching(segment, clearance_mm):
+                self._beside_part[part].append(interval)
 
-    def _enter(self, route: RobotRoute, passed: bool) -> None:
-        points, arrivals = route.points, self.arrivals[route.robot]
-        held, clearance = route.held, max(route.clearance, self._graph.clearance)
-        pauses = route.paused and held == route.goal
-        if not (pauses or route.slot * STRIDE + held + 1 in self._waits):
-            held += 1  # This step may be held by the time that a proposal is committed.
-        visits: list[tuple[Segment, Interval]] = []
-        departures = self._departures[route.robot]
-        last = min(held, len(points) - 1) if passed else len(points) - 1
-        if passed:
-            visits.append((points[last] * 2, (0, FOREVER)))
+    def _floor_use(
+        self, route: RobotRoute, *, is_passed: bool
+    ) -> Iterator[tuple[PointMm, PointMm, Interval]]:
+        """Yield the two ends of each line that a robot drives or stands on, and when it does."""
+        points = route.points
+        arrivals_ms = self._estimates.arrivals_ms[route.robot]
+        departures_ms = self._estimates.departures_ms[route.robot]
+        held = self._held_at_commit(route)
+        may_never_leave = route.lost or bool(route.conflicts)
+        last = len(points) - 1
+        if is_passed:
+            last = min(held, last)
+            yield points[last], points[last], (0, FOREVER_MS)
         for step in range(route.reached + 1, last + 1):
-            start = 0 if step <= held else departures[step] - _LAG
-            end = FOREVER if route.lost or route.conflicts else arrivals[step] + _LAG
-            visits.append((points[step - 1] + points[step], (start, end)))
-            if departures[step] > arrivals[step - 1]:
-                visits.append((points[step - 1] * 2, (arrivals[step - 1], departures[step])))
-        visits.append((points[-1] * 2, (arrivals[-1], FOREVER)))
-        numbers = self._graph.numbers if clearance == self._graph.clearance else {}
-        for segment, interval in visits:
-            if (number := numbers.get(segment)) is not None:
-                self._visits[number].append(interval)
-            else:
-                self._off_graph.append((segment, interval))
-                for each in self._graph.touching(segment, clearance):
-                    self._beside[each].append(interval)
+            start = points[step - 1]
+            from_ms = 0 if step <= held else departures_ms[step] - _LAG_MS
+            until_ms = FOREVER_MS if may_never_leave else arrivals_ms[step] + _LAG_MS
+            yield start, points[step], (from_ms, until_ms)
+            if departures_ms[step] > arrivals_ms[step - 1]:
+                yield start, start, (arrivals_ms[step - 1], departures_ms[step])
+        yield points[-1], points[-1], (arrivals_ms[-1], FOREVER_MS)
+
+    def _held_at_commit(self, route: RobotRoute) -> int:
+        """Return the last step that a route may hold by the time that a proposal is committed."""
+        pauses_here = route.paused and route.held == route.goal
+        if pauses_here or self._estimates.has_wait(route, route.held + 1):
+            return route.held
+        return route.held + 1
 
 
-def _work_left(view: RouteView, route: RobotRoute) -> int:
-    if route.reached < route.goal:
-        return route.work_ms
-    if not route.paused:
-        return 0
-    # A robot that stays longer than it announced is expected to stay as long again.
-    return max(abs(route.work_ms - (view.time_ms - route.reported_ms)), min(route.work_ms, 1000))
-
-
-def _stall(view: RouteView, route: RobotRoute) -> int:
-    """Return the further delay of a robot that is overdue on a step that it holds."""
-    length = math.dist(*route.points[route.reached : route.reached + 2])
-    overdue = view.time_ms - route.reported_ms - duration(length, route.speed or 500)
-    return max(_STALL, overdue) if overdue > _OVERDUE else 0
+def _gaps_between(busy: list[Interval]) -> list[Interval]:
+    """Return the intervals from 0 to FOREVER_MS that no busy interval covers."""
+    gaps = []
+    free_from_ms = 0
+    for start_ms, end_ms in sorted(busy):
+        if start_ms > free_from_ms:
+            gaps.append((free_from_ms, start_ms))
+        if end_ms > free_from_ms:
+            free_from_ms = end_ms
+    if free_from_ms < FOREVER_MS:
+        gaps.append((free_from_ms, FOREVER_MS))
+    return gaps

@@ -11,7 +11,7 @@ from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol import planner_search
 from swarm_consensus.features.routes.protocol.parking import in_the_way
 from swarm_consensus.features.routes.protocol.planner import RoutePlanner
-from swarm_consensus.features.routes.protocol.planner_times import Timetable
+from swarm_consensus.features.routes.protocol.planner_times import RouteEstimates
 from swarm_consensus.features.routes.protocol.plans import FoundRoute, NoRouteReason, RouteQuery
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.graph.cache import load_roadmap
@@ -118,8 +118,8 @@ def test_fast_robot_uses_the_gap_before_a_slow_one_and_does_not_delay_it():
     floor = Floor(slow=(0, 0), fast=(10, 3))
     slow = floor.go('slow', (11, 1), speed=0.2)
     assert floor.go('fast', (6, 6)).arrival_s < 8
-    times = Timetable(floor.planner.graph, floor.view, 'slow', lambda: None)
-    assert times.arrivals['slow'][slow.operation.goal] / 1000 == slow.arrival_s
+    times = RouteEstimates(floor.view, lambda: None)
+    assert times.arrivals_ms['slow'][slow.operation.goal] / 1000 == slow.arrival_s
 
 
 def test_robot_waits_for_held_floor():
@@ -273,9 +273,9 @@ def test_urgent_routes_arrive_earlier_and_delay_only_the_robots_that_give_way():
             if isinstance(plan := floor.plan(name, goal, work_s=5), FoundRoute):
                 floor.do(plan.operation)
         if isinstance(plain := floor.plan('u', chosen[7]), FoundRoute):
-            before = Timetable(floor.planner.graph, floor.view, 'u', lambda: None).arrivals
+            before = RouteEstimates(floor.view, lambda: None).arrivals_ms
             gains.append(plain.arrival_s - floor.go('u', chosen[7], passes=('a', 'b')).arrival_s)
-            after = Timetable(floor.planner.graph, floor.view, 'u', lambda: None).arrivals
+            after = RouteEstimates(floor.view, lambda: None).arrivals_ms
             goal = floor.view.routes['c'].goal
             assert after['c'][goal] <= before['c'][goal] + 2000
             floor.finish()

@@ -1,0 +1,259 @@
+"""
+The floor as one query sees it, apart from time: its start and goal, closures, and standing robots.
+
+It gives the search its distances and the places to end, and explains why there is no route.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+import math
+
+import numpy as np
+from numpy.typing import NDArray
+
+from swarm_consensus.core.geometry.types import PointMm, point_to_metres, point_to_mm
+from swarm_consensus.features.routes.protocol.geometry import Mask, closed_by
+from swarm_consensus.features.routes.protocol.operations import POINTS_MAX, STEP_MAX, FloorClosure
+from swarm_consensus.features.routes.protocol.parking import Segment, owners_near, wanted_steps
+from swarm_consensus.features.routes.protocol.planner_graph import (
+    Part,
+    PlannerGraph,
+    Weights,
+    link_between,
+    segment_at,
+)
+from swarm_consensus.features.routes.protocol.plans import NoRoute, NoRouteReason, RouteQuery
+from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
+from swarm_consensus.features.site.graph.roadmap import Roadmap
+from swarm_consensus.features.site.graph.waypoints import CORRIDOR, PASSAGE
+
+# A detour of this length is preferred to asking a robot to make way.
+_IDLE_DETOUR_MM = 1e5
+# A detour of this length is preferred to waiting for a lost robot.
+_LOST_DETOUR_MM = 1e8
+# A robot in a closed area counts the way through it this many times, so that it leaves soon.
+_CLOSED_AREA_FACTOR = 10
+
+
+class QueryGraph:
+    """
+    The planner's graph, with one more node for a start or a goal that is not a waypoint.
+
+    :ivar points: the position of each node. The waypoints come first.
+    :ivar parts: the floor of each node.
+    :ivar links: the links that leave each node.
+    :ivar entries: the waypoints at which the start and the goal join the graph, by their node.
+    :ivar extra_segments: the floor of the added nodes and links.
+    """
+
+    def __init__(self, base: PlannerGraph, roadmap: Roadmap) -> None:
+        self._base = base
+        self._roadmap = roadmap
+        self.points = list(base.points)
+        self.parts: list[Part] = list(range(len(base.points)))
+        self.links = list(base.links)
+        self.entries: dict[int, list[int]] = {}
+        self.extra_segments: list[Segment] = []
+
+    def join(self, point: PointMm) -> int:
+        """Return the node at a point, and link it to the graph if it is new."""
+        newest = len(self.points) - 1
+        if newest in self.entries and self.points[newest] == point:
+            # The goal is the start, which has joined already.
+            return newest
+        waypoint = self._base.numbers.get((point, point))
+        if waypoint is None:
+            return self._add_node(point)
+        self.entries[waypoint] = [waypoint]
+        return waypoint
+
+    def is_joined(self) -> bool:
+        """Return whether the start and the goal both have a link to the graph."""
+        return all(self.entries.values())
+
+    def remaining_mm(self, targets: list[int], weights: Weights) -> list[float]:
+        """Return each node's cost to the nearest target. An added node has that of its entries."""
+        by_waypoint = self._base.shortest_paths(targets, weights).remaining_mm
+        added = range(len(by_waypoint), len(self.points))
+        by_added = [min(by_waypoint[entry] for entry in self.entries[node]) for node in added]
+        return by_waypoint + by_added
+
+    def _add_node(self, point: PointMm) -> int:
+        node = len(self.points)
+        near = self._roadmap.entries(point_to_metres(point))
+        entries = [each for each in near if math.dist(point, self.points[each]) <= STEP_MAX]
+        self.entries[node] = entries
+        self.points.append(point)
+        self.parts.append(segment_at(point))
+        self.links.append([])
+        self.extra_segments.append(segment_at(point))
+        for entry in entries:
+            entry_point = self.points[entry]
+            segment = point + entry_point
+            self.extra_segments.append(segment)
+            self.links[node].append(link_between(point, entry_point, node=entry, part=segment))
+            # The list of a waypoint belongs to the planner's graph, so it is replaced, not changed.
+            way_back = link_between(entry_point, point, node=node, part=segment)
+            self.links[entry] = [*self.links[entry], way_back]
+        return node
+
+
+class QueryFloor:
+    """
+    Where one robot may drive and end its route.
+
+    :param start: the last point that the new route keeps of the present one.
+    :ivar start: the node of that point; `goal` is that of the query's goal, if it has one.
+    :ivar closed: the closed parts, and for each whether the robot may leave an area over it.
+    """
+
+    def __init__(
+        self,
+        base: PlannerGraph,
+        roadmap: Roadmap,
+        view: RouteView,
+        query: RouteQuery,
+        *,
+        start: PointMm,
+    ) -> None:
+        self._base = base
+        self._kinds = roadmap.graph.kinds
+        self.graph = QueryGraph(base, roadmap)
+        self.start = self.graph.join(start)
+        self.goal = None if query.goal is None else self.graph.join(point_to_mm(query.goal))
+
+        self._others = [route for name, route in view.routes.items() if name != query.robot]
+        # The parts that each other robot may exclude for ever.
+        self._final_parts = {
+            route.robot: base.parts_under(_final_floor(route), route.clearance)
+            for route in self._others
+        }
+        self.closed: dict[Part, bool] = {}
+        # The lengths of the parts, with the closures applied.
+        self._weights = base.lengths_mm.copy()
+        if view.closures:
+            self._close(view.closures.values())
+            self._close_ways_deeper_into_areas()
+        # The same, and without the floor of the robots that are not going to move.
+        self._passable_weights = self._weights.copy()
+        for route in self._others:
+            if route.lost or route.conflicts or route.reached == len(route.points) - 1:
+                self._passable_weights[self._final_parts[route.robot]] = math.inf
+
+    def remaining_mm(self, targets: list[int]) -> list[float]:
+        """Return each node's distance to the nearest target, around closures and idle robots."""
+        return self.graph.remaining_mm(targets, self._passable_weights)
+
+    def is_goal_closed(self) -> bool:
+        """Return whether the query has a goal on closed floor."""
+        return self.goal is not None and self.graph.parts[self.goal] in self.closed
+
+    def end_choices(self, spots: NDArray[np.int64], *, stays_long: bool) -> list[list[int]]:
+        """Return groups of waypoints on which the route may end, from the best to the worst."""
+        kinds = self._kinds
+        is_free = self._free_parts()
+        is_unwanted = is_free.copy()
+        is_unwanted[self._wanted_parts()] = False
+        # The waypoints are the first parts.
+        is_free = is_free[: len(kinds)]
+        is_unwanted = is_unwanted[: len(kinds)]
+
+        good_spots = spots[is_unwanted[spots]]
+        choices = []
+        if stays_long:
+            choices.append(good_spots[kinds[good_spots] != CORRIDOR])
+        choices.append(good_spots)
+        choices.append(np.flatnonzero(is_unwanted & (kinds != PASSAGE)))
+        # Reaching a goal is worth ending in another robot's way, but parking is not.
+        choices.append(np.flatnonzero(is_unwanted if self.goal is None else is_free))
+        return [waypoints.tolist() for waypoints in choices if len(waypoints)]
+
+    def explain_failure(self, targets: list[int]) -> NoRoute:
+        """Return why no target is reached, with the path that disturbs the fewest robots."""
+        graph = self.graph
+        goal_nodes = [] if self.goal is None else [self.goal]
+        if goal_nodes:
+            on_empty_floor_mm = graph.remaining_mm(targets, self._base.lengths_mm)
+            if on_empty_floor_mm[self.start] == math.inf:
+                return NoRoute(NoRouteReason.UNREACHABLE)
+        waypoints = self._path_through_robots(targets)
+        if waypoints is None or self.is_goal_closed():
+            wanted = tuple(graph.points[node] for node in goal_nodes)
+            return NoRoute(NoRouteReason.CLOSED, wanted=wanted)
+        # The start and the goal may be waypoints themselves, and must not appear twice.
+        nodes = dict.fromkeys([self.start, *waypoints, *goal_nodes])
+        path = tuple(graph.points[node] for node in nodes)[-POINTS_MAX:]
+        final_steps = [(route, step) for route in self._others for step in _final_floor(route)]
+        blockers = owners_near(final_steps, wanted_steps(path), self._base.clearance)
+        return NoRoute(NoRouteReason.BLOCKED, blockers, path)
+
+    def _path_through_robots(self, targets: list[int]) -> list[int] | None:
+        """Return the waypoints to a target if other robots made way; None if the way is closed."""
+        weights = self._weights.copy()
+        for route in self._others:
+            detour_mm = _LOST_DETOUR_MM if route.lost else _IDLE_DETOUR_MM
+            weights[self._final_parts[route.robot]] += detour_mm
+        remaining_mm, successors = self._base.shortest_paths(targets, weights)
+        entry = min(self.graph.entries[self.start], key=remaining_mm.__getitem__)
+        if remaining_mm[entry] == math.inf:
+            return None
+        waypoints = [entry]
+        while successors[waypoints[-1]] >= 0:
+            waypoints.append(int(successors[waypoints[-1]]))
+        return waypoints
+
+    def _free_parts(self) -> Mask:
+        """Return which parts are neither closed nor excluded for ever by another robot."""
+        is_free = np.ones(len(self._weights), bool)
+        is_free[[part for part in self.closed if isinstance(part, int)]] = False
+        is_free[[part for parts in self._final_parts.values() for part in parts]] = False
+        return is_free
+
+    def _wanted_parts(self) -> list[int]:
+        """Return the parts on which a parked robot would be in another's way."""
+        wanted = [step for route in self._others for step in wanted_steps(route.wanted)]
+        if self.goal is not None:
+            # The next robot may have the same goal.
+            wanted.append(segment_at(self.graph.points[self.goal]))
+        return self._base.parts_under(wanted)
+
+    def _close(self, closures: Collection[FloorClosure]) -> None:
+        """Close the parts in each closure. The robot may leave the areas that it starts in."""
+        base = self._base
+        numbered = len(base.segments)
+        at_start = np.array([segment_at(self.graph.points[self.start])])
+        segments = np.vstack([base.segments, *self.graph.extra_segments])
+        parts: list[Part] = [*range(numbered), *self.graph.extra_segments]
+        for closure in closures:
+            starts_inside = bool(closed_by([closure], at_start, base.clearance).any())
+            is_closed = closed_by([closure], segments, base.clearance)
+            factor = _CLOSED_AREA_FACTOR if starts_inside else math.inf
+            self._weights[is_closed[:numbered]] *= factor
+            for index in np.flatnonzero(is_closed):
+                part = parts[index]
+                # The robot may use a part only if every closure of that part allows it.
+                if starts_inside:
+                    self.closed.setdefault(part, True)
+                else:
+                    self.closed[part] = False
+
+    def _close_ways_deeper_into_areas(self) -> None:
+        """Let a robot leave an area only towards its border, so it does not cross a closed door."""
+        outside = [node for node in range(len(self._base.points)) if node not in self.closed]
+        starts_inside = any(self.closed.values())
+        if not (outside and starts_inside and self.graph.is_joined()):
+            return
+        depths_mm = self.graph.remaining_mm(outside, self._weights)
+        for node, links in enumerate(self._base.links):
+            if depths_mm[node] > depths_mm[self.start]:
+                for link in links:
+                    self.closed[link.part] = False
+                    self._weights[link.part] = math.inf
+
+
+def _final_floor(route: RobotRoute) -> list[Segment]:
+    """Return the floor that a robot may never leave."""
+    if route.lost or route.conflicts:
+        return wanted_steps(route.points[route.reached :])
+    return wanted_steps(route.points[-1:])
