@@ -15,6 +15,8 @@ When a robot may drive:
 - A wait ends when the log has committed that the other robot has reached the end of its step,
   or when that robot gives up the step. Time alone never ends a wait: estimated times only choose
   who goes first.
+- A lost robot keeps the steps that it holds until it returns or a person clears it. Routes that
+  would have to wait for it are cut back, and planned again.
 
 A robot can wait only on a point. If that point is itself too near to the other's step, the two
 cannot change their order there. Pairs that are joined by such points form an *encounter*, and one
@@ -39,8 +41,8 @@ Who goes first in an encounter of a new route (`holding.py` applies these rules)
 1. A robot that holds one of the steps, or stands in the way, goes first.
 2. A robot that may never leave goes last: its route ends there, or it is lost or in conflict.
 3. If these two rules contradict each other, the route is refused.
-4. Otherwise the proposal decides, by the estimated times (`propose_route`). The route is refused
-   if robots would wait for each other in a circle (`is_circular`).
+4. Otherwise the estimated times decide (`propose_route`). If robots would then wait for each other
+   in a circle (`is_circular`), the route goes behind in more encounters, or is refused.
 
 Steps and waits are numpy arrays with one item in each column, because every replica computes them
 for every proposal. A step is named by its *key*, which combines the robot's slot and the step's
@@ -101,7 +103,7 @@ def steps_of(route: RobotRoute) -> Ints:
     points = np.array((*route.points[route.reached :], route.points[-1]), np.int64).T
     numbers = np.arange(route.reached + 1, len(route.points) + 1)
     steps = np.empty((_STEP_ROWS, len(numbers)), np.int64)
-    steps[KEY] = route.slot * STRIDE + numbers
+    steps[KEY] = route.key_of(0) + numbers
     steps[TIME] = (*route.times[route.reached + 1 :], route.times[-1])
     steps[CLEARANCE] = route.clearance
     steps[SEGMENT] = np.concatenate((points[:, :-1], points[:, 1:]))

@@ -17,15 +17,11 @@ import numpy as np
 
 from swarm_consensus.core.base.units import HOUR_MS, MS_PER_S, to_mm
 from swarm_consensus.core.geometry.types import Point, PointMm, point_to_mm
+from swarm_consensus.features.routes.protocol.geometry import Segment
 from swarm_consensus.features.routes.protocol.operations import POINTS_MAX, RouteStatus
 from swarm_consensus.features.routes.protocol.ordering import propose_route
 from swarm_consensus.features.routes.protocol.planner_floor import QueryFloor
-from swarm_consensus.features.routes.protocol.planner_graph import (
-    Part,
-    PlannerGraph,
-    link_between,
-    segment_at,
-)
+from swarm_consensus.features.routes.protocol.planner_graph import Part, PlannerGraph, link_between
 from swarm_consensus.features.routes.protocol.planner_search import IntervalSearch, Visit
 from swarm_consensus.features.routes.protocol.planner_times import (
     FOREVER_MS,
@@ -257,7 +253,7 @@ class _Plan:
     def _search_around_locations(self, goal: int) -> IntervalSearch:
         """Return a search that may leave the floor of the other locations, but not enter it."""
         goal_point = self._floor.graph.points[goal]
-        others = [segment_at(point) for point in self._planner.locations_mm if point != goal_point]
+        others = [Segment.at(point) for point in self._planner.locations_mm if point != goal_point]
         closed: dict[Part, bool] = dict.fromkeys(self._planner.graph.parts_under(others), True)
         closed.update(self._floor.closed)
         return self._new_search(closed)

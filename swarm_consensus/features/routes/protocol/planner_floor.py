@@ -13,15 +13,14 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.geometry.types import PointMm, point_to_metres, point_to_mm
-from swarm_consensus.features.routes.protocol.geometry import Mask, closed_by
+from swarm_consensus.features.routes.protocol.geometry import Mask, Segment, closed_by
 from swarm_consensus.features.routes.protocol.operations import POINTS_MAX, STEP_MAX, FloorClosure
-from swarm_consensus.features.routes.protocol.parking import Segment, owners_near, wanted_steps
+from swarm_consensus.features.routes.protocol.parking import owners_near, wanted_steps
 from swarm_consensus.features.routes.protocol.planner_graph import (
     Part,
     PlannerGraph,
     Weights,
     link_between,
-    segment_at,
 )
 from swarm_consensus.features.routes.protocol.plans import NoRoute, NoRouteReason, RouteQuery
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
@@ -85,12 +84,12 @@ class QueryGraph:
         entries = [each for each in near if math.dist(point, self.points[each]) <= STEP_MAX]
         self.entries[node] = entries
         self.points.append(point)
-        self.parts.append(segment_at(point))
+        self.parts.append(Segment.at(point))
         self.links.append([])
-        self.extra_segments.append(segment_at(point))
+        self.extra_segments.append(Segment.at(point))
         for entry in entries:
             entry_point = self.points[entry]
-            segment = point + entry_point
+            segment = Segment.between(point, entry_point)
             self.extra_segments.append(segment)
             self.links[node].append(link_between(point, entry_point, node=entry, part=segment))
             # The list of a waypoint belongs to the planner's graph, so it is replaced, not changed.
@@ -215,14 +214,14 @@ class QueryFloor:
         wanted = [step for route in self._others for step in wanted_steps(route.wanted)]
         if self.goal is not None:
             # The next robot may have the same goal.
-            wanted.append(segment_at(self.graph.points[self.goal]))
+            wanted.append(Segment.at(self.graph.points[self.goal]))
         return self._base.parts_under(wanted)
 
     def _close(self, closures: Collection[FloorClosure]) -> None:
         """Close the parts in each closure. The robot may leave the areas that it starts in."""
         base = self._base
         numbered = len(base.segments)
-        at_start = np.array([segment_at(self.graph.points[self.start])])
+        at_start = np.array([Segment.at(self.graph.points[self.start])])
         segments = np.vstack([base.segments, *self.graph.extra_segments])
         parts: list[Part] = [*range(numbered), *self.graph.extra_segments]
         for closure in closures:

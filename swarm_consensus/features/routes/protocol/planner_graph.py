@@ -16,8 +16,7 @@ from scipy.spatial import KDTree
 from swarm_consensus.core.base.units import MM_PER_M, to_mm
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import PointMm
-from swarm_consensus.features.routes.protocol.geometry import close_pairs
-from swarm_consensus.features.routes.protocol.parking import Segment
+from swarm_consensus.features.routes.protocol.geometry import Segment, close_pairs
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 
 # A piece of floor: the number of a waypoint or an edge, or a segment that is not in the graph.
@@ -32,11 +31,6 @@ _LENGTH_MIN_MM = 0.001
 # `near` computes all parts within this many clearances at once.
 _BATCH_CLEARANCES = 3
 _CACHED_SEGMENTS = 4096
-
-
-def segment_at(point: PointMm) -> Segment:
-    """Return the segment of length 0 on which a robot stands."""
-    return point + point
 
 
 @value
@@ -149,8 +143,8 @@ class PlannerGraph:
 
     def _touching(self, segment: Segment, clearance_mm: int) -> list[int]:
         """Return the parts that a segment excludes. The segment need not be in the graph."""
-        start = segment[:2]
-        end = segment[2:]
+        start = segment.start_x, segment.start_y
+        end = segment.end_x, segment.end_y
         others = self._candidates(np.add(start, end) / 2, math.dist(start, end) / 2 + clearance_mm)
         _, found = close_pairs(np.array([segment]), self.segments[others], clearance_mm)
         return list(others[found].tolist())

@@ -14,11 +14,10 @@ import numpy as np
 
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.geometry.types import PointMm
-from swarm_consensus.features.routes.protocol.geometry import close_pairs
+from swarm_consensus.features.routes.protocol.geometry import Segment, close_pairs
 from swarm_consensus.features.routes.protocol.ordering import NO_ARRAYS
-from swarm_consensus.features.routes.protocol.parking import Segment
 from swarm_consensus.features.routes.protocol.planner_graph import Part, PlannerGraph
-from swarm_consensus.features.routes.protocol.view import STRIDE, RobotRoute, RouteView
+from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 
 # A start and an end in ms. It is a plain tuple, like a point, because each plan sorts thousands.
 Interval = tuple[int, int]
@@ -66,7 +65,7 @@ class RouteEstimates:
         self._released_ms: dict[int, int] = defaultdict(lambda: FOREVER_MS)
         for route in view.routes.values():
             # A stay is never finished, so a wait for one must not stop the estimate.
-            self._released_ms[route.slot * STRIDE + len(route.points)] = 0
+            self._released_ms[route.key_of(len(route.points))] = 0
         # The routes whose estimate cannot continue before that of a step, by the key of that step.
         self._suspended: dict[int, list[RobotRoute]] = defaultdict(list)
 
@@ -76,7 +75,7 @@ class RouteEstimates:
 
     def has_wait(self, route: RobotRoute, step: int) -> bool:
         """Return whether a step of a route waits for another robot."""
-        return route.slot * STRIDE + step in self._awaited
+        return route.key_of(step) in self._awaited
 
     def _advance(self, route: RobotRoute) -> list[RobotRoute]:
         """Estimate a route up to a wait of unknown length; return the routes that can resume."""
@@ -85,9 +84,10 @@ class RouteEstimates:
         arrivals_ms = self.arrivals_ms[route.robot]
         departures_ms = self.departures_ms[route.robot]
         released_ms = self._released_ms
+        base_key = route.key_of(0)
         resumed: list[RobotRoute] = []
         for step in range(len(arrivals_ms), len(points)):
-            key = route.slot * STRIDE + step
+            key = base_key + step
             departure_ms = arrivals_ms[-1]
             if step == route.goal + 1:
                 departure_ms += _work_left_ms(self.view, route)
@@ -195,7 +195,7 @@ class Timetable:
             if number is not None:
                 self._on_part[number].append(interval)
                 continue
-            segment = start + end
+            segment = Segment.between(start, end)
             self._off_graph_segments.append(segment)
             self._off_graph_times.append(interval)
             for part in graph.touching(segment, clearance_mm):

@@ -69,9 +69,9 @@ class ClearanceField:
         self.lane = _round_up(FINE * (radius_m + margin_m / 2) / self.step_m)
 
         self.border = 2 * self.spacing + 2
-        self.height, self.width = (
-            side * self.nodes_per_cell + 2 * self.border + 1 for side in cells.shape
-        )
+        cell_rows, cell_columns = cells.shape
+        self.height: int = cell_rows * self.nodes_per_cell + 2 * self.border + 1
+        self.width: int = cell_columns * self.nodes_per_cell + 2 * self.border + 1
         if self.height * self.width > NODES_MAX:
             height_m, width_m = (side * floor.resolution for side in cropped.shape)
             raise ValueError(

@@ -7,6 +7,7 @@ from functools import cached_property
 import hashlib
 import math
 from pathlib import Path
+from typing import Any
 
 import numpy as np
 from numpy.typing import NDArray
@@ -16,7 +17,7 @@ from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.features.site.graph.map_file import MapCells, read_map_cells
 
 Mask = NDArray[np.bool_]
-_Floats = NDArray[np.float64]
+_Floats = NDArray[np.floating[Any]]
 
 # The hexadecimal digits of `digest_of`.
 DIGEST_LENGTH = 32
