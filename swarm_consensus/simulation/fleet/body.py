@@ -10,6 +10,7 @@ from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.simulation.embedded.battery import Battery
 from swarm_consensus.simulation.fleet.floor import SharedFloor, position_of
 from swarm_consensus.simulation.nav2.course import Velocity, advance
+from swarm_consensus.simulation.nav2.model import REST
 
 
 class AccelerationLimits(NamedTuple):
@@ -20,7 +21,6 @@ class AccelerationLimits(NamedTuple):
 
 
 ACCELERATION = AccelerationLimits(linear_mps2=1.0, angular_radps2=3.2)
-REST: Velocity = (0.0, 0.0)
 # The localization error is renewed over this driven distance.
 NOISE_LENGTH_M = 2.0
 # The lidar sees other robots this far, as Nav2's obstacle layer does by default.

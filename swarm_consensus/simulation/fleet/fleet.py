@@ -19,10 +19,11 @@ from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.messages import TaskRenewal, TaskStop
 from swarm_consensus.features.tasks.worker.findings import worker_findings
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
-from swarm_consensus.simulation.fleet.body import REST, KinematicBody
+from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.floor import SharedFloor
 from swarm_consensus.simulation.fleet.robot import STEP_NS, FleetRobot
 from swarm_consensus.simulation.in_process import InProcessSwarm
+from swarm_consensus.simulation.nav2.model import REST
 from swarm_consensus.simulation.node.parameters import SimulationSettings
 
 # The virtual duration of a search for a route.

@@ -11,9 +11,10 @@ from collections.abc import Iterable, Sequence
 import math
 
 from swarm_consensus.core.geometry.types import Point, Pose
-from swarm_consensus.simulation.fleet.body import REST, ROBOT_GAP_M, KinematicBody
+from swarm_consensus.simulation.fleet.body import ROBOT_GAP_M, KinematicBody
 from swarm_consensus.simulation.fleet.floor import position_of
 from swarm_consensus.simulation.nav2.course import Polyline, Velocity, turn_rate
+from swarm_consensus.simulation.nav2.model import REST
 
 # A path may end this far from an occupied goal, as with Nav2's default planner.
 TOLERANCE_M = 0.5

@@ -31,14 +31,14 @@ from swarm_consensus.features.tasks.protocol.execution.worker_core import Worker
 from swarm_consensus.features.tasks.protocol.itinerary import TRANSPORT
 from swarm_consensus.features.tasks.worker.plans import duty_settings
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
-from swarm_consensus.simulation.fleet.body import REST, KinematicBody
+from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.nav2_clients import ModelActionClient, ModelControllerClient
 from swarm_consensus.simulation.fleet.navigation import RoadmapChassis
 from swarm_consensus.simulation.fleet.orders import RuntimeOrders
 from swarm_consensus.simulation.fleet.store import RuntimeStore
 from swarm_consensus.simulation.in_process import START_S
 from swarm_consensus.simulation.nav2.course import Velocity
-from swarm_consensus.simulation.nav2.model import Nav2Model
+from swarm_consensus.simulation.nav2.model import REST, Nav2Model
 
 # The period of a robot's steps. As in nav_worker, a robot with nothing to do steps less often.
 STEP_NS = SECOND // 10
