@@ -5,18 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 import pytest
-from swarm_testing.client_paths import PATHS, only_path
 from swarm_testing.node_fixtures import patient_clients, shared_output  # noqa: F401
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
-
-
-@pytest.fixture(params=PATHS)
-def each_path(request: pytest.FixtureRequest) -> Iterator[None]:
-    """Run a test on both paths of the client, if the contract test's one robot cannot cover it."""
-    with only_path(request.param):
-        yield
 
 
 @pytest.fixture

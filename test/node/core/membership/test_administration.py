@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 
 import pytest
+from swarm_testing.client_paths import PATHS, only_path
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
@@ -82,8 +83,9 @@ def test_permanently_dead_voter_is_replaced_by_a_learner(swarm, probe):
     probe.wait_for_equal_logs()
 
 
-@pytest.mark.usefixtures('each_path')
-def test_client_changes_membership_and_transfers_leadership(swarm, probe):
+# The contract test of the two paths has only one robot, which cannot change its voters.
+@pytest.mark.parametrize('path', PATHS)
+def test_client_changes_membership_and_transfers_leadership(swarm, probe, path):
     async def ask():
         async with SwarmClient.connect('robot_1') as client:
             refused = await client.change_membership([], ['robot_1'])
@@ -95,7 +97,8 @@ def test_client_changes_membership_and_transfers_leadership(swarm, probe):
             handed = await client.transfer_leadership(timeout=WAIT_S)
             return refused, done, handed, status.leader
 
-    refused, done, handed, before = asyncio.run(ask())
+    with only_path(path):
+        refused, done, handed, before = asyncio.run(ask())
     assert refused.status is Status.REFUSED and refused.reason
     assert done.status is Status.DECIDED
     assert 'robot_4' in done.voters and len(done.learners) == 1
