@@ -149,6 +149,8 @@ async def work_through_faults(world):
         return added, await tasks_of(swarm, world, ended=True)
 
 
+# The five simulated minutes take about 20 minutes on two cores.
+@pytest.mark.soak
 @pytest.mark.timeout(3600)
 def test_four_robots_work_through_a_killed_leader_a_partition_and_a_stop(tmp_path, repository):
     with world_of(tmp_path, repository, 4) as world:
