@@ -248,6 +248,15 @@ def test_architecture_lists_the_directories_of_the_core_in_their_order() -> None
     assert re.findall(r'^\| `(\w+)/`', table.partition('\n\n')[0], re.MULTILINE) == CORE_ORDER
 
 
+def test_reading_guide_of_the_architecture_names_real_files_and_every_feature() -> None:
+    guide = (ROOT / 'ARCHITECTURE.md').read_text().partition('## Where to begin')[2]
+    engine, _, features = guide.partition('\n## ')[0].partition('| if you use |')
+    files = re.findall(r'`([\w/]+\.py)`', engine)
+    assert files
+    assert [file for file in files if not (SOURCE / file).exists()] == []
+    assert {'agreed', *re.findall(r'`(\w+)`', features)} == set(FEATURES)
+
+
 def test_features_import_exactly_the_features_that_they_require_and_no_cycle() -> None:
     imported: dict[str, set[str]] = {name: set() for name in FEATURES}
     for path, text in sources().items():

@@ -1,1 +1,1 @@
-"""Rigid transforms and the tree of frames, without ROS. Units and axes follow REP 103."""
+"""Points, rigid transforms and the tree of frames, without ROS. Units and axes follow REP 103."""
