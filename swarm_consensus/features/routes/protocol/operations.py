@@ -22,8 +22,8 @@ POINTS_MAX = 1024
 CLOSURES_MAX = 256
 # The next three bounds keep all products of the geometry within 64 bits.
 COORDINATE_MAX_MM = 10**9
-# The longest step on each axis, in mm.
-STEP_MAX = 16_000
+# The longest step on each axis.
+STEP_MAX_MM = 16_000
 CLEARANCE_MAX_MM = 10_000
 # The bound of durations in ms, of horizons in mm and of speeds in mm/s.
 AMOUNT_MAX = 2**31 - 1

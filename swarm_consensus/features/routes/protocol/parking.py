@@ -16,7 +16,7 @@ from swarm_consensus.features.routes.protocol.geometry import (
     contacts,
     rows_of,
 )
-from swarm_consensus.features.routes.protocol.operations import STEP_MAX
+from swarm_consensus.features.routes.protocol.operations import STEP_MAX_MM
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 
 
@@ -28,7 +28,7 @@ def wanted_steps(points: Sequence[PointMm]) -> list[Segment]:
     long for the geometry.
     """
     return [
-        Segment.between(start, end) if math.dist(start, end) <= STEP_MAX else Segment.at(end)
+        Segment.between(start, end) if math.dist(start, end) <= STEP_MAX_MM else Segment.at(end)
         for start, end in pairwise((*points[:1], *points))
     ]
 

@@ -14,7 +14,11 @@ from numpy.typing import NDArray
 
 from swarm_consensus.core.geometry.types import PointMm, point_to_metres, point_to_mm
 from swarm_consensus.features.routes.protocol.geometry import Mask, Segment, closed_by
-from swarm_consensus.features.routes.protocol.operations import POINTS_MAX, STEP_MAX, FloorClosure
+from swarm_consensus.features.routes.protocol.operations import (
+    POINTS_MAX,
+    STEP_MAX_MM,
+    FloorClosure,
+)
 from swarm_consensus.features.routes.protocol.parking import owners_near, wanted_steps
 from swarm_consensus.features.routes.protocol.planner_graph import (
     Part,
@@ -81,7 +85,7 @@ class QueryGraph:
     def _add_node(self, point: PointMm) -> int:
         node = len(self.points)
         near = self._roadmap.entries(point_to_metres(point))
-        entries = [each for each in near if math.dist(point, self.points[each]) <= STEP_MAX]
+        entries = [each for each in near if math.dist(point, self.points[each]) <= STEP_MAX_MM]
         self.entries[node] = entries
         self.points.append(point)
         self.parts.append(Segment.at(point))

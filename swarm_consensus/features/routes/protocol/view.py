@@ -21,7 +21,7 @@ from swarm_consensus.features.routes.protocol.operations import (
     CLOSURES_MAX,
     POINTS_MAX,
     ROBOTS_MAX,
-    STEP_MAX,
+    STEP_MAX_MM,
     FloorClosure,
     Robots,
     Spots,
@@ -127,7 +127,7 @@ class RobotRoute:
 
     def _has_valid_points(self) -> bool:
         return in_range(*self.points) and all(
-            abs(end_x - start_x) <= STEP_MAX and abs(end_y - start_y) <= STEP_MAX
+            abs(end_x - start_x) <= STEP_MAX_MM and abs(end_y - start_y) <= STEP_MAX_MM
             for (start_x, start_y), (end_x, end_y) in pairwise(self.points)
         )
 
