@@ -1,15 +1,18 @@
 """
 All decisions of one robot about its route. Times are seconds of a local clock.
 
+A *claim* is a route that only holds the floor under a robot at rest; each route begins with one.
+`reached` counts from the robot's own position here, so the table's value may be behind it.
+
 When a robot may drive
 ----------------------
 The table decides what a robot holds. It lets a route hold a step only when the other robots have
 finished all steps that the order puts before it (ordering.py), and only up to the route's horizon
 and its pause at the goal (`RouteDraft._hold_ahead`). Estimated times play no part in that.
 
-The agent decides how much of the held floor the driver gets. After a `step`, the robot may drive
-along `path`, and nowhere else. `path` has the points of the route from `reached` to `offered`, with
-reached <= offered <= held. It is empty, and the robot must stand, unless all of this is true:
+The agent decides how much of the held floor the driver gets. After each call of `step`, the
+driver may follow `path`, and nothing else. `path` has the points of the route from `reached` to
+`offered`, with reached <= offered <= held. It is empty unless all of this is true:
 
 1. The robot's position is known, and it is not driven by hand.
 2. The agent has an active route. The robot's route in the table becomes active if it is a claim
@@ -17,7 +20,8 @@ reached <= offered <= held. It is empty, and the robot must stand, unless all of
    route. It stays active until the table replaces or clears it, or the agent leaves it.
 3. The table lists no conflict for the route: no other robot holds the same floor.
 4. A step is left: reached < offered.
-5. The robot is not docked, that is, holding the line of the charger that is its goal.
+5. The robot is not docked, that is, holding the line of the charger that is its goal. On that
+   line, the docking server moves it.
 
 In each step with an active route and a position, `offered` grows to `held`, with two exceptions:
 
@@ -31,16 +35,20 @@ The agent leaves its route, and needs a new claim before the robot drives again,
 - the robot is further than the tolerance from the offered part of the route, and is not docked;
 - it is at rest in a conflict, and its route has more than one point;
 - it is driven by hand, or the route has another clearance than the agent;
-- it stands at a charger and needs the line to the dock (`_dock`);
+- it is at rest on the line to its charger's dock, and can claim the line or must make others
+  leave it (`_await_line`);
 - or the runtime calls `report_blocked` while there is a path, or `leave_route`.
 
-A claim waits until the robot is at rest, unless it is driven by hand. A missing position only
-empties the path; the route stays active. A robot that the table marks as lost keeps its floor, and
-may drive on it.
+A claim waits until the robot is at rest, unless it is driven by hand. Until it is committed, the
+table does not know where a robot is that has left its route.
+
+A missing position empties the path, and the route stays active. But the robot reports progress only
+with a position and an active route, and the leader marks a silent robot as lost. A lost robot keeps
+its floor and may drive on it, but does not plan. Its next report ends that state.
 
 The runtime withholds the path in four more cases: during a fleet stop; while this robot is cut off
-from the log; while any route is unconfirmed after a restore or recovery; and while any robot is
-driven by hand at an unknown position.
+from the log; after a restore or recovery, until each robot has claimed anew or was cleared;
+and while any robot is driven by hand at an unknown position.
 """
 
 from __future__ import annotations
@@ -158,7 +166,8 @@ class RouteAgent:
         self._position = RobotPosition(tolerance_m * MM_PER_M)
         self._docks = DockLines(docks)
         self._goal = AgentGoal(number=1)
-        # None until a claim of this agent is in the table, and again after `leave_route`.
+        # None until a claim of this agent is in the table; again after `leave_route`, and when the
+        # table has cleared the route or has one that this agent did not propose.
         self._route: ActiveRoute | None = None
         self._pending = PendingRequests(random)
         self._retries = RouteRetries(random)
@@ -180,7 +189,7 @@ class RouteAgent:
         self.go_to(None)
 
     def leave_route(self) -> None:
-        """Stop, and claim the floor anew."""
+        """Empty the path at the next `step`, and claim the floor anew."""
         self._route = None
         self._pending.stop_waiting()
         self._retries.allow_now()
@@ -241,6 +250,7 @@ class RouteAgent:
         if result is None or result.status == ops.RouteStatus.SESSION_EXPIRED:
             return
         if result.status == ops.RouteStatus.DONE:
+            # The id of a route is the version of the table that added it.
             self._pending.committed_version = result.route
             return
         # A stale proposal can be the duplicate of one that was committed, so it stays pending.
@@ -282,7 +292,7 @@ class RouteAgent:
 
     @property
     def status(self) -> AgentStatus:
-        """The state after the last step."""
+        """The state of the robot; read it after `step`."""
         view = self._table.view
         if not self._position.point:
             return AgentStatus(RoutePhase.NO_POSE)

@@ -18,7 +18,7 @@ BATCH_S = 0.25
 SILENCE_S = 5.0
 # A LoseRobot that has not taken effect is proposed again after this time.
 _LOSE_AGAIN_S = 1
-# While a closure has an end, an empty batch follows after this time without any other.
+# While a closure has an end, an empty batch follows when the next batch is this much overdue.
 _EMPTY_BATCH_S = 1
 
 

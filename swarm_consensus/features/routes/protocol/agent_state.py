@@ -25,8 +25,8 @@ SLOT_S = 0.05
 REFUSALS_MAX = 10
 # A robot that must wait on its route searches for a faster one at this interval.
 IMPROVE_S = 2.0
-# In a fleet of more robots, each failure doubles that interval: more robots wait there, and each
-# search costs more.
+# In a fleet of more robots, each failure doubles that interval, up to a limit that grows with the
+# fleet: more robots wait there, and each search costs more.
 LARGE_FLEET = 40
 
 _FINAL_REASONS = NoRouteReason.UNREACHABLE, NoRouteReason.TOO_LONG
@@ -128,8 +128,8 @@ class PendingRequests:
         self.awaited: int | None = None
         # The query of `awaited` if that is a search, else None.
         self.search: RouteQuery | None = None
-        # By tag. A proposal stays until the table refuses it or the robot's route changes; a
-        # timeout does not remove it.
+        # By tag. A proposal stays until the robot's route changes, or an awaited refusal proves
+        # that it was not committed. A timeout does not remove it.
         self.proposals: dict[int, PendingProposal] = {}
         # The version of the table that has the last committed proposal. The agent sends no request
         # until its replica has that version.

@@ -40,7 +40,8 @@ Who goes first in an encounter of a new route (`holding.py` applies these rules)
 
 1. A robot that holds one of the steps, or stands in the way, goes first.
 2. A robot that may never leave goes last: its route ends there, or it is lost or in conflict.
-3. If these two rules contradict each other, the route is refused.
+3. If these two rules contradict each other, as for a lost robot that holds a step, the route is
+   refused.
 4. Otherwise the estimated times decide (`propose_route`). If robots would then wait for each other
    in a circle (`is_circular`), the route goes behind in more encounters, or is refused.
 
@@ -335,6 +336,7 @@ def _encounters_behind(pairs: StepPairs) -> tuple[tuple[int, int, int], ...]:
     # the proposal is committed.
     last_first = np.flatnonzero(is_behind)[::-1]
     _, first_of_each = np.unique(encounters[last_first], return_index=True)
+    # A command has room for this many. The route asks to go first in the remaining encounters.
     chosen = last_first[first_of_each][:POINTS_MAX]
     my_numbers = _numbers_of(pairs.mine[chosen]).tolist()
     their_ids = pairs.ids[chosen].tolist()
