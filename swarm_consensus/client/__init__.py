@@ -94,7 +94,7 @@ from swarm_consensus.features.tasks.client.explanations import WorkExplanation
 from swarm_consensus.features.tasks.client.methods import TaskOutcome
 from swarm_consensus.features.tasks.client.state import TaskList, TaskState
 from swarm_consensus.features.tasks.client.waiting import TaskRun
-from swarm_consensus.features.tasks.client.worker import AssignedTask, TaskEnd
+from swarm_consensus.features.tasks.protocol.execution.assignment import AssignedTask, TaskEnd
 from swarm_consensus.features.tasks.protocol.explanations import (
     TaskCause,
     TaskExplanation,

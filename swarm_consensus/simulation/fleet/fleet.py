@@ -17,6 +17,7 @@ from swarm_consensus.features.routes.searches import search
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.messages import TaskRenewal, TaskStop
+from swarm_consensus.features.tasks.settings import TaskSettings
 from swarm_consensus.features.tasks.worker.findings import worker_findings
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
@@ -128,6 +129,7 @@ class KinematicFleet:
             now_ns=world.now_ns,
             settings=self._workers.get(name, NavWorkerSettings()),
             site=world.config(name).of(SiteSettings),
+            stop_ns=world.config(name).of(TaskSettings).stop_ns,
         )
 
     def _on_output(self, now_ns: int, name: str, output: Output) -> None:

@@ -1,121 +1,212 @@
-"""Follows the task orders of a runtime in place of `tasks.serve`."""
+"""
+Connects a worker to its runtime in place of ROS, `tasks.serve` and nav_worker's handler.
+
+The decisions are those of `OrderProtocol` and `WorkerCore`. Here, no message is lost or delayed.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Callable
-from dataclasses import replace
-from typing import NoReturn
+from typing import NamedTuple, NoReturn
 
-from swarm_consensus.core.base.units import MILLISECOND, SECOND
+from swarm_consensus.core.base.units import MS_PER_S
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.features.tasks.messages import (
     TaskEnded,
     TaskRenewal,
     TaskStepRenewal,
     TaskStop,
+    WorkerConditionUpdate,
+    WorkerPause,
+    WorkerUpdate,
 )
-from swarm_consensus.features.tasks.protocol.execution.execution import (
-    ExecutionOutcome,
-    ExecutionPlan,
-    ExecutionResult,
+from swarm_consensus.features.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.tasks.protocol.execution.assignment import AssignedTask, TaskEnd
+from swarm_consensus.features.tasks.protocol.execution.execution import ExecutionResult
+from swarm_consensus.features.tasks.protocol.execution.orders import (
+    AwardReport,
+    CancelHandler,
+    HandlerResult,
+    MoveTask,
+    OrderEffect,
+    OrderProtocol,
+    ReadTaskData,
+    SendReport,
+    StartHandler,
 )
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
-from swarm_consensus.features.tasks.protocol.itinerary import APPROACH, PICKUP, REPEATED_PICKUP
-from swarm_consensus.features.tasks.protocol.operations import ReportKind
+from swarm_consensus.features.tasks.protocol.explanations import UNKNOWN
+from swarm_consensus.features.tasks.protocol.itinerary import APPROACH, TRANSPORT
+from swarm_consensus.features.tasks.protocol.operations import REASON_CHARACTERS_MAX
+from swarm_consensus.features.tasks.worker.plans import execution_plan, offered_capabilities
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 
-# The default time that a robot has to stop.
-STOP_NS = SECOND
+
+class _SentOrder(NamedTuple):
+    sent_ns: int
+    order: TaskRenewal | TaskStop
 
 
 class RuntimeOrders:
-    """Starts and stops the tasks of a worker, and reports their results to its runtime."""
+    """
+    Passes the orders of a runtime to a worker, and its reports back.
+
+    :param stop_ns: the runtime's `tasks_stop_time`.
+    :ivar on_duty: whether the last report has offered the robot for tasks.
+    """
 
     def __init__(
-        self, worker: WorkerCore, put: Callable[[Input], None], settings: NavWorkerSettings
+        self,
+        robot: str,
+        worker: WorkerCore,
+        *,
+        put: Callable[[Input], None],
+        settings: NavWorkerSettings,
+        stop_ns: int,
     ) -> None:
+        self.on_duty = False
+        self._robot = robot
         self._worker = worker
         self._put = put
         self._settings = settings
-        # The orders since the last step, each with the time at which it was sent.
-        self.queued: list[tuple[int, TaskRenewal | TaskStop]] = []
-        self._running: TaskRenewal | None = None
-        self._valid_until_ns = 0
-        self._stop_reason = ''
-        self._approached = ''
-        self._ended: dict[int, TaskEnded] = {}
+        self._protocol = OrderProtocol(stop_ns)
+        self._queued: list[_SentOrder] = []
+        # The award that the worker executes.
+        self._award: int | None = None
 
     @property
     def has_task(self) -> bool:
         """Whether the worker executes a task."""
-        return self._running is not None
+        return self._award is not None
+
+    @property
+    def has_orders(self) -> bool:
+        """Whether orders wait for the next step."""
+        return bool(self._queued)
+
+    def queue(self, now_ns: int, order: TaskRenewal | TaskStop) -> None:
+        """Keep an order for the next step."""
+        self._queued.append(_SentOrder(now_ns, order))
 
     def step(self, now_ns: int) -> None:
         """Apply the queued orders, and step the worker."""
-        orders = self.queued
-        self.queued = []
-        for sent_ns, order in orders:
+        protocol = self._protocol
+        queued = self._queued
+        self._queued = []
+        for sent_ns, order in queued:
             if isinstance(order, TaskStop):
-                self._on_stop(now_ns, order)
+                self._carry_out(now_ns, protocol.stop(order.task, order.award, order.reason))
             else:
-                self._on_go(sent_ns, order)
-        if self._running is not None and now_ns >= self._valid_until_ns:
-            self._stop(now_ns, 'the robot no longer renews the task')
-        self._finish(self._worker.step(now_ns))
+                self._carry_out(sent_ns, protocol.go(sent_ns, task_of(order), order.valid_ns))
+        self._carry_out(now_ns, protocol.expire(now_ns))
+        if (result := self._worker.step(now_ns)) is not None:
+            self._finish(now_ns, result)
 
-    def _on_go(self, now_ns: int, go: TaskRenewal) -> None:
-        task = go.record.task
-        running = self._running
-        # A later award waits for its next renewal while the robot stops.
-        if go.record.award in self._ended or (running and running.record.award != go.record.award):
-            return
-        self._running = go
-        self._valid_until_ns = now_ns + go.valid_ns - STOP_NS
-        place = task.x_m, task.y_m, task.z_m
-        if running is not None:
-            self._worker.move(now_ns, place)
-            return
-        opens_ns, closes_ns = (
-            max(1, time_ms - go.clock_ms) * MILLISECOND if time_ms else 0
-            for time_ms in (task.opens_ms, task.closes_ms)
-        )
-        plan = ExecutionPlan(
-            stay_ns=round(task.work / self._settings.rate * SECOND),
-            opens_ns=opens_ns,
-            closes_ns=closes_ns,
-            near_m=self._settings.place_tolerance,
-        )
-        if isinstance(go, TaskStepRenewal):
-            step = go.itinerary.step
-            at = go.itinerary.place
-            plan = replace(plan, step=step, heading=at.heading if at.has_heading else None)
-            if step == PICKUP and task.task != self._approached:
-                self._finish(ExecutionResult(ExecutionOutcome.HANDED_BACK, REPEATED_PICKUP))
-                return
-            self._approached = task.task if step == APPROACH else ''
-        self._finish(self._worker.begin(now_ns, place, plan, _no_work))
-
-    def _on_stop(self, now_ns: int, stop: TaskStop) -> None:
-        if self._running is not None and self._running.record.award == stop.award:
-            self._stop(now_ns, stop.reason)
+    def report(self, now_ns: int) -> None:
+        """Send the robot's availability, and the reports that the runtime has requested again."""
+        availability = self._worker.availability(now_ns)
+        refusal = availability.refusal
+        battery = UNKNOWN if availability.battery is None else availability.battery
+        self.on_duty = refusal is None
+        if refusal is None:
+            self._put(WorkerConditionUpdate(battery))
+            self._put(WorkerUpdate(self._offer(availability.range_m)))
         else:
-            stopped = TaskEnded(stop.task, stop.award, ReportKind.STOPPED, stop.reason)
-            self._put(self._ended.setdefault(stop.award, stopped))
+            text = refusal.text[:REASON_CHARACTERS_MAX]
+            self._put(WorkerConditionUpdate(battery, refusal.code, text))
+            self._put(WorkerPause() if availability.pause else WorkerUpdate(None))
+        for report in self._protocol.unaccepted_reports():
+            self._send(report)
+            self._protocol.resent_report_accepted(report.award)
 
-    def _stop(self, now_ns: int, reason: str) -> None:
-        self._stop_reason = self._stop_reason or reason
-        self._worker.stop(now_ns)
+    def _offer(self, range_m: float) -> Worker:
+        settings = self._settings
+        assert self._worker.position is not None
+        x_m, y_m = self._worker.position
+        return Worker(
+            robot=self._robot,
+            x_m=x_m,
+            y_m=y_m,
+            speed_mps=settings.speed,
+            rate=settings.rate,
+            payload_kg=settings.payload,
+            capabilities=(*offered_capabilities(settings), TRANSPORT),
+            range_m=range_m,
+        )
 
-    def _finish(self, result: ExecutionResult | None) -> None:
-        if result is None or self._running is None:
-            return
-        record = self._running.record
-        reason = result.reason or self._stop_reason
-        ended = TaskEnded(record.name, record.award, result.kind, reason)
-        self._ended[record.award] = ended
-        self._running = None
-        self._stop_reason = ''
-        self._put(ended)
+    def _carry_out(self, now_ns: int, effects: list[OrderEffect]) -> None:
+        protocol = self._protocol
+        for effect in effects:
+            match effect:
+                case ReadTaskData():
+                    # Only works read the data of a task, and a simulated robot has none.
+                    self._carry_out(now_ns, protocol.data_read(effect.award, b''))
+                case StartHandler():
+                    self._begin(now_ns, effect.task)
+                case MoveTask(task=task):
+                    self._worker.move(now_ns, (task.x, task.y, task.z))
+                case CancelHandler():
+                    self._worker.stop(now_ns)
+                case SendReport(report=report):
+                    self._send(report)
+                    following = protocol.report_answered(now_ns, report.award, accepted=True)
+                    self._carry_out(now_ns, following)
+
+    def _begin(self, now_ns: int, task: AssignedTask) -> None:
+        self._award = task.award
+        plan = execution_plan(self._settings, task)
+        refused = self._worker.begin(now_ns, (task.x, task.y, task.z), plan, _no_work)
+        if refused is not None:
+            self._finish(now_ns, refused)
+
+    def _finish(self, now_ns: int, result: ExecutionResult) -> None:
+        award = self._award
+        assert award is not None
+        self._award = None
+        end = TaskEnd(result.kind, result.reason)
+        self._carry_out(now_ns, self._protocol.handler_ended(award, HandlerResult(end)))
+
+    def _send(self, report: AwardReport) -> None:
+        self._put(TaskEnded(report.task, report.award, report.kind, report.reason))
+
+
+def task_of(go: TaskRenewal) -> AssignedTask:
+    """Return the task that a real worker receives for a GO, by way of its ROS message."""
+    task = go.record.task
+
+    def from_now_s(time_ms: int) -> float:
+        # A time in the past must not become 0, which means no limit.
+        return max(1, time_ms - go.clock_ms) / MS_PER_S if time_ms else 0.0
+
+    assigned = AssignedTask(
+        task=task.task,
+        award=go.record.award,
+        x=task.x_m,
+        y=task.y_m,
+        z=task.z_m,
+        work=task.work,
+        worth=task.worth,
+        payload=task.payload_kg,
+        capabilities=task.capabilities,
+        robots=task.robots,
+        opens_in=max(0, task.opens_ms - go.clock_ms) / MS_PER_S,
+        closes_in=from_now_s(task.closes_ms),
+        deadline_in=from_now_s(task.deadline_ms),
+        group=task.group,
+        order=task.order,
+    )
+    if not isinstance(go, TaskStepRenewal):
+        return assigned
+    step = go.itinerary.step
+    place = go.itinerary.place
+    return replace(
+        assigned,
+        work=0.0 if step == APPROACH else task.work,
+        step=step,
+        location=place.location,
+        heading=place.heading if place.has_heading else None,
+    )
 
 
 def _no_work(*_: object) -> NoReturn:

@@ -2,7 +2,7 @@
 One robot of a fleet: the production core of nav_worker between a runtime and a model of Nav2.
 
 Only the ROS side of the worker is replaced: its action clients (`nav2_clients.py`), its key-value
-client (`store.py`) and `tasks.serve` (`orders.py`).
+client (`store.py`) and its topics for orders and reports (`orders.py`).
 """
 
 from __future__ import annotations
@@ -17,18 +17,10 @@ from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.shift.protocol.log import ShiftLog
 from swarm_consensus.features.site.settings import SiteSettings
-from swarm_consensus.features.tasks.messages import (
-    TaskRenewal,
-    TaskStop,
-    WorkerConditionUpdate,
-    WorkerPause,
-    WorkerUpdate,
-)
-from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX, Worker
+from swarm_consensus.features.tasks.messages import TaskRenewal, TaskStop
 from swarm_consensus.features.tasks.protocol.execution.charging import Charging
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
-from swarm_consensus.features.tasks.protocol.itinerary import TRANSPORT
 from swarm_consensus.features.tasks.worker.plans import duty_settings
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
@@ -54,6 +46,7 @@ class FleetRobot:
     A worker, its Nav2 and its body. Inject faults through `nav2` and `body`.
 
     :param put: passes a request to the robot's runtime.
+    :param stop_ns: the runtime's `tasks_stop_time`.
     :ivar routes: the driver that uses `follow_path` if the site has right of way, or None.
     :ivar clock_error_s: how far the wall clock of the worker is ahead.
     """
@@ -67,6 +60,7 @@ class FleetRobot:
         now_ns: int,
         settings: NavWorkerSettings,
         site: SiteSettings,
+        stop_ns: int,
     ) -> None:
         self.body = body
         self.store = RuntimeStore(put)
@@ -91,16 +85,17 @@ class FleetRobot:
         self.worker = WorkerCore(
             now_ns, duty, self._client.driver, roadmap=body.floor.roadmap, charging=charging
         )
-        self.on_duty = False
         self.clock_error_s = 0.0
-        self._name = name
-        self._put = put
-        self._settings = settings
-        self._orders = RuntimeOrders(self.worker, put, settings)
+        self._orders = RuntimeOrders(name, self.worker, put=put, settings=settings, stop_ns=stop_ns)
         self._shift_log = None if site.site is None else ShiftLog(name, self.store, self._wall_s)
         # The times of the last step and of the last report; the first of each is due at once.
         self._stepped_ns = now_ns - IDLE_STEP_NS
         self._reported_ns = now_ns - REPORT_NS
+
+    @property
+    def on_duty(self) -> bool:
+        """Whether the robot has last reported that it takes tasks."""
+        return self._orders.on_duty
 
     @property
     def has_task(self) -> bool:
@@ -114,7 +109,7 @@ class FleetRobot:
 
     def order(self, now_ns: int, order: TaskRenewal | TaskStop) -> None:
         """Queue an order for the next step, since the runtime is still in its own."""
-        self._orders.queued.append((now_ns, order))
+        self._orders.queue(now_ns, order)
 
     def step(self, now_ns: int) -> None:
         """Advance by STEP_NS."""
@@ -130,12 +125,13 @@ class FleetRobot:
         self._orders.step(now_ns)
         if now_ns - self._reported_ns >= REPORT_NS:
             self._reported_ns = now_ns
-            self._report(now_ns)
+            self.worker.duty.battery(now_ns, self.body.battery.level, math.nan, math.nan)
+            self._orders.report(now_ns)
             if self._shift_log is not None:
                 self._shift_log.step(now_ns, self.worker.take_sample)
 
     def _is_idle(self) -> bool:
-        if self.worker.busy or self._orders.queued or any(self.body.velocity):
+        if self.worker.busy or self._orders.has_orders or any(self.body.velocity):
             return False
         return self.nav2.goal is None and not (self.routes and self.routes.held.points)
 
@@ -152,28 +148,3 @@ class FleetRobot:
 
     def _wall_s(self) -> float:
         return START_S + self._reported_ns / SECOND + self.clock_error_s
-
-    def _report(self, now_ns: int) -> None:
-        """Read the battery, and report to the runtime whether the robot takes tasks."""
-        level = self.body.battery.level
-        self.worker.duty.battery(now_ns, level, math.nan, math.nan)
-        refusal = self.worker.refusal(now_ns)
-        self.on_duty = refusal is None
-        if refusal is not None:
-            self._put(WorkerConditionUpdate(level, refusal.code, refusal.text))
-            self._put(WorkerUpdate(None) if self.worker.off_duty else WorkerPause())
-            return
-        settings = self._settings
-        x_m, y_m, _ = self.body.estimate
-        worker = Worker(
-            robot=self._name,
-            x_m=x_m,
-            y_m=y_m,
-            speed_mps=settings.speed,
-            rate=settings.rate,
-            payload_kg=settings.payload,
-            capabilities=tuple(sorted({*settings.capabilities, TRANSPORT})),
-            range_m=self.worker.range_m(NUMBER_MAX),
-        )
-        self._put(WorkerConditionUpdate(level))
-        self._put(WorkerUpdate(worker))

@@ -40,7 +40,6 @@ from swarm_consensus.features.tasks.client.places import PlaceOrName, task_place
 from swarm_consensus.features.tasks.client.state import TaskList, TaskState
 from swarm_consensus.features.tasks.client.waiting import TaskRun, wait_for_task
 from swarm_consensus.features.tasks.client.worker import (
-    AssignedTask,
     Handler,
     ReportAnswer,
     TaskWorker,
@@ -57,6 +56,7 @@ from swarm_consensus.features.tasks.messages import (
 from swarm_consensus.features.tasks.node.convert import pause_to_message, worker_from_message
 from swarm_consensus.features.tasks.protocol import operations
 from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX
+from swarm_consensus.features.tasks.protocol.execution.assignment import AssignedTask
 from swarm_consensus.features.tasks.protocol.itinerary import (
     TRANSPORT,
     LoadResolution,

@@ -1,98 +1,57 @@
 """
 Task worker: runs a user's coroutine for each task that the swarm assigns to the robot.
 
-It reports the robot's position, starts on GO, stops on STOP or when GO is no longer renewed, and
-reports each task's outcome (docs/tasks.md).
+`OrderProtocol` decides what happens to each task. This module converts the ROS messages, carries
+out the protocol's effects as jobs of a loop, and reports the robot's state.
 """
 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Coroutine
 from contextlib import suppress
-from dataclasses import replace
+from dataclasses import dataclass, replace
 import logging
 import threading
-from typing import Any, Protocol
+import time
+from typing import Any, ParamSpec, Protocol
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.errors import SwarmClientError
-from swarm_consensus.core.client.loops import Deadline, Job, Loop, ended, finally_await, race
+from swarm_consensus.core.client.loops import Job, Loop, ended, finally_await, race
 from swarm_consensus.core.client.watches import WatchIterator
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.keyvalue.client.values import KeyRange
 from swarm_consensus.features.tasks.node.convert import SEE_STEP
-from swarm_consensus.features.tasks.protocol.itinerary import APPROACH, PICKUP, REPEATED_PICKUP
-from swarm_consensus.features.tasks.protocol.operations import REASON_CHARACTERS_MAX, ReportKind
+from swarm_consensus.features.tasks.protocol.execution.assignment import AssignedTask, TaskEnd
+from swarm_consensus.features.tasks.protocol.execution.orders import (
+    AwardReport,
+    CancelHandler,
+    HandlerResult,
+    MoveTask,
+    OrderEffect,
+    OrderProtocol,
+    ReadTaskData,
+    SendReport,
+    StartHandler,
+)
 from swarm_consensus.msg import TaskOrder, TaskStep, WorkerCondition, WorkerState
-from swarm_consensus.srv import ReportTask
 
 # Interval for reporting the robot's position.
-TELL_PERIOD_S = 1.0
-# Default time to stop before another robot may take the task, used until the robot reports its own;
-# reduced if a GO is valid only briefly.
-STOP_S = 1.0
-STOP_SHARE = 1 / 4
+STATE_PERIOD_S = 1.0
 # Query the stop time periodically, since a restart may change it.
-LEARN_PERIOD_S = 60.0
+STOP_TIME_PERIOD_S = 60.0
 # Delay before retrying a request that the robot did not answer or accept.
-REPORT_PERIOD_S = 0.5
+RETRY_S = 0.5
+# The expiry of a GO is checked at least this often, since a renewal may also bring it forward.
+EXPIRY_PERIOD_S = 1.0
 # Time allowed for the last message to be sent before the client may be closed.
-LAST_WORD_S = 0.1
-# Number of ended awards to remember: orders may arrive late, and a rebooted robot asks again.
-ENDED_MAX = 100
+FLUSH_S = 0.1
+# An order with a larger number is invalid; this is far above all that a robot sends.
+ORDER_NUMBER_MAX = 1e15
 WORKER_ENDED = 'the worker of the robot has ended'
 
-
-@value
-class AssignedTask:
-    """
-    A task assigned to this robot; the fields match msg/Task.msg.
-
-    Its times are relative to the start order.
-
-    :param award: number of the award that assigned the task to this robot.
-    :param data: the data passed to `tasks.add`.
-    :param step: `approach`, `pickup` or `dropoff` for a transport; x, y and z are this step's.
-    :param location: name of the place; may be empty.
-    :param heading: direction to face there, in rad; None for any.
-    """
-
-    task: str
-    award: int
-    x: float
-    y: float
-    z: float
-    work: float
-    worth: float
-    payload: float
-    capabilities: tuple[str, ...]
-    robots: int
-    opens_in: float
-    closes_in: float
-    deadline_in: float
-    group: str
-    order: int
-    data: bytes = b''
-    step: str = ''
-    location: str = ''
-    heading: float | None = None
-
-
-@value
-class TaskEnd:
-    """
-    Outcome of a task, which a `tasks.serve` handler may return.
-
-    :param kind: `DONE`, even if a stop order arrived too late; `FAILED`; or `STOPPED`, which lets
-        another robot take the task and does not count as a failure. After these two, the outcome
-        of a pickup is unknown; `FAILED_UNTOUCHED` and `STOPPED_UNTOUCHED` say that the load is
-        still in its place.
-    :param reason: recorded with the task.
-    """
-
-    kind: ReportKind
-    reason: str = ''
-
+P = ParamSpec('P')
 
 Handler = Callable[[AssignedTask], Coroutine[Any, Any, object]]
 
@@ -130,40 +89,21 @@ class WorkerCalls(Protocol):
         """Read the data of a task."""
 
 
-class _Work:
+@dataclass
+class _RunningHandler:
     """
-    A task in progress.
+    The job of a user's handler.
 
-    :ivar assigned: current state of the task.
-    :ivar until: deadline at which the robot must start stopping unless GO is renewed.
-    :ivar stop_reason: reason for the stop request; '' if there was none.
-    :ivar handling: job that runs the user's handler; None until it starts.
-    :ivar in_time: whether the handler finished before the stop request, so the task is done.
-    :ivar job: job that supervises the handler and reports the outcome.
+    :param ended_before_stop: whether it was done when it was to be cancelled, so the task counts.
     """
 
-    def __init__(self, order: TaskOrder) -> None:
-        self.task = order.task.task
-        self.assigned = _assigned(order)
-        self.award = order.award
-        self.until = Deadline(0.0)
-        self.stop_reason = ''
-        self.handling: Job[object] | None = None
-        self.in_time = False
-        self.job: Job[None] | None = None
-
-    def stop(self, reason: str) -> None:
-        """Cancel the user's handler; only the first call has an effect."""
-        if not self.stop_reason:
-            self.stop_reason = reason
-            if self.handling is not None:
-                self.in_time = self.handling.done()
-                self.handling.cancel()
+    job: Job[object]
+    ended_before_stop: bool = False
 
 
 class TaskWorker:
     """
-    Implements the task protocol for one robot.
+    Serves the tasks of one robot.
 
     :param handler: carries out a task.
     :param state: returns the robot's current state and condition to publish.
@@ -183,30 +123,30 @@ class TaskWorker:
         self._handler = handler
         self._state = state
         self._moved = moved
-        self._stop_s: float | None = None
         # The topic is optional: a worker that has never had a condition does not publish it.
         self._has_condition = False
-        # Orders arrive on two topics, and so possibly in two executor threads.
-        self._obeying = threading.RLock()
-        # The transport whose approach has just ended here.
-        self._approached = ''
-        self._works: dict[int, _Work] = {}
-        # Report (task, kind, reason) of each ended award.
-        self._ended: dict[int, tuple[str, int, str]] = {}
-        # Reports that the robot has not accepted or has requested again.
-        self._untaken: dict[int, tuple[str, int, str]] = {}
+        # Guards `_protocol` and `_jobs`, since an executor may run the jobs in several threads.
+        self._lock = threading.RLock()
+        self._protocol = OrderProtocol()
+        # The jobs that carry out effects. Each starts its successor before it ends.
+        self._jobs: list[Job[None]] = []
+        self._handlers: dict[int, _RunningHandler] = {}
 
     async def run(self) -> None:
         """Serve tasks until cancelled; then stop and hand back the running tasks."""
-        await finally_await(
-            race(self._loop, self._learn(), self._tell(), self._listen(), self._listen_to_steps()),
-            self._hand_back_all,
+        serving = race(
+            self._loop,
+            self._query_stop_time(),
+            self._publish_state(),
+            self._receive_orders(),
+            self._receive_steps(),
         )
+        await finally_await(serving, self._hand_back_all)
 
     async def _hand_back_all(self) -> None:
         # Go off duty first, or the robot would be assigned the same tasks again.
         await finally_await(self._go_off_duty(), self._stop_all)
-        await self._loop.sleep(LAST_WORD_S)
+        await self._loop.sleep(FLUSH_S)
 
     async def _go_off_duty(self) -> None:
         if self._has_condition:
@@ -214,195 +154,215 @@ class TaskWorker:
         await self._calls._tell(WorkerState(on_duty=False))
 
     async def _stop_all(self) -> None:
-        works = tuple(self._works.values())
-        for work in works:
-            work.stop(WORKER_ENDED)
-        await ended(self._loop, *[work.job for work in works if work.job is not None])
+        self._feed(self._protocol.stop_all, WORKER_ENDED)
+        while jobs := self._open_jobs():
+            await ended(self._loop, *jobs)
 
-    async def _learn(self) -> None:
+    # -- the robot's state -------------------------------------------------------------------------
+
+    async def _query_stop_time(self) -> None:
         while True:
             with suppress(SwarmClientError):
-                self._stop_s = await self._calls._stop_time() or self._stop_s
-            await self._loop.sleep(LEARN_PERIOD_S)
+                if stop_s := await self._calls._stop_time():
+                    self._protocol.stop_ns = round(stop_s * SECOND)
+            await self._loop.sleep(STOP_TIME_PERIOD_S)
 
-    async def _tell(self) -> None:
+    async def _publish_state(self) -> None:
         while True:
             state, condition = self._state()
-            self._has_condition |= condition != WorkerCondition()
+            if condition != WorkerCondition():
+                self._has_condition = True
             if self._has_condition:
                 await self._calls._tell_condition(condition)
             await self._calls._tell(state)
-            await self._report_again()
-            await self._loop.sleep(TELL_PERIOD_S)
+            await self._resend_reports()
+            await self._loop.sleep(STATE_PERIOD_S)
 
-    async def _report_again(self) -> None:
-        """Resend unaccepted reports; otherwise the robot would wait for them forever."""
-        for award, (task, kind, reason) in tuple(self._untaken.items()):
+    async def _resend_reports(self) -> None:
+        with self._lock:
+            reports = self._protocol.unaccepted_reports()
+        for report in reports:
             try:
-                answer = await self._calls._report(task, award, kind, reason)
+                accepted = await self._send(report)
             except SwarmClientError:
                 return
-            if not answer.taken:
+            if not accepted:
                 return
-            del self._untaken[award]
+            with self._lock:
+                self._protocol.resent_report_accepted(report.award)
 
-    async def _listen(self) -> None:
+    # -- orders ------------------------------------------------------------------------------------
+
+    async def _receive_orders(self) -> None:
         async for order in self._calls._orders():
             if order.order != TaskOrder.GO or order.reason != SEE_STEP:
-                self._obey(order)
+                self._on_order(order)
 
-    async def _listen_to_steps(self) -> None:
+    async def _receive_steps(self) -> None:
         async for step in self._calls._steps():
-            self._obey(step.order, step)
+            self._on_order(step.order, step)
 
-    def _obey(self, order: TaskOrder, step: TaskStep | None = None) -> None:
-        if order.order == TaskOrder.GO and not _has_valid_numbers(order, step):
-            logging.getLogger(__name__).warning('ignoring a task order with an invalid number')
-            return
-        with self._obeying:
-            work = self._works.get(order.award)
-            if work is None and order.award in self._ended:
-                if order.order == TaskOrder.STOP:
-                    # consensus_node may have crashed and lost the report.
-                    self._untaken[order.award] = self._ended[order.award]
-            elif order.order == TaskOrder.GO:
-                if work is None:
-                    work = self._begin(order, step)
-                self._follow(work, order)
-                stop_s = self._stop_s or min(STOP_S, STOP_SHARE * order.valid)
-                work.until.put_off(order.valid - stop_s)
-            elif work is not None:
-                work.stop(order.reason or 'told to stop')
+    def _on_order(self, order: TaskOrder, step: TaskStep | None = None) -> None:
+        # Orders arrive on two topics. The lock also keeps their effects in order.
+        with self._lock:
+            if order.order != TaskOrder.GO:
+                self._feed(self._protocol.stop, order.task.task, order.award, order.reason)
+            elif _has_valid_numbers(order, step):
+                self._on_go(assigned_task(order, step), round(order.valid * SECOND))
             else:
-                # An earlier worker process started this task.
-                self._begin(order, None, stopped=True)
+                logging.getLogger(__name__).warning('ignoring a task order with an invalid number')
 
-    def _follow(self, work: _Work, order: TaskOrder) -> None:
-        """Update the position of a task from an order."""
-        before, task = work.assigned, order.task
-        if (before.x, before.y, before.z) != (task.x, task.y, task.z):
-            work.assigned = replace(before, x=task.x, y=task.y, z=task.z)
-            if self._moved is not None and work.handling is not None:
-                self._moved(work.assigned)
+    def _on_go(self, task: AssignedTask, valid_ns: int) -> None:
+        is_renewal = self._protocol.holds(task.award)
+        self._feed(self._protocol.go, time.monotonic_ns(), task, valid_ns)
+        if not is_renewal and self._protocol.holds(task.award):
+            self._loop.spawn(self._watch_expiry(task.award))
 
-    def _begin(self, order: TaskOrder, step: TaskStep | None, stopped: bool = False) -> _Work:
-        before = [work.job for work in self._works.values() if work.job is not None]
-        work = self._works[order.award] = _Work(order)
-        if step is not None:
-            place, heading = step.place, step.place.heading if step.place.has_heading else None
-            work.assigned = replace(
-                work.assigned, step=step.step, location=place.location, heading=heading
-            )
-        repeated = work.assigned.step == PICKUP and work.task != self._approached
-        if stopped or repeated:
-            reason = REPEATED_PICKUP if repeated else order.reason
-            work.job = self._loop.spawn(self._end(work, ReportTask.Request.STOPPED, reason))
-        else:
-            work.job = self._loop.spawn(self._carry_out(work, before))
-            self._loop.spawn(self._watch(work, work.job))
-        return work
-
-    async def _watch(self, work: _Work, job: Job[None]) -> None:
-        """Stop the task when GO is no longer renewed, since another robot may soon take it."""
+    async def _watch_expiry(self, award: int) -> None:
         await self._loop.sleep(0.0)
-        while not job.done():
-            if not work.until.left:
-                work.stop('the robot no longer renews the task')
-                return
-            await self._loop.sleep(min(work.until.left, STOP_S))
+        while True:
+            # A renewal must not arrive between the check and the stop, or the watch would be lost.
+            with self._lock:
+                now_ns = time.monotonic_ns()
+                left_ns = self._protocol.time_left_ns(now_ns, award)
+                if left_ns is None:
+                    return
+                if left_ns == 0:
+                    self._feed(self._protocol.expire, now_ns)
+                    return
+            await self._loop.sleep(min(left_ns / SECOND, EXPIRY_PERIOD_S))
 
-    async def _carry_out(self, work: _Work, before: list[Job[None]]) -> None:
-        kind, reason = ReportTask.Request.DONE, ''
-        # A stopped task may still be cleaning up.
-        await ended(self._loop, *before)
-        data = await self._data(work)
-        if not work.stop_reason:
-            work.assigned = replace(work.assigned, data=data)
-            work.handling = handling = self._loop.spawn(self._handler(work.assigned))
-            if work.stop_reason:
-                # Another executor thread has just requested a stop, before the handler existed.
-                handling.cancel()
-            await ended(self._loop, handling)
-            if handling.cancelled():
-                work.stop_reason = work.stop_reason or 'it was cancelled at the robot'
-            elif (error := handling.exception()) is not None:
-                logging.getLogger(__name__).error("task '%s' failed", work.task, exc_info=error)
-                kind, reason = ReportTask.Request.FAILED, f'{type(error).__name__}: {error}'
-            elif isinstance(said := await handling, TaskEnd):
-                reason = said.reason or work.stop_reason
-                await self._end(work, int(said.kind), reason)
-                return
-        if work.stop_reason and not work.in_time:
-            # Anything the handler did after cancellation counts as cleanup.
-            kind, reason = ReportTask.Request.STOPPED, work.stop_reason
-            if work.assigned.step == PICKUP and work.handling is None:
-                kind = TaskStep.STOPPED_UNTOUCHED
-        await self._end(work, kind, reason)
+    # -- effects -----------------------------------------------------------------------------------
 
-    async def _data(self, work: _Work) -> bytes:
-        """Wait for the data of a task and return it; return b'' if the task is stopped."""
-        while not work.stop_reason:
+    def _feed(
+        self, method: Callable[P, list[OrderEffect]], /, *args: P.args, **kwargs: P.kwargs
+    ) -> None:
+        """Call a method of the protocol, and carry out its effects."""
+        with self._lock:
+            effects = method(*args, **kwargs)
+        for effect in effects:
+            match effect:
+                case ReadTaskData():
+                    self._spawn(self._read_data(effect))
+                case StartHandler():
+                    self._start_handler(effect.task)
+                case MoveTask():
+                    if self._moved is not None:
+                        self._moved(effect.task)
+                case CancelHandler():
+                    self._cancel_handler(effect.award)
+                case SendReport():
+                    self._spawn(self._deliver(effect))
+
+    def _spawn(self, coroutine: Coroutine[Any, Any, None]) -> None:
+        with self._lock:
+            self._jobs = [*self._open_jobs(), self._loop.spawn(coroutine)]
+
+    def _open_jobs(self) -> list[Job[None]]:
+        with self._lock:
+            return [job for job in self._jobs if not job.done()]
+
+    async def _read_data(self, read: ReadTaskData) -> None:
+        data = b''
+        while not self._protocol.is_stopped(read.award):
             try:
                 # A local read suffices: the robot has applied the award, and thus the task's data.
-                found = await self._calls.data(work.task, linearizable=False)
+                found = await self._calls.data(read.task, linearizable=False)
             except SwarmClientError as error:
-                work.stop(f'its data could not be read: {error}')
+                reason = f'its data could not be read: {error}'
+                self._feed(self._protocol.stop, read.task, read.award, reason)
                 break
             if found.status is Status.DECIDED:
-                return found.value or b''
-            await self._loop.sleep(REPORT_PERIOD_S)
-        return b''
+                data = found.value or b''
+                break
+            await self._loop.sleep(RETRY_S)
+        self._feed(self._protocol.data_read, read.award, data)
 
-    async def _end(self, work: _Work, kind: int, reason: str) -> None:
-        """Retry the report until it is accepted or the robot has probably lost the task."""
-        reason = reason[:REASON_CHARACTERS_MAX]
-        report = work.task, kind, reason
-        if work.assigned.step == APPROACH and kind == ReportTask.Request.DONE:
-            self._approached = work.task
+    def _start_handler(self, task: AssignedTask) -> None:
+        running = _RunningHandler(self._loop.spawn(self._handler(task)))
+        self._handlers[task.award] = running
+        if self._protocol.is_stopped(task.award):
+            # Another executor thread has just requested a stop, before the handler existed.
+            running.job.cancel()
+        self._spawn(self._await_handler(task, running))
+
+    def _cancel_handler(self, award: int) -> None:
+        if (running := self._handlers.get(award)) is not None:
+            running.ended_before_stop = running.job.done()
+            running.job.cancel()
+
+    async def _await_handler(self, task: AssignedTask, running: _RunningHandler) -> None:
+        job = running.job
+        await ended(self._loop, job)
+        result = HandlerResult()
+        if job.cancelled():
+            result = HandlerResult(cancelled=True)
+        elif (error := job.exception()) is not None:
+            logging.getLogger(__name__).error("task '%s' failed", task.task, exc_info=error)
+            result = HandlerResult(error=f'{type(error).__name__}: {error}')
+        elif isinstance(returned := await job, TaskEnd):
+            result = HandlerResult(end=returned)
+        # A stop must not arrive between reading the flag and passing it on.
+        with self._lock:
+            del self._handlers[task.award]
+            result = replace(result, before_stop=running.ended_before_stop)
+            self._feed(self._protocol.handler_ended, task.award, result)
+
+    async def _deliver(self, send: SendReport) -> None:
+        report = send.report
         try:
-            while True:
-                answer = await self._calls._report(work.task, work.award, kind, reason)
-                if answer.taken:
-                    break
-                if not work.until.left:
-                    self._untaken[work.award] = report
-                    break
-                await self._loop.sleep(REPORT_PERIOD_S)
+            if send.is_retry:
+                await self._loop.sleep(RETRY_S)
+            accepted = await self._send(report)
         except SwarmClientError as error:
             logging.getLogger(__name__).warning(
-                "the result of task '%s' could not be reported: %s", work.task, error
+                "the result of task '%s' could not be reported: %s", report.task, error
             )
-        finally:
-            del self._works[work.award]
-            self._ended[work.award] = report
-            if len(self._ended) > ENDED_MAX:
-                del self._ended[next(iter(self._ended))]
+            self._feed(self._protocol.report_failed, report.award)
+        except Exception:
+            # A handler may return an invalid `TaskEnd`; later tasks must not wait for its report.
+            self._feed(self._protocol.report_failed, report.award)
+            raise
+        else:
+            now_ns = time.monotonic_ns()
+            self._feed(self._protocol.report_answered, now_ns, report.award, accepted=accepted)
+
+    async def _send(self, report: AwardReport) -> bool:
+        """Send a report, and return whether the robot has accepted it."""
+        kind = int(report.kind)
+        answer = await self._calls._report(report.task, report.award, kind, report.reason)
+        return answer.taken
 
 
 def _has_valid_numbers(order: TaskOrder, step: TaskStep | None) -> bool:
     task = order.task
     place = task.x, task.y, task.z, step.place.heading if step else 0.0
     times = task.work, task.opens_in, task.closes_in, task.deadline_in, order.valid
-    # Far above all that a robot sends; false for NaN.
-    return all(abs(each) <= 1e15 for each in (*place, *times))
+    # The comparison is also false for NaN.
+    return all(abs(each) <= ORDER_NUMBER_MAX for each in (*place, *times))
 
 
-def _assigned(order: TaskOrder) -> AssignedTask:
+def assigned_task(order: TaskOrder, step: TaskStep | None = None) -> AssignedTask:
+    """Return the task of a GO; `step` is the message that has carried the order, if any."""
     task = order.task
-    return AssignedTask(
-        task.task,
-        order.award,
-        task.x,
-        task.y,
-        task.z,
-        task.work,
-        task.worth,
-        task.payload,
-        tuple(task.capabilities),
-        task.robots,
-        task.opens_in,
-        task.closes_in,
-        task.deadline_in,
-        task.group,
-        task.order,
+    assigned = AssignedTask(
+        task=task.task,
+        award=order.award,
+        x=task.x,
+        y=task.y,
+        z=task.z,
+        work=task.work,
+        worth=task.worth,
+        payload=task.payload,
+        capabilities=tuple(task.capabilities),
+        robots=task.robots,
+        opens_in=task.opens_in,
+        closes_in=task.closes_in,
+        deadline_in=task.deadline_in,
+        group=task.group,
+        order=task.order,
     )
+    if step is None:
+        return assigned
+    heading = step.place.heading if step.place.has_heading else None
+    return replace(assigned, step=step.step, location=step.place.location, heading=heading)

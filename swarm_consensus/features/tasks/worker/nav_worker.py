@@ -37,10 +37,12 @@ from swarm_consensus.features.site.site import Site
 from swarm_consensus.features.tasks.client.duty import DutyReason
 from swarm_consensus.features.tasks.client.methods import Tasks
 from swarm_consensus.features.tasks.node.departure import DepartureDeadline
-from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
 from swarm_consensus.features.tasks.protocol.execution.charging import Charging
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty
-from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
+from swarm_consensus.features.tasks.protocol.execution.worker_core import (
+    WorkerAvailability,
+    WorkerCore,
+)
 from swarm_consensus.features.tasks.worker.charger_keys import ChargerKeys
 from swarm_consensus.features.tasks.worker.diagnostics import WorkerDiagnostics
 from swarm_consensus.features.tasks.worker.docking import WorkDock
@@ -88,8 +90,8 @@ class NavWorker(ManagedNode):
         # The client and the future of `tasks.serve`; both are None unless the robot is served.
         self._client: BaseClient | None = None
         self._serving: Any = None
-        # The refusal that the swarm last received.
-        self._refusal: TaskRefusal | None = STARTING
+        # The availability that the swarm last received.
+        self._availability = WorkerAvailability(pause=STARTING)
         # When the node was activated; None while it is inactive or leaving.
         self._activated_s: float | None = None
         # Whether the last message on `hold_motion` has closed the gate.
@@ -241,7 +243,8 @@ class NavWorker(ManagedNode):
         active_s = time.monotonic() - self._activated_s
         if self._serving is None and self._navigator.driver.idle(active_s > DISCOVERY_S):
             self._serve(self._handler)
-        self._diagnostics.publish(self._now_ns(), self._handler.task_name, self._refusal)
+        refusal = self._availability.refusal
+        self._diagnostics.publish(self._now_ns(), self._handler.task_name, refusal)
 
     def _step(self) -> None:
         assert self._navigator is not None and self._handler is not None
@@ -284,15 +287,15 @@ class NavWorker(ManagedNode):
             handler.carry_out,
             position=lambda: self._core.position,
             paused=self._paused,
-            off_duty=self._off_duty,
-            battery=lambda: self._core.duty.level(self._now_ns()),
+            off_duty=lambda: _duty_reason(self._availability.off_duty),
+            battery=lambda: self._availability.battery,
             moved=handler.follow,
             transports=True,
             speed=values['speed'],
             rate=values['rate'],
             payload=values['payload'],
             capabilities=handler.capabilities,
-            range=lambda: self._core.range_m(NUMBER_MAX),
+            range=lambda: self._availability.range_m,
         )
         self._serving.add_done_callback(functools.partial(self._on_serving_ended, client))
 
@@ -313,20 +316,20 @@ class NavWorker(ManagedNode):
             self.give_up(f'the robot cannot take tasks: {error}')
 
     def _paused(self) -> DutyReason | None:
-        """Update the refusal, and return it if it is temporary."""
+        """Update the availability, and return its pause; `serve` calls this callback first."""
         self._locate()
-        refusal = self._core.refusal(self._now_ns())
-        if _code_of(refusal) != _code_of(self._refusal):
+        before = self._availability.refusal
+        self._availability = self._core.availability(self._now_ns())
+        refusal = self._availability.refusal
+        if _code_of(refusal) != _code_of(before):
             self.get_logger().info(
                 f'the robot takes no tasks: {refusal.text}' if refusal else 'the robot takes tasks'
             )
-        self._refusal = refusal
-        return None if self._core.off_duty else self._off_duty()
+        return _duty_reason(self._availability.pause)
 
-    def _off_duty(self) -> DutyReason | None:
-        """Return the refusal; `serve` calls this after `_paused`."""
-        refusal = self._refusal
-        return None if refusal is None else DutyReason(refusal.code, refusal.text)
+
+def _duty_reason(refusal: TaskRefusal | None) -> DutyReason | None:
+    return None if refusal is None else DutyReason(refusal.code, refusal.text)
 
 
 def _code_of(refusal: TaskRefusal | None) -> str | None:

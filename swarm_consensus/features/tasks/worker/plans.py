@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
+
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.features.tasks.protocol.execution.assignment import AssignedTask
 from swarm_consensus.features.tasks.protocol.execution.duty import DutySettings
+from swarm_consensus.features.tasks.protocol.execution.execution import ExecutionPlan
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
+from swarm_consensus.features.tasks.worker.works import CallKind, Work
 
 
 def duty_settings(settings: NavWorkerSettings) -> DutySettings:
@@ -15,4 +20,28 @@ def duty_settings(settings: NavWorkerSettings) -> DutySettings:
         range_m=settings.battery_range,
         pause_ns=round(settings.failure_pause * SECOND),
         unit=settings.battery_unit,
+    )
+
+
+def offered_capabilities(settings: NavWorkerSettings, with_works: Iterable[str] = ()) -> list[str]:
+    """Return the capabilities of the settings, and those that have a work, each once."""
+    return list(dict.fromkeys([*settings.capabilities, *with_works]))
+
+
+def execution_plan(
+    settings: NavWorkerSettings, task: AssignedTask, works: Sequence[Work] = ()
+) -> ExecutionPlan:
+    """Return the plan of a task; `works` are the calls to make at its place."""
+    # Actions and services report completion; topics do not.
+    reports_completion = any(work.way is not CallKind.TOPIC for work in works)
+    return ExecutionPlan(
+        works=tuple(work.title for work in works),
+        stay_ns=0 if reports_completion else round(task.work / settings.rate * SECOND),
+        opens_ns=round(task.opens_in * SECOND),
+        closes_ns=round(task.closes_in * SECOND),
+        near_m=settings.place_tolerance,
+        stuck_ns=round(settings.stuck_timeout * SECOND),
+        work_ns=round(settings.work_timeout * SECOND),
+        step=task.step,
+        heading=task.heading,
     )

@@ -6,20 +6,17 @@ import asyncio
 from collections.abc import Callable, Sequence
 import functools
 
-from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.features.driving.node.calls import WorkCall
 from swarm_consensus.features.driving.protocol.calls import EndCallback
-from swarm_consensus.features.tasks.client.worker import AssignedTask, TaskEnd
-from swarm_consensus.features.tasks.protocol.execution.execution import (
-    ExecutionPlan,
-    ExecutionResult,
-)
+from swarm_consensus.features.tasks.protocol.execution.assignment import AssignedTask, TaskEnd
+from swarm_consensus.features.tasks.protocol.execution.execution import ExecutionResult
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
+from swarm_consensus.features.tasks.worker.plans import execution_plan, offered_capabilities
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.features.tasks.worker.work_clients import WorkClients
-from swarm_consensus.features.tasks.worker.works import ARGUMENTS, CallKind, Work
+from swarm_consensus.features.tasks.worker.works import ARGUMENTS, Work
 
 
 class _ActiveTask:
@@ -77,8 +74,8 @@ class NavTaskHandler:
 
     @property
     def capabilities(self) -> list[str]:
-        """The capabilities of the settings, and those that have a work."""
-        return list(dict.fromkeys([*self._settings.capabilities, *self._work_clients.works]))
+        """The capabilities with which the robot bids."""
+        return offered_capabilities(self._settings, self._work_clients.works)
 
     async def carry_out(self, task: AssignedTask) -> TaskEnd:
         """Execute a task. After a cancellation, this returns once the robot has stopped."""
@@ -88,7 +85,8 @@ class NavTaskHandler:
         self._locate()
         place = task.x, task.y, task.z
         start_work = functools.partial(self._start_work, active)
-        active.result = self._core.begin(self._now_ns(), place, self._plan(task, works), start_work)
+        plan = execution_plan(self._settings, task, works)
+        active.result = self._core.begin(self._now_ns(), place, plan, start_work)
         if active.result is None:
             self._active = active
             self._on_start()
@@ -129,22 +127,6 @@ class NavTaskHandler:
             for call in self._active.calls:
                 call.cancel()
         self._active = None
-
-    def _plan(self, task: AssignedTask, works: Sequence[Work]) -> ExecutionPlan:
-        settings = self._settings
-        # Actions and services report completion; topics do not.
-        reports_completion = any(work.way is not CallKind.TOPIC for work in works)
-        return ExecutionPlan(
-            works=tuple(work.title for work in works),
-            stay_ns=0 if reports_completion else round(task.work / settings.rate * SECOND),
-            opens_ns=round(task.opens_in * SECOND),
-            closes_ns=round(task.closes_in * SECOND),
-            near_m=settings.place_tolerance,
-            stuck_ns=round(settings.stuck_timeout * SECOND),
-            work_ns=round(settings.work_timeout * SECOND),
-            step=task.step,
-            heading=task.heading,
-        )
 
     def _start_work(
         self, active: _ActiveTask, index: int, on_end: EndCallback

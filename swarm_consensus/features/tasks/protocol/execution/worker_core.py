@@ -14,6 +14,7 @@ from swarm_consensus.features.driving.protocol.motion import MotionHistory, Robo
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
 from swarm_consensus.features.shift.protocol import figures as shift
 from swarm_consensus.features.shift.protocol.log import ShiftSample
+from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
 from swarm_consensus.features.tasks.protocol.execution.arrival import standing_place
 from swarm_consensus.features.tasks.protocol.execution.charging import Charging, Errand
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty
@@ -44,6 +45,28 @@ STANDS_NS = 2 * SECOND
 OUTCOMES_MAX = 100
 # Codes of the driver's refusals that mean that Nav2 is down.
 OUTAGE_CODES = ('nav2_missing', 'nav2_inactive')
+
+
+@value
+class WorkerAvailability:
+    """
+    What a worker periodically reports to the swarm. At most one of the two refusals is set.
+
+    :param pause: why it takes no tasks for the moment; a mission that has the robot waits for it.
+    :param off_duty: why it takes no tasks for longer; a mission loses the robot.
+    :param battery: the level, 0..1; None if it is unknown.
+    :param range_m: how far it may drive for tasks.
+    """
+
+    pause: TaskRefusal | None = None
+    off_duty: TaskRefusal | None = None
+    battery: float | None = None
+    range_m: float = 0.0
+
+    @property
+    def refusal(self) -> TaskRefusal | None:
+        """Why the robot takes no tasks; None if it takes them."""
+        return self.pause or self.off_duty
 
 
 @value
@@ -168,6 +191,16 @@ class WorkerCore:
         return code
 
     # -- whether the robot takes tasks -------------------------------------------------------------
+
+    def availability(self, now_ns: int) -> WorkerAvailability:
+        """Return what to report to the swarm; a robot that takes tasks has a `position`."""
+        refusal = self.refusal(now_ns)
+        battery = self.duty.level(now_ns)
+        if refusal is None:
+            return WorkerAvailability(battery=battery, range_m=self.range_m(NUMBER_MAX))
+        if self.off_duty:
+            return WorkerAvailability(off_duty=refusal, battery=battery)
+        return WorkerAvailability(pause=refusal, battery=battery)
 
     def refusal(self, now_ns: int) -> TaskRefusal | None:
         """Return why the robot takes no tasks."""

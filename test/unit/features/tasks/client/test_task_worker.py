@@ -110,7 +110,7 @@ def play(
 
 @pytest.fixture(autouse=True)
 def soon(monkeypatch: pytest.MonkeyPatch) -> None:
-    for name in ('TELL_PERIOD_S', 'REPORT_PERIOD_S', 'LAST_WORD_S'):
+    for name in ('STATE_PERIOD_S', 'RETRY_S', 'FLUSH_S'):
         monkeypatch.setattr(task_worker, name, 0.01)
 
 
@@ -386,7 +386,7 @@ def test_stop_racing_with_handler_start_cancels_handler() -> None:
     class Loop(AsyncioLoop):
         def spawn(self, coroutine: Any) -> Any:
             if coroutine.__name__ == 'work':
-                worker._works[7].stop('cancelled')
+                worker._on_order(TaskOrder(order=STOP, award=7, reason='cancelled'))
             return super().spawn(coroutine)
 
     async def work(task: AssignedTask) -> None:
