@@ -254,7 +254,7 @@ class OrderProtocol:
             held.stop_reason = 'it was cancelled at the robot'
         if result.end is not None:
             return self._report(held, result.end.kind, result.end.reason or held.stop_reason)
-        if held.stop_reason and not result.before_stop:
+        if result.cancelled or (held.stop_reason and not result.before_stop):
             # Anything the handler did after cancellation counts as cleanup.
             return self._report(held, ReportKind.STOPPED, held.stop_reason)
         if result.error:

@@ -102,6 +102,7 @@ def test_handler_is_cancelled_in_time_to_stop_after_the_last_renewal(stop_ns, va
         ('', HandlerResult(), ReportKind.STOPPED, 'told to stop'),
         ('why', HandlerResult(error='E: in cleanup'), ReportKind.STOPPED, 'why'),
         ('why', HandlerResult(before_stop=True), ReportKind.DONE, ''),
+        ('why', HandlerResult(cancelled=True, before_stop=True), ReportKind.STOPPED, 'why'),
         ('why', HandlerResult(TaskEnd(ReportKind.DONE)), ReportKind.DONE, 'why'),
         ('why', HandlerResult(TaskEnd(ReportKind.FAILED, 'own')), ReportKind.FAILED, 'own'),
     ],
