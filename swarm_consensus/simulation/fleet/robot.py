@@ -48,7 +48,6 @@ class FleetRobot:
     :param put: passes a request to the robot's runtime.
     :param stop_ns: the runtime's `tasks_stop_time`.
     :ivar routes: the driver that uses `follow_path` if the site has right of way, or None.
-    :ivar clock_error_s: how far the wall clock of the worker is ahead.
     """
 
     def __init__(
@@ -85,7 +84,6 @@ class FleetRobot:
         self.worker = WorkerCore(
             now_ns, duty, self._client.driver, roadmap=body.floor.roadmap, charging=charging
         )
-        self.clock_error_s = 0.0
         self._orders = RuntimeOrders(name, self.worker, put=put, settings=settings, stop_ns=stop_ns)
         self._shift_log = None if site.site is None else ShiftLog(name, self.store, self._wall_s)
         # The times of the last step and of the last report; the first of each is due at once.
@@ -147,4 +145,4 @@ class FleetRobot:
         return velocity
 
     def _wall_s(self) -> float:
-        return START_S + self._reported_ns / SECOND + self.clock_error_s
+        return START_S + self._reported_ns / SECOND

@@ -60,13 +60,9 @@ from scipy.sparse import csr_matrix
 from scipy.sparse.csgraph import connected_components
 
 from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol.geometry import Ints, Mask, box_pairs, contacts
-from swarm_consensus.features.routes.protocol.operations import (
-    POINTS_MAX,
-    ROBOTS_MAX,
-    ProposeRoute,
-    Spot,
-)
+from swarm_consensus.features.routes.protocol.operations import POINTS_MAX, ROBOTS_MAX, ProposeRoute
 from swarm_consensus.features.routes.protocol.view import (
     CLEARANCE,
     KEY,
@@ -274,7 +270,7 @@ def is_circular(steps: Ints, order: Ints) -> bool:
 def propose_route(
     view: RouteView,
     robot: str,
-    points: Sequence[Spot],
+    points: Sequence[PointMm],
     times_ms: Sequence[int],
     estimates_ms: Mapping[str, Sequence[int]] | None = None,
     *,
@@ -344,7 +340,7 @@ def _encounters_behind(pairs: StepPairs) -> tuple[tuple[int, int, int], ...]:
     return tuple(zip(my_numbers, their_ids, their_numbers, strict=True))
 
 
-def _moves(points: Sequence[Spot], times_ms: Sequence[int]) -> tuple[tuple[int, int, int], ...]:
+def _moves(points: Sequence[PointMm], times_ms: Sequence[int]) -> tuple[tuple[int, int, int], ...]:
     """Return `ProposeRoute.moves`: the differences in x, y and time from each point to the next."""
     moves = []
     for (start, end), (start_ms, end_ms) in zip(pairwise(points), pairwise(times_ms), strict=True):
