@@ -6,9 +6,14 @@ from pathlib import Path
 
 TESTS = Path(__file__).resolve().parents[2]
 CORE, FEATURES, REST = PARTS = ('core', 'features', 'rest')
+# The slow tests of stations check the core's links. With them, the parts take about equally long.
+WITH_CORE = (FEATURES, 'stations')
 
 
 def part_of(file: Path) -> str:
     """Return the part of a test file: test/*/core, test/*/features, or the rest."""
-    directory = file.relative_to(TESTS).parts[1]
+    path = file.relative_to(TESTS).parts[1:]
+    if path[:2] == WITH_CORE:
+        return CORE
+    directory = path[0]
     return directory if directory in (CORE, FEATURES) else REST
