@@ -53,9 +53,9 @@ class Location:
         """Return x and y."""
         return self.x, self.y
 
-    def ahead(self, distance_m: float) -> Point:
-        """Return the point at a distance along the heading; without a heading, the location."""
-        step = 0j if self.heading is None else cmath.rect(distance_m, self.heading)
+    def ahead(self, distance: float) -> Point:
+        """Return the point `distance` m along the heading; without a heading, the location."""
+        step = 0j if self.heading is None else cmath.rect(distance, self.heading)
         return self.x + step.real, self.y + step.imag
 
     def text(self) -> str:
