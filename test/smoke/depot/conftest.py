@@ -4,12 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from pathlib import Path
+import threading
 
 import pytest
+from rclpy.parameter import Parameter
 from swarm_testing.monitoring import free_ports
+from swarm_testing.nav_robot import Body, FaultyNavigator
+from swarm_testing.node_probe import NodeProbe
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.smoke_swarms import ready_swarm
 from swarm_testing.swarm_probe import SwarmProbe
+
+from swarm_consensus.features.shift.protocol import log
+from swarm_consensus.features.tasks.worker.nav_worker import NavWorker
 
 
 @pytest.fixture(scope='package')
@@ -39,3 +46,37 @@ def probe(swarm: RobotProcesses) -> Iterator[SwarmProbe]:
     with SwarmProbe(swarm.names) as it:
         it.wait_until_ready()
         yield it
+
+
+@pytest.fixture
+def body(repository: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Body]:
+    """The body of robot_3, which nav_worker drives through a model of Nav2."""
+    monkeypatch.setattr(log, 'PERIOD_S', 1)
+    parameters = {
+        'capabilities': ['wheels'],
+        'site_map': str(repository / 'worlds' / 'two_rooms' / 'map.yaml'),
+        # A busy machine must not make the pose look old, or the navigator look hung.
+        'localization_timeout': 60.0,
+        'stuck_timeout': 120.0,
+    }
+    with NodeProbe('/robot_3') as probe:
+        body = Body(probe.node, 'robot_3')
+        body.x_m = 2.5
+        body.y_m = 2.0
+        FaultyNavigator(probe.node, body)
+        worker = NavWorker(
+            namespace='/robot_3',
+            context=probe.context,
+            parameter_overrides=[Parameter(name, value=x) for name, x in parameters.items()],
+        )
+        probe.add(worker)
+        worker.start()
+        finished = threading.Event()
+        spinner = threading.Thread(target=probe.wait_for, args=(finished.is_set,))
+        spinner.start()
+        yield body
+        finished.set()
+        spinner.join()
+        probe.wait_for(worker.leave())
+        worker.end()
+        worker.destroy_node()
