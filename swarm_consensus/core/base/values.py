@@ -58,6 +58,10 @@ def value(cls: type[ClassT]) -> type[ClassT]:
     return made
 
 
+class OrderedValue(msgspec.Struct, order=True):
+    """Base of values that compare field by field, as the entries of a heap do."""
+
+
 class _Description:
     """
     Descriptor that builds the dataclass metadata on first access.

@@ -34,7 +34,7 @@ _LOST = (errno.ENOENT, errno.EIO, errno.EUCLEAN)
 _NOTHING_KNOWN = Origin(0, 0)
 
 
-class Segment:
+class StoredSegment:
     """
     One file of a stream.
 
@@ -52,7 +52,7 @@ class Segment:
 
 
 @contextmanager
-def parsing(segment: Segment) -> Iterator[None]:
+def parsing(segment: StoredSegment) -> Iterator[None]:
     """Raise StreamError for a chunk that is invalid although its checksum is right."""
     try:
         yield
@@ -73,15 +73,17 @@ class StreamReader:
         try:
             found = [(name, segments.first_of(name)) for name in files.names()]
             self._segments = [
-                Segment(name, first, files.size(name)) for name, first in found if first is not None
+                StoredSegment(name, first, files.size(name))
+                for name, first in found
+                if first is not None
             ]
         except OSError as error:
             raise StreamError(f'the directory cannot be read: {error.strerror}') from error
         self._leftover = self._without_leftovers()
 
-    def _without_leftovers(self) -> list[Segment]:
+    def _without_leftovers(self) -> list[StoredSegment]:
         """Drop and return the segments that an earlier compacted segment supersedes."""
-        kept: list[Segment] = []
+        kept: list[StoredSegment] = []
         left = []
         for segment in self._segments:
             if kept and segment.first < self._origin(kept[-1]).end:
@@ -207,7 +209,7 @@ class StreamReader:
                 return batch
         return None
 
-    def _batch(self, segment: Segment, first: int, bytes_max: int) -> RecordBatch | None:
+    def _batch(self, segment: StoredSegment, first: int, bytes_max: int) -> RecordBatch | None:
         contents = self._contents_of(segment)
         begin = max(0, bisect_right(contents.first, first) - 1)
         behind_gaps = {gap.end for gap in contents.gaps}
@@ -244,21 +246,21 @@ class StreamReader:
         """Return the end offset of a segment."""
         return self.end if place + 1 == len(self._segments) else self._segments[place + 1].first
 
-    def _next_records(self, segment: Segment, offset: int) -> Iterator[StreamRecord]:
+    def _next_records(self, segment: StoredSegment, offset: int) -> Iterator[StreamRecord]:
         """Yield the records of a segment at or after an offset."""
         contents = self._contents_of(segment)
         for chunk in range(max(0, bisect_right(contents.first, offset) - 1), len(contents.at)):
             yield from self._records(segment, contents, chunk, offset)
 
     def _records(
-        self, segment: Segment, contents: Contents, chunk: int, offset: int
+        self, segment: StoredSegment, contents: Contents, chunk: int, offset: int
     ) -> Iterator[StreamRecord]:
         if chunk < len(contents.at):
             data = self._chunk(segment, contents, chunk)
             with parsing(segment):
                 yield from chunks.iterate(data, 0, contents.channels, offset)
 
-    def _chunk(self, segment: Segment, contents: Contents, chunk: int) -> bytes:
+    def _chunk(self, segment: StoredSegment, contents: Contents, chunk: int) -> bytes:
         at = contents.at[chunk]
         end = contents.at[chunk + 1] if chunk + 1 < len(contents.at) else contents.end
         data = self._read(segment, at, end - at)
@@ -295,7 +297,7 @@ class StreamReader:
 
     # -- file metadata -----------------------------------------------------------------------------
 
-    def _read(self, segment: Segment, at: int = 0, size: int = -1) -> bytes:
+    def _read(self, segment: StoredSegment, at: int = 0, size: int = -1) -> bytes:
         try:
             return self._files.read(segment.name, at, size)
         except OSError as error:
@@ -303,7 +305,7 @@ class StreamReader:
                 return b''
             raise StreamError(f'{segment.name}: cannot be read: {error.strerror}') from error
 
-    def _origin(self, segment: Segment) -> Origin:
+    def _origin(self, segment: StoredSegment) -> Origin:
         """Return a segment's summary of its predecessors, without the producers."""
         if segment.origin is None:
             try:
@@ -324,7 +326,7 @@ class StreamReader:
                 return known
         return self._contents_of(self._segments[place]).newest_ns
 
-    def _contents_of(self, segment: Segment) -> Contents:
+    def _contents_of(self, segment: StoredSegment) -> Contents:
         """Return the table of contents of a segment."""
         found = self._contents.get(segment.name)
         if found is None:

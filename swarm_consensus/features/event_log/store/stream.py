@@ -32,7 +32,7 @@ from swarm_consensus.features.event_log.store.errors import (
     StreamError,
     StreamFullError,
 )
-from swarm_consensus.features.event_log.store.reading import Segment, StreamReader, parsing
+from swarm_consensus.features.event_log.store.reading import StoredSegment, StreamReader, parsing
 
 # A record without data is a tombstone. It is kept this long so that readers see it.
 REMOVED_NS = 24 * 3600 * 1_000_000_000
@@ -332,7 +332,7 @@ class Stream(StreamReader):
         return super().batch(offset, bytes_max)
 
     def _put(
-        self, segment: Segment, at: int, data: bytes | bytearray, defer: Defer | None = None
+        self, segment: StoredSegment, at: int, data: bytes | bytearray, defer: Defer | None = None
     ) -> None:
         """Durably write the end of a segment; roll back if the disk is full."""
         try:
@@ -356,7 +356,7 @@ class Stream(StreamReader):
             raise self._error('nothing was written', error) from error
         segment.size = at + len(data)
 
-    def _may_have_chunk(self, segment: Segment, at: int) -> bool:
+    def _may_have_chunk(self, segment: StoredSegment, at: int) -> bool:
         try:
             return chunks.chunk_at(self._files.read(segment.name, at), 0, at) is not None
         except OSError:
@@ -368,7 +368,7 @@ class Stream(StreamReader):
 
     # -- segments ---------------------------------------------------------------------------------
 
-    def _active(self, now_ns: int, channels: int) -> Segment:
+    def _active(self, now_ns: int, channels: int) -> StoredSegment:
         """Return the segment to write to, which has room for this many more channels."""
         if self._segments and not self._is_over:
             last = self._segments[-1]
@@ -405,7 +405,7 @@ class Stream(StreamReader):
             raise self._error('cannot create a new file', error) from error
         if self._segments and self._segments[-1].first == first:
             self._segments.pop()
-        self._segments.append(Segment(name, first, len(data) + len(END)))
+        self._segments.append(StoredSegment(name, first, len(data) + len(END)))
         self._contents[name] = Contents(first, len(data))
         self._is_over = False
 
@@ -521,4 +521,4 @@ class Stream(StreamReader):
             raise self._error('the files cannot be compacted', error) from error
         for segment in old:
             self._contents.pop(segment.name, None)
-        self._segments[begin:end] = [Segment(old[0].name, old[0].first, len(data))]
+        self._segments[begin:end] = [StoredSegment(old[0].name, old[0].first, len(data))]

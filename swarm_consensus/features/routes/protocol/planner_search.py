@@ -13,10 +13,8 @@ from collections.abc import Callable, Mapping, Sequence
 import heapq
 import math
 
-import msgspec
-
 from swarm_consensus.core.base.units import MS_PER_S
-from swarm_consensus.core.base.values import replace, value
+from swarm_consensus.core.base.values import OrderedValue, replace, value
 from swarm_consensus.features.routes.protocol.planner_floor import QueryGraph
 from swarm_consensus.features.routes.protocol.planner_graph import GraphLink, Part
 from swarm_consensus.features.routes.protocol.planner_times import (
@@ -72,7 +70,7 @@ class Visit:
         return trail[::-1]
 
 
-class _Queued(msgspec.Struct, order=True):
+class _Queued(OrderedValue):
     """An entry of the priority queue. Entries compare field by field, and the least is next."""
 
     rank: float
