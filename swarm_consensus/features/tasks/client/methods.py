@@ -39,12 +39,7 @@ from swarm_consensus.features.tasks.client.explanations import WorkExplanation
 from swarm_consensus.features.tasks.client.places import PlaceOrName, task_place
 from swarm_consensus.features.tasks.client.state import TaskList, TaskState
 from swarm_consensus.features.tasks.client.waiting import TaskRun, wait_for_task
-from swarm_consensus.features.tasks.client.worker import (
-    Handler,
-    ReportAnswer,
-    TaskWorker,
-    WorkerCalls,
-)
+from swarm_consensus.features.tasks.client.worker_calls import Handler, ReportAnswer, WorkerCalls
 from swarm_consensus.features.tasks.messages import (
     ExplainRequest,
     ExplainResponse,
@@ -635,6 +630,9 @@ async def _serve(
     state: Callable[[], tuple[WorkerState, WorkerCondition]],
     moved: Callable[[AssignedTask], object] | None,
 ) -> None:
+    # Most clients serve no tasks, and need not load the order protocol.
+    from swarm_consensus.features.tasks.client.worker import TaskWorker
+
     await TaskWorker(calls, loop, handler, state, moved).run()
 
 

@@ -7,21 +7,19 @@ out the protocol's effects as jobs of a loop, and reports the robot's state.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Callable, Coroutine
 from contextlib import suppress
 from dataclasses import dataclass, replace
 import logging
 import threading
 import time
-from typing import Any, ParamSpec, Protocol
+from typing import Any, ParamSpec
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.core.client.loops import Job, Loop, ended, finally_await, race
-from swarm_consensus.core.client.watches import WatchIterator
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.features.keyvalue.client.values import KeyRange
+from swarm_consensus.features.tasks.client.worker_calls import Handler, WorkerCalls
 from swarm_consensus.features.tasks.node.convert import SEE_STEP
 from swarm_consensus.features.tasks.protocol.execution.assignment import AssignedTask, TaskEnd
 from swarm_consensus.features.tasks.protocol.execution.orders import (
@@ -52,41 +50,6 @@ ORDER_NUMBER_MAX = 1e15
 WORKER_ENDED = 'the worker of the robot has ended'
 
 P = ParamSpec('P')
-
-Handler = Callable[[AssignedTask], Coroutine[Any, Any, object]]
-
-
-@value
-class ReportAnswer:
-    """Whether the robot accepted a task report, and the reason if not."""
-
-    taken: bool
-    reason: str
-
-
-class WorkerCalls(Protocol):
-    """The client methods that the worker needs."""
-
-    def _orders(self) -> WatchIterator[TaskOrder]:
-        """Iterate over the robot's task orders."""
-
-    def _steps(self) -> WatchIterator[TaskStep]:
-        """Iterate over the robot's orders for tasks with an itinerary."""
-
-    def _tell(self, state: WorkerState) -> Awaitable[None]:
-        """Publish the robot's availability and position."""
-
-    def _tell_condition(self, condition: WorkerCondition) -> Awaitable[None]:
-        """Publish the robot's battery level and its reason for a pause."""
-
-    def _stop_time(self) -> Awaitable[float | None]:
-        """Query how many seconds the robot may take to stop."""
-
-    def _report(self, task: str, award: int, kind: int, reason: str) -> Awaitable[ReportAnswer]:
-        """Report the outcome of a task."""
-
-    def data(self, task: str, *, linearizable: bool = True) -> Awaitable[KeyRange]:
-        """Read the data of a task."""
 
 
 @dataclass

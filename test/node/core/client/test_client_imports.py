@@ -33,7 +33,7 @@ VALUES = {
     *('activity_policy', 'bounds', 'convert', 'entry', 'errors', 'events', 'feature_values'),
     *('frame', 'kinds', 'messages', 'operations', 'policy', 'record', 'records', 'settings'),
     *('explanations', 'itinerary', 'lazy_records', 'member_parameters', 'status', 'types'),
-    *('phase', 'plans', 'replicated_type', 'rows', 'values'),
+    *('assignment', 'phase', 'plans', 'replicated_type', 'rows', 'values'),
     # The local channel encodes these values.
     *('chunks', 'codec', 'schema', 'validation'),
 }

@@ -14,7 +14,8 @@ from swarm_consensus.client import AssignedTask, KeyRange, ReportKind, Status, T
 from swarm_consensus.core.client.loops import AsyncioLoop
 from swarm_consensus.features.keyvalue.protocol.operations import Item
 from swarm_consensus.features.tasks.client import worker as task_worker
-from swarm_consensus.features.tasks.client.worker import ReportAnswer, TaskWorker
+from swarm_consensus.features.tasks.client.worker import TaskWorker
+from swarm_consensus.features.tasks.client.worker_calls import ReportAnswer
 from swarm_consensus.msg import Task, TaskOrder, TaskPlace, TaskStep, WorkerCondition, WorkerState
 from swarm_consensus.srv import ReportTask
 
