@@ -25,8 +25,9 @@ class EndedTasks:
     def __init__(self) -> None:
         self.done = 0
         self.failed = 0
-        # The newest log index that has ended tasks, and those of them that are counted.
+        # The index of the newest log entry that ended a task.
         self._index = 0
+        # The tasks that this entry ended, and that are already counted.
         self._counted: set[str] = set()
 
     def record(self, record: TaskRecord) -> None:

@@ -65,7 +65,7 @@ REJECTED_NS = 6 * SECOND // 5
 
 
 class DriveStatus(NamedTuple):
-    """Why route_driver's robot does not drive: a code and a sentence, both empty if it may."""
+    """The reason why route_driver does not drive. Both fields are empty if it may drive."""
 
     code: str = ''
     text: str = ''

@@ -291,7 +291,7 @@ class PathController:
             self._send(now_ns, [(x_m, y_m, leg.yaw)], leg.end)
 
     def _extended_path(self, leg: _Leg) -> list[Pose]:
-        """Return the poses of a leg, continued in the direction of its last CLOSE_M."""
+        """Return the poses of a leg, extended beyond its end in its final direction."""
         yaw = bearing(legs.point_at(leg.points[::-1], CLOSE_M), leg.end)
         x_m, y_m = leg.end
         beyond = x_m + self._extension_m * math.cos(yaw), y_m + self._extension_m * math.sin(yaw)

@@ -332,7 +332,7 @@ def _encounters_behind(pairs: StepPairs) -> tuple[tuple[int, int, int], ...]:
     # the proposal is committed.
     last_first = np.flatnonzero(is_behind)[::-1]
     _, first_of_each = np.unique(encounters[last_first], return_index=True)
-    # A command has room for this many. The route asks to go first in the remaining encounters.
+    # A command lists at most POINTS_MAX encounters. In any others, the route asks to go first.
     chosen = last_first[first_of_each][:POINTS_MAX]
     my_numbers = _numbers_of(pairs.mine[chosen]).tolist()
     their_ids = pairs.ids[chosen].tolist()

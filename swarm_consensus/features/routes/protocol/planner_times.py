@@ -56,7 +56,7 @@ class RouteEstimates:
         self.arrivals_ms = {name: [0] * (route.reached + 1) for name, route in view.routes.items()}
         self.departures_ms = {name: list(times) for name, times in self.arrivals_ms.items()}
 
-        # The keys of the steps that a step waits for, by its key.
+        # Maps the key of a step to the keys of the steps that it waits for.
         self._awaited: dict[int, list[int]] = defaultdict(list)
         _, order = view.arrays or NO_ARRAYS
         for waiting, awaited in zip(*order.tolist(), strict=True):

@@ -16,7 +16,7 @@ from swarm_consensus.features.search.protocol.rows import (
     SeenObject,
 )
 
-# A search lists objects from this probability.
+# The minimum probability of an object in the result of a search.
 LISTED_MIN = 0.1
 
 
