@@ -3,17 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-import json
 from pathlib import Path
-import sys
 from typing import Any
 
-from lifecycle_msgs.msg import Transition
 from nav_msgs.msg import Odometry
 import pytest
-from swarm_testing.processes import Process, ProcessGroup
-from swarm_testing.swarm_probe import LATCHED, SwarmProbe
-from visualization_msgs.msg import Marker, MarkerArray
+from swarm_testing.view_screen import Screen, start_view
+from visualization_msgs.msg import Marker
 import yaml
 
 from swarm_consensus.client import SwarmClient
@@ -21,56 +17,6 @@ from swarm_consensus.core.processes.node_commands import node_commands
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.msg import WorkerState
 from swarm_consensus.views.view_spec import compose_view
-
-TOPIC = '/swarm_markers'
-
-
-def start_view(processes: ProcessGroup, **parameters: Any) -> Process:
-    command = [sys.executable, '-m', 'swarm_consensus.views.live.view_node', '--ros-args']
-    for name, value in parameters.items():
-        command += ['-p', f'{name}:={json.dumps(value)}']
-    return processes.start(command, 'view_node')
-
-
-class Screen:
-    """A viewer that shows only the newest marker array, since each is a full snapshot."""
-
-    def __init__(self, probe: SwarmProbe) -> None:
-        self._arrays = probe.collect(MarkerArray, TOPIC, LATCHED)
-        self._probe = probe
-
-    def __len__(self) -> int:
-        return len(self._arrays)
-
-    def layer(self, name: str) -> list[Marker]:
-        if not self._arrays:
-            return []
-        wipe, *drawn = self._arrays[-1].markers
-        assert wipe.action == Marker.DELETEALL
-        assert {each.action for each in drawn} <= {Marker.ADD}
-        assert {each.header.frame_id for each in drawn} <= {'map'}
-        return [each for each in drawn if each.ns == name]
-
-    def texts(self, layer: str) -> list[str]:
-        return [each.text for each in self.layer(layer)]
-
-    def places(self) -> dict[str, tuple[float, float]]:
-        """Return the position of each robot, taken from its name label."""
-        return {
-            each.text.splitlines()[0]: (each.pose.position.x, each.pose.position.y)
-            for each in self.layer('names')
-        }
-
-    def leader(self) -> str:
-        """Return the robot at the leader marker, or '' if there is none."""
-        for mark in self.layer('leader'):
-            for robot, place in self.places().items():
-                if place == (mark.pose.position.x, mark.pose.position.y):
-                    return robot
-        return ''
-
-    def wait_for(self, condition: Any) -> None:
-        self._probe.wait_for(condition)
 
 
 def test_markers_show_robot_positions_and_follow_a_leader_change(
@@ -163,24 +109,6 @@ def test_markers_show_robot_positions_and_follow_a_leader_change(
     # On shutdown, the node deletes its markers.
     assert view.interrupt() == 0
     screen.wait_for(lambda: not screen.layer('headline'))
-
-
-def test_view_node_is_silent_while_inactive_and_shows_the_configured_swarm(swarm, probe, processes):
-    start_view(processes, swarm='other', period=0.1)
-    screen = Screen(probe)
-    nobody = ['no robot is heard on a swarm_status topic yet']
-    screen.wait_for(lambda: screen.texts('headline') == nobody)
-    assert probe.change_state('/view_node', Transition.TRANSITION_DEACTIVATE)
-    screen.wait_for(lambda: not screen.layer('headline'))
-    drawn = len(screen)
-    probe.turn(0.5)
-    assert len(screen) == drawn
-    assert not probe.set_parameter('/view_node', 'swarm', 'test_swarm').successful
-    assert probe.change_state('/view_node', Transition.TRANSITION_CLEANUP)
-    assert probe.set_parameter('/view_node', 'swarm', 'test_swarm').successful
-    assert probe.change_state('/view_node', Transition.TRANSITION_CONFIGURE)
-    assert probe.change_state('/view_node', Transition.TRANSITION_ACTIVATE)
-    screen.wait_for(lambda: list(screen.places()) == swarm.names)
 
 
 @pytest.mark.parametrize(

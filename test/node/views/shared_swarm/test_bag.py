@@ -9,7 +9,6 @@ from typing import Any
 
 from mcap.reader import make_reader
 from mcap_ros2.decoder import DecoderFactory
-from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import LATCHED, SwarmProbe
 from visualization_msgs.msg import MarkerArray
 
@@ -38,14 +37,14 @@ def robots_in(array: Any) -> int:
     return sum(marker.ns == 'robots' for marker in array.markers)
 
 
-def test_recording_contains_decisions_beliefs_statuses_and_frames(processes, tmp_path):
+def test_recording_contains_decisions_beliefs_statuses_and_frames(swarm, processes, tmp_path):
     path = tmp_path / 'run.mcap'
-    swarm = RobotProcesses(processes, 3)
-    swarm.start_all()
     command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'record', '-o', str(path)]
     processes.start([sys.executable, '-m', 'swarm_consensus.views.live.view_node'], 'view_node')
     with SwarmProbe(swarm.names) as probe:
         probe.wait_until_ready()
+        # The topic is latched, so the recording also has the decisions of earlier tests.
+        earlier = {each.subject for each in probe.log('robot_1')}
         drawn = probe.collect(MarkerArray, '/swarm_markers', LATCHED)
         recorder = processes.start(command, 'record')
         recorder.wait_for_output('recording into')
@@ -92,7 +91,9 @@ def test_recording_contains_decisions_beliefs_statuses_and_frames(processes, tmp
     for robot in swarm.names:
         # If the peers' beliefs arrive late, the first message reports that nothing is decided yet.
         decisions = [
-            (each.subject, each.choice) for each in found[f'/{robot}/decision'] if each.choice
+            (each.subject, each.choice)
+            for each in found[f'/{robot}/decision']
+            if each.choice and each.subject not in earlier
         ]
         assert decisions == [('animal', 'dog'), ('goal', 'dock')]
         assert found[f'/{robot}/swarm_status'][-1].leader == leader

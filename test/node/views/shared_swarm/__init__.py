@@ -1,0 +1,1 @@
+"""Tests of views that neither kill nor reconfigure a robot, on one swarm."""
