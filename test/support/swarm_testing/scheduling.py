@@ -14,6 +14,8 @@ TOGETHER = (
     'test/simulation/features/agreed/test_adversary.py',
     'test/simulation/test_storm.py',
 )
+# The files of these directories share a swarm, which each worker would start again.
+PACKAGES = ('test/node/views/shared_swarm',)
 # Tests of whole swarms that drive, render or work continuously. Their cost grows with their
 # duration, so many in parallel never catch up. The files of a lane run sequentially, alongside
 # lighter tests.
@@ -47,10 +49,13 @@ class TogetherScheduling(LoadScopeScheduling):
 
 
 class LaneScheduling(LoadScopeScheduling):
-    """Schedules files individually, except that each lane runs as one unit, and first."""
+    """Schedules files individually, except that each package and lane is one unit; lanes first."""
 
     def _split_scope(self, nodeid: str) -> str:
         file = nodeid.partition('::')[0]
+        directory = file.rpartition('/')[0]
+        if directory in PACKAGES:
+            return directory
         return next((lane[0] for lane in LANES if Path(file).name in lane), file)
 
     def _assign_work_unit(self, node: object) -> None:

@@ -5,7 +5,7 @@ import subprocess
 import sys
 
 import pytest
-from swarm_testing.scheduling import LANES, TOGETHER
+from swarm_testing.scheduling import LANES, PACKAGES, TOGETHER
 
 ROOT = Path(__file__).resolve().parents[3]
 
@@ -13,6 +13,7 @@ CONFTEST = """
 from swarm_testing import scheduling
 scheduling.TOGETHER = ('test_together.py',)
 scheduling.LANES = (('test_one.py', 'test_two.py'),)
+scheduling.PACKAGES = ('package',)
 
 def pytest_xdist_make_scheduler(config, log):
     return scheduling.scheduling(config, log)
@@ -40,7 +41,9 @@ def workers_of(folder: Path, dist: str, **files: int) -> list[set[str]]:
     (folder / 'conftest.py').write_text(CONFTEST)
     (folder / 'pytest.ini').write_text(f'[pytest]\npythonpath = {ROOT / "test" / "support"}\n')
     for name, workers in files.items():
-        (folder / f'{name}.py').write_text(TESTS.format(workers=workers))
+        file = folder / f'{name}.py'
+        file.parent.mkdir(exist_ok=True)
+        file.write_text(TESTS.format(workers=workers))
     done = subprocess.run(
         [sys.executable, '-m', 'pytest', '-n', '2', '--dist', dist, '-q'],
         cwd=folder,
@@ -48,7 +51,7 @@ def workers_of(folder: Path, dist: str, **files: int) -> list[set[str]]:
         text=True,
     )
     assert f'{12 * len(files)} passed' in done.stdout, done.stdout + done.stderr
-    return [{path.suffix for path in folder.glob(f'{name}.gw*')} for name in files]
+    return [{path.suffix for path in folder.glob(f'{Path(name).name}.gw*')} for name in files]
 
 
 @pytest.mark.slow
@@ -63,7 +66,15 @@ def test_the_files_of_a_lane_go_to_one_worker(tmp_path: Path) -> None:
     assert one == two != other
 
 
+@pytest.mark.slow
+def test_the_files_of_a_package_go_to_one_worker(tmp_path: Path) -> None:
+    files = dict.fromkeys(('package/test_first', 'package/test_second', 'test_third'), 1)
+    first, second, other = workers_of(tmp_path, 'loadfile', **files)
+    assert first == second != other
+
+
 def test_files_in_scheduling_groups_exist() -> None:
     assert all((ROOT / file).is_file() for file in TOGETHER)
+    assert all((ROOT / directory / '__init__.py').is_file() for directory in PACKAGES)
     names = [path.name for path in (ROOT / 'test' / 'node').rglob('test_*.py')]
     assert all(names.count(name) == 1 for lane in LANES for name in lane)
