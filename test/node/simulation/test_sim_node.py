@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from importlib.util import find_spec
 from pathlib import Path
 import time
@@ -22,6 +23,7 @@ from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.sim_world import start_world
+from swarm_testing.swarm_processes import shared_processes
 from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION
@@ -159,81 +161,6 @@ def test_navigator_feeds_the_gate_and_can_be_deactivated(processes: ProcessGroup
             feedback.clear()
 
 
-def test_follow_path_drives_and_the_last_caller_wins(processes: ProcessGroup) -> None:
-    start(processes, map_frame='map', navigator='cmd_vel_in', camera_rate=0.0, real_time_factor=4.0)
-    with NodeProbe('/team/b') as probe:
-        commands, feedback = probe.collect(TwistStamped, 'cmd_vel_in'), []
-        controller = ActionClient(probe.node, FollowPath, 'follow_path')
-        navigator = ActionClient(probe.node, NavigateToPose, 'navigate_to_pose')
-
-        def send(client, goal):
-            accepted = probe.wait_for(client.send_goal_async(goal, feedback.append).result)
-            return accepted.get_result_async()
-
-        def follow(steps, frame='map', **ids):
-            goal = FollowPath.Goal(**ids)
-            goal.path.header.frame_id = frame
-            goal.path.poses = [PoseStamped() for _ in range(steps)]
-            for step, each in enumerate(goal.path.poses):
-                each.pose.position.x, each.pose.position.y = 7.0 + 0.1 * step, 6.5
-            return send(controller, goal)
-
-        def end(result):
-            probe.wait_for(result.done)
-            return result.result().status, result.result().result.error_code
-
-        far = NavigateToPose.Goal()
-        far.pose.header.frame_id = 'map'
-        far.pose.pose.position.x, far.pose.pose.position.y = 9.0, 1.0
-        wait_until_matched(probe, controller, navigator)
-        navigating = send(navigator, far)
-        assert end(follow(0)) == (6, 103)
-        assert end(navigating) == (6, 0)
-        assert end(follow(9, 'elsewhere')) == (6, 102)
-        assert end(follow(9, controller_id='other')) == (6, 101)
-        feedback.clear()
-        # No base subscribes to the commands, so the robot makes no progress.
-        assert end(follow(9)) == (6, 105)
-        probe.wait_for(lambda: commands and any(hasattr(x.feedback, 'speed') for x in feedback))
-
-
-def test_base_accepts_both_types_of_velocity(processes: ProcessGroup) -> None:
-    start(processes, camera_rate=0.0)
-    with NodeProbe('/') as probe:
-        odometry = probe.collect(Odometry, '/a/odom')
-        stamped, plain = TwistStamped(), Twist()
-        stamped.twist.angular.z, plain.angular.z = 1.0, -1.0
-        for command, sign in ((stamped, 1), (plain, -1)):
-            with NodeProbe('/a') as driver:
-                wheels = driver.publisher(type(command), 'cmd_vel')
-                driver.wait_for_subscriber(wheels)
-                deadline = time.monotonic() + WAIT_S
-                while not (odometry and sign * odometry[-1].twist.twist.angular.z > 0.5):
-                    assert time.monotonic() < deadline, f'the base ignores {command}'
-                    wheels.publish(command)
-                    probe.turn(0.1)
-
-
-def test_late_subscriber_receives_static_sensor_transforms(processes: ProcessGroup) -> None:
-    start(processes, camera_rate=0.0)
-    with NodeProbe('/') as probe:
-        clock = probe.collect(Clock, '/clock', qos_profile_sensor_data)
-        probe.wait_for(lambda: clock)
-        latched = QoSProfile(depth=10, durability=DurabilityPolicy.TRANSIENT_LOCAL)
-        told = probe.collect(TFMessage, '/tf_static', latched)
-        probe.wait_for(lambda: told)
-        frames = [(each.header.frame_id, each.child_frame_id) for each in told[0].transforms]
-        assert frames == [
-            (f'{robot}/{parent}', f'{robot}/{child}')
-            for robot in 'ab'
-            for parent, child in (
-                ('base_link', 'lidar'),
-                ('base_link', 'camera'),
-                ('camera', 'camera_optical'),
-            )
-        ]
-
-
 def test_sim_time_pauses_while_inactive_and_follows_the_speed_parameter(
     processes: ProcessGroup,
 ) -> None:
@@ -295,3 +222,87 @@ def test_invalid_sim_parameters_exit_with_a_configuration_error(processes: Proce
     process = start(processes, starts=[1.0, 1.0, 0.0, 4.45, 1.0, 0.0], camera_rate=0.0)
     assert process.wait() == EXIT_CONFIGURATION
     assert 'b begins at 4.45, 1, within 0.2 m of a wall' in process.output
+
+
+# -- on one world; these come last, since it runs until the module ends ----------------------------
+
+
+@pytest.fixture(scope='module')
+def world(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Process]:
+    """A sim_node. One test drives robot a, and another sends goals to robot b."""
+    with shared_processes(tmp_path_factory.mktemp('world')) as group:
+        yield start(
+            group, map_frame='map', navigator='cmd_vel_in', camera_rate=0.0, real_time_factor=4.0
+        )
+
+
+def test_follow_path_drives_and_the_last_caller_wins(world: Process) -> None:
+    with NodeProbe('/team/b') as probe:
+        commands, feedback = probe.collect(TwistStamped, 'cmd_vel_in'), []
+        controller = ActionClient(probe.node, FollowPath, 'follow_path')
+        navigator = ActionClient(probe.node, NavigateToPose, 'navigate_to_pose')
+
+        def send(client, goal):
+            accepted = probe.wait_for(client.send_goal_async(goal, feedback.append).result)
+            return accepted.get_result_async()
+
+        def follow(steps, frame='map', **ids):
+            goal = FollowPath.Goal(**ids)
+            goal.path.header.frame_id = frame
+            goal.path.poses = [PoseStamped() for _ in range(steps)]
+            for step, each in enumerate(goal.path.poses):
+                each.pose.position.x, each.pose.position.y = 7.0 + 0.1 * step, 6.5
+            return send(controller, goal)
+
+        def end(result):
+            probe.wait_for(result.done)
+            return result.result().status, result.result().result.error_code
+
+        far = NavigateToPose.Goal()
+        far.pose.header.frame_id = 'map'
+        far.pose.pose.position.x, far.pose.pose.position.y = 9.0, 1.0
+        wait_until_matched(probe, controller, navigator)
+        navigating = send(navigator, far)
+        assert end(follow(0)) == (6, 103)
+        assert end(navigating) == (6, 0)
+        assert end(follow(9, 'elsewhere')) == (6, 102)
+        assert end(follow(9, controller_id='other')) == (6, 101)
+        feedback.clear()
+        # No base subscribes to the commands, so the robot makes no progress.
+        assert end(follow(9)) == (6, 105)
+        probe.wait_for(lambda: commands and any(hasattr(x.feedback, 'speed') for x in feedback))
+
+
+def test_base_accepts_both_types_of_velocity(world: Process) -> None:
+    with NodeProbe('/') as probe:
+        odometry = probe.collect(Odometry, '/a/odom')
+        stamped, plain = TwistStamped(), Twist()
+        stamped.twist.angular.z, plain.angular.z = 1.0, -1.0
+        for command, sign in ((stamped, 1), (plain, -1)):
+            with NodeProbe('/a') as driver:
+                wheels = driver.publisher(type(command), 'cmd_vel')
+                driver.wait_for_subscriber(wheels)
+                deadline = time.monotonic() + WAIT_S
+                while not (odometry and sign * odometry[-1].twist.twist.angular.z > 0.5):
+                    assert time.monotonic() < deadline, f'the base ignores {command}'
+                    wheels.publish(command)
+                    probe.turn(0.1)
+
+
+def test_late_subscriber_receives_static_sensor_transforms(world: Process) -> None:
+    with NodeProbe('/') as probe:
+        clock = probe.collect(Clock, '/clock', qos_profile_sensor_data)
+        probe.wait_for(lambda: clock)
+        latched = QoSProfile(depth=10, durability=DurabilityPolicy.TRANSIENT_LOCAL)
+        told = probe.collect(TFMessage, '/tf_static', latched)
+        probe.wait_for(lambda: told)
+        frames = [(each.header.frame_id, each.child_frame_id) for each in told[0].transforms]
+        assert frames == [
+            (f'{robot}/{parent}', f'{robot}/{child}')
+            for robot in 'ab'
+            for parent, child in (
+                ('base_link', 'lidar'),
+                ('base_link', 'camera'),
+                ('camera', 'camera_optical'),
+            )
+        ]
