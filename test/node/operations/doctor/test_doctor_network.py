@@ -22,9 +22,8 @@ from swarm_testing.fleet import on_hosts
 from swarm_testing.namespaces import Namespaces, ip
 from swarm_testing.packet_filter import lose
 from swarm_testing.patience import WAIT_S
+from swarm_testing.robot_processes import IN_CONTACT, RobotProcesses
 
-from swarm_consensus.core.processes.node_commands import node_commands
-from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.operations.doctor.network.ports import channel_of, ports_to_open
 
@@ -50,7 +49,7 @@ class Field:
         # Only swarm.yaml configures DDS. `on_hosts` restores the environment.
         for name in (*UNWANTED, 'CYCLONEDDS_URI', 'ROS_AUTOMATIC_DISCOVERY_RANGE'):
             os.environ.pop(name, None)
-        self.environment = dict(os.environ)
+        processes.environment = dict(os.environ)
         self.network = {'discovery': 'subnet', 'domain_id': 42}
         self.named = dict(zip(BOTH, PEERS, strict=True))
 
@@ -71,16 +70,15 @@ class Field:
         """Start the robots of some hosts, and wait for a text in their logs, or their ports."""
         started = []
         for host in hosts:
-            swarm = load_swarm(self.file(host, **network))
-            (command,) = node_commands(compose(swarm, BOTH[host]), self._folder)
-            variables = self.environment | command.environment
-            with self.hosts.entered(host):
-                started.append(self.processes.start(command.arguments, command.robot, variables))
+            file = self.file(host, **network)
+            robots = RobotProcesses.from_file(self.processes, file)
+            started.append(robots.start(BOTH[host], hosts=self.hosts))
         for robot in started:
             if until:
                 robot.wait_for_output(until)
                 continue
-            ports, deadline = channel_of(swarm.network).probed_ports, time.monotonic() + WAIT_S
+            ports = channel_of(load_swarm(file).network).probed_ports
+            deadline = time.monotonic() + WAIT_S
             bound = Path(f'/proc/{robot.pid}/net/udp')
             while not any(f':{port:04X} ' in bound.read_text() for port in ports):
                 assert time.monotonic() < deadline, robot.output
@@ -106,7 +104,7 @@ class Field:
                 *words,
                 f'--timeout={timeout_s}',
                 prefix=prefix,
-                environment=self.environment | shell,
+                environment=self.processes.environment | shell,
             )
             print(result.heard, *result.findings, sep='\n')
             hurried = any('--timeout' in line for line in result.unexamined)
@@ -143,7 +141,7 @@ def test_doctor_reports_nothing_when_firewalls_open_the_documented_ports(field, 
     allowed = [f'{x.protocol} dport {x.first}-{x.last} accept' for x in ports]
     for host in (FIRST, SECOND, LAPTOP):
         field.filter(host, 'input', 'ct state established,related accept', *allowed, 'drop')
-    field.start(FIRST, SECOND, until='in contact with a quorum')
+    field.start(FIRST, SECOND, until=IN_CONTACT)
     field.expect(verdicts.sound_network, variant, heard=BOTH)
 
 
@@ -240,7 +238,7 @@ def test_doctor_reports_one_way_traffic_from_a_robot(field):
 
 @pytest.mark.soak
 def test_doctor_reports_one_way_traffic_between_two_robots(field):
-    field.start(FIRST, SECOND, until='in contact with a quorum')
+    field.start(FIRST, SECOND, until=IN_CONTACT)
     # The odd ports carry the data of DDS. Discovery goes on, so the first robot stays matched.
     field.filter(SECOND, 'input', f'ip saddr {PEERS[0]} udp dport & 1 == 1 drop')
     field.expect(verdicts.one_way_between_robots, heard=BOTH)
@@ -265,7 +263,7 @@ def test_doctor_reports_an_mtu_mismatch(field):
 @pytest.mark.parametrize('variant', ['probed', 'measured_by_robots'])
 def test_doctor_reports_packet_loss(field, variant):
     named = variant == 'probed'
-    field.start(FIRST, SECOND, until='in contact with a quorum')
+    field.start(FIRST, SECOND, until=IN_CONTACT)
     if named:
         lose(field.hosts, SECOND, 45)
     else:
@@ -308,7 +306,7 @@ def test_doctor_reports_a_stopped_or_firewalled_zenoh_router(field):
     field.expect(verdicts.stopped_router, heard=())
     with field.hosts.entered(FIRST):
         field.processes.start([sys.executable, '-c', ROUTER], 'router').wait_for_output('started')
-    field.start(FIRST, SECOND, until='in contact with a quorum')
+    field.start(FIRST, SECOND, until=IN_CONTACT)
     field.expect(verdicts.sound_network, 'zenoh_router', heard=BOTH)
     field.filter(FIRST, 'input', 'tcp dport 7447 drop')
     field.expect(verdicts.firewall_on_router, heard=())
