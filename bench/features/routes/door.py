@@ -1,8 +1,8 @@
 """
 Ten MuJoCo bodies carry loads through one door, with and without right of way.
 
-Runtimes, workers, the route driver and the gate's limit are the production code; Nav2 is its
-model. DURATION sets the simulated seconds, SEED the seed.
+Runtimes, workers, the route driver and the gate's limit are the production code; AMCL and MPPI
+are models. DURATION sets the simulated seconds, SEED the seed.
 """
 
 from __future__ import annotations
@@ -17,15 +17,12 @@ from bench.rows import row
 from swarm_consensus.composition.swarm_file import parse_swarm
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.protocol.agent_tracker import nearest
 from swarm_consensus.features.site.checks import site_settings
-from swarm_consensus.features.stop.protocol.floor_limit import FloorLimit
 from swarm_consensus.features.tasks.protocol.itinerary import TaskPlace
 from swarm_consensus.simulation.embedded import physics
 from swarm_consensus.simulation.embedded.site_arena import arena_of_site
 from swarm_consensus.simulation.fleet.body import ACCELERATION, KinematicBody
-from swarm_consensus.simulation.fleet.fleet import NOISE_M
 from swarm_consensus.simulation.fleet.robot import STEP_NS
 from swarm_consensus.simulation.fleet.shift import TransportShift
 from swarm_consensus.simulation.nav2.course import Velocity
@@ -34,24 +31,16 @@ FILE = Path(__file__).parents[3] / 'worlds/two_rooms/swarm.yaml'
 # A robot has crossed once it is this far beyond the wall.
 DOOR_X_M, BEYOND_M = 7.0, 0.5
 SECONDS, CROSSINGS = 1800, 180
-LATENCY_S = 0.2
+# The robots have a gate, and a stock AMCL and MPPI in rooms of this size.
+GATE = 'velocity_gate: {enabled: true}'
+STOCK = 'localization: amcl, amcl_deviation: 0.25, controller: mppi'
 
 
 class PhysicalBody(KinematicBody):
-    """A base behind the gate's limit; `DoorShift` moves it in MuJoCo."""
-
-    routes: RouteDriver | None = None
-    limit: FloorLimit
-    now_ms = 0
+    """A base that `DoorShift` moves in MuJoCo."""
 
     def move(self, command: Velocity, duration_s: float) -> None:
         """Set the velocity of the wheels, within the limits of the base."""
-        if self.routes:
-            held, limit = self.routes.held, self.limit
-            limit.set_floor(held.floor, held.leeway, self.now_ms)
-            limit.set_pose(*self.estimate, self.now_ms, NOISE_M)
-            limit.set_velocity((self.velocity[0], 0.0, self.velocity[1]), self.now_ms)
-            command = limit.apply((command[0], 0.0, command[1]), self.now_ms)[::2]
         linear, angular = (
             now + max(-most * duration_s, min(most * duration_s, wanted - now))
             for now, wanted, most in zip(self.velocity, command, ACCELERATION, strict=True)
@@ -60,7 +49,8 @@ class PhysicalBody(KinematicBody):
 
     def place(self, at: tuple[float, float, float]) -> float:
         """Take the true pose, count contacts, and return the smallest gap to anything."""
-        self._drift(math.dist(at[:2], self.at[:2]))
+        self.driven_m += math.dist(at[:2], self.at[:2])
+        self.localization.advance(at, STEP_NS / SECOND)
         floor = self.floor
         self.at, self._wall_m = at, floor.wall_m(at[:2])
         self._hits(at[:2], self._wall_m)
@@ -80,7 +70,8 @@ class DoorShift(TransportShift):
 
     def __init__(self, right_of_way: bool, seed: int = 0) -> None:
         text = FILE.read_text().replace('right_of_way: true', f'right_of_way: {right_of_way}')
-        file = parse_swarm(text.replace('simulation: {', f'simulation: {{seed: {seed}, '), FILE)
+        text = text.replace('simulation: {', f'{GATE}\nsimulation: {{seed: {seed}, {STOCK}, ')
+        file = parse_swarm(text, FILE)
         site = site_settings(file).load()
         assert site is not None
         super().__init__(file, site)
@@ -88,7 +79,6 @@ class DoorShift(TransportShift):
         self._bodies: dict[str, PhysicalBody] = {}
         for name, robot in self.fleet.robots.items():
             assert isinstance(body := robot.body, PhysicalBody)
-            body.routes, body.limit = robot.routes, FloorLimit(ACCELERATION[0], LATENCY_S)
             self._bodies[name] = body
         starts = [each.at for each in self._bodies.values()]
         self._east = {name: each.at[0] > DOOR_X_M for name, each in self._bodies.items()}
@@ -107,11 +97,11 @@ class DoorShift(TransportShift):
             self.physics.drive(name, *body.velocity)
         self.physics.run(STEP_NS / SECOND)
         for name, body in self._bodies.items():
-            body.now_ms = now_ns // 1_000_000
             self.gap_m = min(self.gap_m, body.place(at := self.physics.pose(name)))
             if abs(at[0] - DOOR_X_M) > BEYOND_M and self._east[name] != (at[0] > DOOR_X_M):
                 self._east[name], self.crossings = at[0] > DOOR_X_M, self.crossings + 1
-            if body.routes and (floor := body.routes.held.floor):
+            routes = self.fleet.robots[name].routes
+            if routes and (floor := routes.held.floor):
                 here, *line = ((round(x[0] * 1000), round(x[1] * 1000)) for x in (at, *floor))
                 self.off_m = max(self.off_m, math.dist(here, nearest(here, line)) / 1000)
         self.swarm.world.at(now_ns + STEP_NS, self._move)

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import math
-from random import Random
 from typing import NamedTuple
 
 from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.simulation.embedded.battery import Battery
 from swarm_consensus.simulation.fleet.floor import SharedFloor, position_of
 from swarm_consensus.simulation.nav2.course import Velocity, advance
+from swarm_consensus.simulation.nav2.localization import Localization
 from swarm_consensus.simulation.nav2.model import REST
 
 
@@ -21,8 +21,6 @@ class AccelerationLimits(NamedTuple):
 
 
 ACCELERATION = AccelerationLimits(linear_mps2=1.0, angular_radps2=3.2)
-# The localization error is renewed over this driven distance.
-NOISE_LENGTH_M = 2.0
 # The lidar sees other robots this far, as Nav2's obstacle layer does by default.
 LIDAR_RANGE_M = 2.5
 # The gap that a robot keeps to walls.
@@ -37,13 +35,12 @@ class KinematicBody:
     """
     A round differential drive. It cannot enter walls or other bodies, and records each contact.
 
-    :param noise_m: standard deviation of the localization error on each axis.
     :ivar at: the true pose.
     :ivar lidar_works: set it to False to inject a dead lidar.
     """
 
     def __init__(
-        self, floor: SharedFloor, start: Pose, battery: Battery, noise_m: float, random: Random
+        self, floor: SharedFloor, start: Pose, battery: Battery, localization: Localization
     ) -> None:
         self.floor = floor
         self.at = start
@@ -51,11 +48,7 @@ class KinematicBody:
         self.velocity = REST
         self.driven_m = 0.0
         self.lidar_works = True
-        self._noise_m = noise_m
-        self._random = random
-        # The estimated position minus the true one.
-        self._error_x_m = random.gauss(0.0, noise_m)
-        self._error_y_m = random.gauss(0.0, noise_m)
+        self.localization = localization
         # The distance from the centre to the nearest wall; it is updated together with `at`.
         self._wall_m = floor.wall_m(self.position)
 
@@ -80,8 +73,7 @@ class KinematicBody:
     @property
     def estimate(self) -> Pose:
         """The pose according to the robot's localization."""
-        x_m, y_m, yaw = self.at
-        return x_m + self._error_x_m, y_m + self._error_y_m, yaw
+        return self.localization.pose(self.at)
 
     def move(self, command: Velocity, duration_s: float) -> None:
         """Follow a velocity command for a short time; against an obstacle, only turn."""
@@ -97,9 +89,10 @@ class KinematicBody:
                 linear = 0.0
             else:
                 self._wall_m = wall_m
-                self._drift(abs(linear) * duration_s)
+                self.driven_m += abs(linear) * duration_s
         self.at = x_m, y_m, yaw
         self.velocity = linear, angular
+        self.localization.advance(self.at, duration_s)
 
     def sees(self) -> list[Point]:
         """Return the positions of the robots in range and in sight of the lidar."""
@@ -144,15 +137,6 @@ class KinematicBody:
             if touches and apart_m < math.dist(self.position, other_position):
                 hit = True
         return hit
-
-    def _drift(self, way_m: float) -> None:
-        """Change the localization error, which is constant at rest as with AMCL."""
-        self.driven_m += way_m
-        kept = math.exp(-way_m / NOISE_LENGTH_M)
-        # This much new noise keeps the deviation of the error at `noise_m`.
-        deviation_m = self._noise_m * math.sqrt(1.0 - kept**2)
-        self._error_x_m = self._random.gauss(kept * self._error_x_m, deviation_m)
-        self._error_y_m = self._random.gauss(kept * self._error_y_m, deviation_m)
 
 
 def _approach(present: float, wanted: float, change_max: float) -> float:

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from random import Random
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.geometry.types import Point, Pose
@@ -16,6 +15,7 @@ from swarm_consensus.features.routes.messages import HeldPath, RouteSearch
 from swarm_consensus.features.routes.searches import search
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.features.stop.settings import VelocityGateSettings
 from swarm_consensus.features.tasks.messages import TaskRenewal, TaskStop
 from swarm_consensus.features.tasks.settings import TaskSettings
 from swarm_consensus.features.tasks.worker.findings import worker_findings
@@ -42,9 +42,10 @@ class KinematicFleet:
     Robots that execute the tasks of a swarm whenever its virtual time advances.
 
     :param starts: the start pose of each robot that gets a body.
-    :param settings: the seed and the batteries.
+    :param settings: the seed, the batteries, the localization and the controller.
     :param workers: the settings of the workers that differ from the defaults.
-    :param noise_m: standard deviation of the localization error on each axis.
+    :param gates: the settings of the robots that have a gate.
+    :param noise_m: standard deviation on each axis of the error of the `simple` localization.
     :param solid: False lets robots pass through each other, to study a fleet without traffic.
     :param body_class: a subclass can add physics.
     :raises ValueError: a robot is not in the swarm, or does not fit at its start.
@@ -61,6 +62,7 @@ class KinematicFleet:
         settings: SimulationSettings = SimulationSettings(),  # noqa: B008
         *,
         workers: Mapping[str, NavWorkerSettings] | None = None,
+        gates: Mapping[str, VelocityGateSettings] | None = None,
         chargers: Sequence[Point] = (),
         noise_m: float = NOISE_M,
         solid: bool = True,
@@ -72,7 +74,9 @@ class KinematicFleet:
         self.driving_s = 0.0
         self.blocked_s = 0.0
         self._swarm = swarm
+        self._settings = settings
         self._workers = workers or {}
+        self._gates = gates or {}
         self._powered_off: set[str] = set()
         for name, start in starts.items():
             if name not in swarm.robots:
@@ -81,8 +85,8 @@ class KinematicFleet:
             where = f"'{name}' starts at {x_m:g}, {y_m:g}"
             if not self.floor.walls.contains((x_m, y_m)):
                 raise ValueError(f'{where}, outside the map')
-            random = Random(f'{settings.seed}/{name}')
-            body = body_class(self.floor, start, settings.battery(), noise_m, random)
+            localization = settings.new_localization(name, start, noise_m)
+            body = body_class(self.floor, start, settings.battery(), localization)
             if not self._fits(body):
                 raise ValueError(f'{where}, where it touches a wall or another robot')
             if solid:
@@ -130,6 +134,8 @@ class KinematicFleet:
             settings=self._workers.get(name, NavWorkerSettings()),
             site=world.config(name).of(SiteSettings),
             stop_ns=world.config(name).of(TaskSettings).stop_ns,
+            controller=self._settings.controller_class(),
+            gate=self._gates.get(name),
         )
 
     def _on_output(self, now_ns: int, name: str, output: Output) -> None:

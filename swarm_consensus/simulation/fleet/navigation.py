@@ -14,6 +14,7 @@ from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.simulation.fleet.body import ROBOT_GAP_M, KinematicBody
 from swarm_consensus.simulation.fleet.floor import position_of
 from swarm_consensus.simulation.nav2.course import Polyline, Velocity, turn_rate
+from swarm_consensus.simulation.nav2.localization import transferred
 from swarm_consensus.simulation.nav2.model import REST
 
 # A path may end this far from an occupied goal, as with Nav2's default planner.
@@ -25,6 +26,8 @@ AHEAD_M = 0.5
 AHEAD_MIN_M = 0.1
 # A robot whose heading is within this angle of a clear direction need not turn first.
 ALIGNED_RAD = 0.05
+# A costmap's padding and its cells bring walls this much nearer.
+COSTMAP_PADDING_M = 0.04
 # The deviations from its path that the controller tries, in rad, the smallest first.
 SWERVES = [0.0] + [side * 0.3 * step for step in range(1, 6) for side in (-1, 1)]
 
@@ -70,11 +73,12 @@ class RoadmapChassis:
     def is_free(self, place: Point, now_s: float) -> bool:
         body = self._body
         radius_m = body.floor.radius_m
-        true_place = self._true_place(place)
+        # The lidar measures from the true pose.
+        true_place = transferred(place, body.estimate, body.at)
         near = body.floor.near(body, math.dist(true_place, body.position) + 2 * radius_m)
         if not _is_apart(true_place, map(position_of, near), 2 * radius_m):
             return False
-        return body.floor.wall_m(true_place) >= radius_m
+        return body.floor.wall_m(true_place) >= radius_m + COSTMAP_PADDING_M
 
     def plan(self, start: Pose, goal: Pose, now_s: float) -> LidarPath | None:
         floor = self._body.floor
@@ -90,13 +94,6 @@ class RoadmapChassis:
         # The controller could not reach a waypoint next to another robot.
         between = [each for each in points[1:-1] if _is_apart(each, robots, apart_m + ROBOT_GAP_M)]
         return LidarPath([here, *between, end], self._speed_mps, self._body)
-
-    def _true_place(self, place: Point) -> Point:
-        """Remove the localization error from a place; the lidar measures from the true pose."""
-        x_m, y_m = place
-        estimated_x_m, estimated_y_m, _ = self._body.estimate
-        true_x_m, true_y_m = self._body.position
-        return x_m - estimated_x_m + true_x_m, y_m - estimated_y_m + true_y_m
 
     def _end_of_path(
         self, here: Point, goal: Point, robots: Sequence[Point], apart_m: float

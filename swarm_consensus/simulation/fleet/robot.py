@@ -17,6 +17,7 @@ from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.shift.protocol.log import ShiftLog
 from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.features.stop.settings import VelocityGateSettings
 from swarm_consensus.features.tasks.messages import TaskRenewal, TaskStop
 from swarm_consensus.features.tasks.protocol.execution.charging import Charging
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty
@@ -24,12 +25,14 @@ from swarm_consensus.features.tasks.protocol.execution.worker_core import Worker
 from swarm_consensus.features.tasks.worker.plans import duty_settings
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
+from swarm_consensus.simulation.fleet.gate import FloorGate
 from swarm_consensus.simulation.fleet.nav2_clients import ModelActionClient, ModelControllerClient
 from swarm_consensus.simulation.fleet.navigation import RoadmapChassis
 from swarm_consensus.simulation.fleet.orders import RuntimeOrders
 from swarm_consensus.simulation.fleet.store import RuntimeStore
 from swarm_consensus.simulation.in_process import START_S
 from swarm_consensus.simulation.nav2.course import Velocity
+from swarm_consensus.simulation.nav2.given_path import GivenPath
 from swarm_consensus.simulation.nav2.model import REST, Nav2Model
 
 # The period of a robot's steps. As in nav_worker, a robot with nothing to do steps less often.
@@ -47,6 +50,8 @@ class FleetRobot:
 
     :param put: passes a request to the robot's runtime.
     :param stop_ns: the runtime's `tasks_stop_time`.
+    :param controller: the controller of `follow_path`.
+    :param gate: with right of way, these settings limit the robot to the floor that it holds.
     :ivar routes: the driver that uses `follow_path` if the site has right of way, or None.
     """
 
@@ -60,10 +65,18 @@ class FleetRobot:
         settings: NavWorkerSettings,
         site: SiteSettings,
         stop_ns: int,
+        controller: type[GivenPath],
+        gate: VelocityGateSettings | None,
     ) -> None:
         self.body = body
         self.store = RuntimeStore(put)
-        self.nav2 = Nav2Model(RoadmapChassis(body, settings.speed), speed_mps=settings.speed)
+        self.nav2 = Nav2Model(
+            RoadmapChassis(body, settings.speed),
+            speed_mps=settings.speed,
+            controller=controller,
+            newest_pose=lambda: body.localization.newest_pose(body.at),
+        )
+        self.gate = FloorGate(body, gate) if gate is not None and site.right_of_way else None
         self.routes: RouteDriver | None = None
         self._client: ModelActionClient | ModelControllerClient
         if site.right_of_way:
@@ -114,12 +127,15 @@ class FleetRobot:
         if now_ns - self._stepped_ns < IDLE_STEP_NS and self._is_idle():
             return
         self._stepped_ns = now_ns
-        self.body.move(self._command(now_ns), STEP_NS / SECOND)
+        command = self._command(now_ns)
+        if self.gate and self.routes:
+            command = self.gate.limit(command, self.routes.held, now_ns)
+        self.body.move(command, STEP_NS / SECOND)
         self._client.poll(now_ns)
         located = RobotLocation(now_ns, *self.body.estimate, smooth=self.body.at)
         self.worker.locate(now_ns, located)
         if self.routes:
-            self.routes.step(now_ns, located)
+            self.routes.step(now_ns, located, self.body.localization.deviation_m)
         self._orders.step(now_ns)
         if now_ns - self._reported_ns >= REPORT_NS:
             self._reported_ns = now_ns

@@ -14,6 +14,7 @@ from swarm_consensus.features.site.graph.survey import unreachable_floor
 from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.site.settings import MARGIN_M
 from swarm_consensus.features.site.site import Site
+from swarm_consensus.features.stop.settings import VelocityGateSettings
 from swarm_consensus.features.tasks.messages import TaskChanged, TaskRequest, TaskResponse
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.itinerary import (
@@ -61,12 +62,18 @@ def fleet_of(
     settings = SimulationSettings.from_values(file.simulation)
     poses = _start_poses(settings, site, len(swarm.robots), random)
     workers = {each.name: NavWorkerSettings.from_values(each.worker or {}) for each in file.robots}
+    gates = {
+        each.name: VelocityGateSettings.from_values(each.gate)
+        for each in file.robots
+        if each.gate is not None
+    }
     return KinematicFleet(
         swarm,
         site.roadmap,
         dict(zip(swarm.robots, poses, strict=True)),
         settings,
         workers=workers,
+        gates=gates,
         solid=solid,
         body_class=body_class,
         chargers=[each.point for each in site.locations if each.charger],

@@ -6,7 +6,7 @@ The nodes of the tree are generators: each yields one velocity per step and retu
 
 from __future__ import annotations
 
-from collections.abc import Generator, Hashable, Iterator, Sequence
+from collections.abc import Callable, Generator, Hashable, Iterator, Sequence
 from enum import Enum, IntEnum, auto
 from itertools import cycle
 import math
@@ -16,6 +16,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.simulation.nav2.course import Chassis, PlannedPath, Velocity, turn_rate
+from swarm_consensus.simulation.nav2.given_path import GivenPath
 from swarm_consensus.simulation.nav2.pursuit import PurePursuit
 
 # Nav2's `error_msg` for each code.
@@ -148,6 +149,9 @@ class Nav2Model:
 
     :param reached_m: the goal tolerance, with `reached_rad`.
     :param speed_mps: the top speed of `follow_path`.
+    :param controller: the controller of `follow_path`.
+    :param newest_pose: returns the pose by the newest transform, which the goal checker uses. By
+        default, that is the pose of the chassis.
     :ivar goal: id of the active goal.
     :ivar course: the path that the controller follows.
     """
@@ -158,6 +162,9 @@ class Nav2Model:
         reached_m: float = 0.25,
         reached_rad: float = 0.25,
         speed_mps: float = 0.5,
+        *,
+        controller: type[GivenPath] = PurePursuit,
+        newest_pose: Callable[[], Pose] | None = None,
     ) -> None:
         self.state = Nav2State.ACTIVE
         self.goal: Hashable | None = None
@@ -167,6 +174,8 @@ class Nav2Model:
         self._reached_m = reached_m
         self._reached_rad = reached_rad
         self._speed_mps = speed_mps
+        self._controller = controller
+        self._newest_pose = newest_pose
         self._now_s = -math.inf
         # The pose of the newest `navigate_to_pose` goal.
         self._target: Pose = (0.0, 0.0, 0.0)
@@ -190,7 +199,7 @@ class Nav2Model:
     @property
     def following(self) -> bool:
         """Return whether the active goal is one of `follow_path`."""
-        return isinstance(self.course, PurePursuit)
+        return isinstance(self.course, GivenPath)
 
     def follow(
         self,
@@ -206,6 +215,7 @@ class Nav2Model:
             return False
         # A replacement does not reset the progress check.
         tree = self._tree if self.following else self._follow()
+        replaced = self.course
         self.end(GoalEnd.ABORTED)
         self._begin(goal, now_s)
         self._survived = Nav2Code.NONE
@@ -219,7 +229,10 @@ class Nav2Model:
             self.end(GoalEnd.ABORTED, Nav2Code.FOLLOW_INVALID_PATH, 'Path is empty.')
         else:
             self._tree = tree
-            self.course = PurePursuit(poses, self._chassis.is_free, self._speed_mps)
+            path = self._controller(poses, self._chassis.is_free, self._speed_mps)
+            if isinstance(replaced, GivenPath):
+                path.take_over(replaced)
+            self.course = path
         return True
 
     def send(self, goal: Hashable, target: Pose, now_s: float) -> bool:
@@ -337,9 +350,11 @@ class Nav2Model:
         # When the robot last had a pose, and when its way was last free.
         located_s = self._now_s
         free_s = self._now_s
-        # The path whose end the robot has reached; from then on it only turns.
-        reached: PurePursuit | None = None
-        while isinstance(path := self.course, PurePursuit):
+        # The paths whose end the goal checker and the controller have seen the robot reach. They
+        # look up different transforms, so the robot can stand before the end without a result.
+        checked: GivenPath | None = None
+        reached: GivenPath | None = None
+        while isinstance(path := self.course, GivenPath):
             now_s = self._now_s
             pose = self._chassis.pose(now_s)
             if pose is None:
@@ -355,14 +370,19 @@ class Nav2Model:
             if not path.locate(here):
                 return Nav2Code.FOLLOW_INVALID_PATH
             # Only the last pose counts, not the path before it.
-            if math.dist(here, path.end) <= self._reached_m:
+            newest_x_m, newest_y_m, newest_yaw = self._newest_pose() if self._newest_pose else pose
+            if math.dist((newest_x_m, newest_y_m), path.end) <= self._reached_m:
+                checked = path
+            off_rad = math.remainder(path.yaw - newest_yaw, math.tau)
+            if checked is path and abs(off_rad) <= self._reached_rad:
+                break
+            if not path.checks_goal:
+                reached = checked
+            elif math.dist(here, path.end) <= self._reached_m:
                 reached = path
             velocity: Velocity | None
             if reached is path:
-                off_rad = math.remainder(path.yaw - yaw, math.tau)
-                if abs(off_rad) <= self._reached_rad:
-                    break
-                velocity = 0.0, turn_rate(off_rad)
+                velocity = path.turn(math.remainder(path.yaw - yaw, math.tau), now_s)
             else:
                 velocity = path.steer(pose, now_s)
             if velocity is not None:

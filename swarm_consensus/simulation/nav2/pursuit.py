@@ -2,17 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from itertools import accumulate, pairwise
 import math
+from typing import Self
 
-from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.core.geometry.types import Pose
 from swarm_consensus.simulation.nav2.course import SPOT_TURN_RAD, Velocity, advance, turn_rate
+from swarm_consensus.simulation.nav2.given_path import GivenPath
 
 # The controller aims at the point of the path at this distance.
 LOOKAHEAD_M = 0.6
-# Half the local costmap. The controller looks for the robot only on this much of the path.
-SEARCH_M = 1.5
 # The robot slows down in curves below this radius, but not below CURVE_MPS.
 CURVE_M = 0.9
 CURVE_MPS = 0.25
@@ -22,53 +20,15 @@ APPROACH_MPS = 0.05
 CHECKS_S = (0.5, 1.0)
 
 
-class PurePursuit:
-    """
-    A `PlannedPath` through given poses. It cuts corners and makes no detour.
+class PurePursuit(GivenPath):
+    """It cuts corners, makes no detour, and reports an obstacle on the robot's arc."""
 
-    :param is_free: returns whether the robot's centre may be at a place at a time.
-    """
-
-    def __init__(
-        self, poses: Sequence[Pose], is_free: Callable[[Point, float], bool], speed_mps: float = 0.5
-    ) -> None:
-        self._points = [(x_m, y_m) for x_m, y_m, _ in poses]
-        # The length of the path up to each point.
-        self._along_m = [0.0, *accumulate(math.dist(a, b) for a, b in pairwise(self._points))]
-        self._is_free = is_free
-        self._speed_mps = speed_mps
-        # The index of the point that is nearest to the robot; it never decreases.
-        self._nearest = 0
-        self.end = self._points[-1]
-        _, _, self.yaw = poses[-1]
-        self.left_m = self._along_m[-1]
-
-    @property
-    def waypoints(self) -> tuple[Point, ...]:
-        """The poses that are not passed yet."""
-        return tuple(self._points[self._nearest :])
-
-    def locate(self, place: Point) -> bool:
-        """Drop the poses that the robot has passed, and return whether it is near the path."""
-        points = self._points
-        along_m = self._along_m
-        search_end_m = along_m[self._nearest] + SEARCH_M
-        last = self._nearest
-        # Like the real controller, the search does not get past a gap that exceeds the lookahead.
-        for next_m in along_m[last + 1 :]:
-            if next_m > search_end_m or next_m > along_m[last] + LOOKAHEAD_M:
-                break
-            last += 1
-        candidates = range(self._nearest, last + 1)
-        self._nearest = min(candidates, key=lambda index: math.dist(points[index], place))
-        self.left_m = along_m[-1] - along_m[self._nearest]
-        return math.dist(points[self._nearest], place) <= SEARCH_M
+    checks_goal = True
 
     def steer(self, pose: Pose, now_s: float) -> Velocity | None:
-        """Return the velocity after `locate`, or None if an obstacle is on the robot's arc."""
         x_m, y_m, yaw = pose
         here = x_m, y_m
-        aim = self._aim(here)
+        aim = self._aim(here, LOOKAHEAD_M)
         aim_x_m, aim_y_m = aim
         off_rad = math.remainder(math.atan2(aim_y_m - y_m, aim_x_m - x_m) - yaw, math.tau)
         if abs(off_rad) > SPOT_TURN_RAD:
@@ -84,6 +44,12 @@ class PurePursuit:
                 return None
         return speed_mps, turn_radps
 
+    def turn(self, off_rad: float, now_s: float) -> Velocity:
+        return 0.0, turn_rate(off_rad)
+
+    def take_over(self, replaced: Self) -> None:
+        """Keep nothing: each velocity follows from the pose alone."""
+
     def _regulated_mps(self, curvature: float, away_m: float) -> float:
         """Return the speed on an arc to an aim at `away_m`, lower in a curve and near the end."""
         top_mps = self._speed_mps
@@ -91,19 +57,3 @@ class PurePursuit:
         if self.left_m < LOOKAHEAD_M:
             return min(speed_mps, max(APPROACH_MPS, top_mps * away_m / LOOKAHEAD_M))
         return speed_mps
-
-    def _aim(self, here: Point) -> Point:
-        """Return where the path leaves the lookahead circle, or its end."""
-        # The last point within the circle, and its distance from the robot.
-        inside = self._points[self._nearest]
-        inside_m = 0.0
-        for point in self._points[self._nearest :]:
-            away_m = math.dist(point, here)
-            if away_m >= LOOKAHEAD_M:
-                share = (LOOKAHEAD_M - inside_m) / (away_m - inside_m)
-                from_x, from_y = inside
-                to_x, to_y = point
-                return from_x + share * (to_x - from_x), from_y + share * (to_y - from_y)
-            inside = point
-            inside_m = away_m
-        return self.end

@@ -2,10 +2,16 @@
 
 from __future__ import annotations
 
-from typing import Annotated
+from random import Random
+from typing import Annotated, Literal
 
 from swarm_consensus.core.base.parameter import Option, SettingsGroup
+from swarm_consensus.core.geometry.types import Pose
 from swarm_consensus.simulation.embedded.battery import Battery, BatteryRates
+from swarm_consensus.simulation.nav2.given_path import GivenPath
+from swarm_consensus.simulation.nav2.localization import AmclModel, Localization, NoisyLocalization
+from swarm_consensus.simulation.nav2.mppi import Mppi
+from swarm_consensus.simulation.nav2.pursuit import PurePursuit
 
 _RATES = BatteryRates()
 
@@ -46,6 +52,14 @@ class SimulationSettings(SettingsGroup):
     navigator: str = ''
     """Velocity topic of the robots, e.g. `cmd_vel`, with which `sim_node` offers `navigate_to_pose`
     and `follow_path` for each robot instead of Nav2. Empty: disabled. `worker: nav2` sets it."""
+    controller: Literal['pure_pursuit', 'mppi'] = 'pure_pursuit'
+    """The controller with which the model of Nav2 serves `follow_path`."""
+    localization: Literal['simple', 'exact', 'amcl'] = 'simple'
+    """`amcl`: a model of AMCL, with its covariance and its error. `simple`: exact poses, and in
+    the fast world an error of 5 cm without a covariance."""
+    amcl_deviation: Annotated[float, Option(0.01, 10.0, 'm')] = 0.4
+    """The median standard deviation that the model of AMCL reports. With stock parameters, 0.4 in
+    a warehouse and 0.25 in small rooms; 0.05 with `config/nav2/fleet.yaml`."""
     radio_range: Annotated[float, Option(0.0, 1000.0, 'm')] = 8.0
     """Radio range between robots without obstacles. With a site the default is 1000 m."""
     radio_wall: Annotated[float, Option(0.0, 1000.0, 'm')] = 2.0
@@ -67,6 +81,17 @@ class SimulationSettings(SettingsGroup):
         """Return a new battery for one robot."""
         rates = BatteryRates(self.battery_range, self.battery_idle_time, self.battery_charge_time)
         return Battery(rates, self.battery_start)
+
+    def controller_class(self) -> type[GivenPath]:
+        """Return the controller for the model of Nav2."""
+        return Mppi if self.controller == 'mppi' else PurePursuit
+
+    def new_localization(self, robot: str, start: Pose, noise_m: float = 0.0) -> Localization:
+        """Return the localization of one robot; `noise_m` is the error of the `simple` one."""
+        random = Random(f'{self.seed}/{robot}')
+        if self.localization == 'amcl':
+            return AmclModel(start, self.amcl_deviation, random)
+        return NoisyLocalization(start, noise_m if self.localization == 'simple' else 0.0, random)
 
 
 SIMULATION_PARAMETERS = SimulationSettings.parameters()
