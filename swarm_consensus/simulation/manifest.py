@@ -15,7 +15,7 @@ MANIFEST = Manifest(
         Executable(
             SIM_NODE,
             'node.sim_node',
-            validator='node.settings:starts_from',
+            validator='node.settings:validate',
             publishes=('odom', 'radio_links', 'battery_state'),
             services=('navigate_to_pose', 'follow_path'),
         ),

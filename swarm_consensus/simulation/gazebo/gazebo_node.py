@@ -40,7 +40,12 @@ from swarm_consensus.simulation.gazebo.bridge_config import MOTOR_POWER, RAW_CLO
 from swarm_consensus.simulation.manifest import GAZEBO_NODE
 from swarm_consensus.simulation.node import messages
 from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS, SimulationSettings
-from swarm_consensus.simulation.node.settings import ARENA_FILE, namespaces_from, read_arena
+from swarm_consensus.simulation.node.settings import (
+    ARENA_FILE,
+    check_localization,
+    namespaces_from,
+    read_arena,
+)
 from swarm_consensus.simulation.node.world import Timer
 from swarm_consensus.simulation.node.world_node import CLOCK_QOS, REPORT_S, TF_STATIC_QOS, WorldNode
 
@@ -67,14 +72,16 @@ class GazeboNode(WorldNode):
         """Read the world's files and create the entities."""
         values = self._settings.declare(PARAMETERS)
         directory = Path(str(values['directory']))
+        given = SimulationSettings.from_values(values)
         try:
+            check_localization(given)
             namespaces = namespaces_from(values)
             arena = read_arena(directory / ARENA_FILE)
             files = {robot: sdf.read(directory / f'{robot}.sdf') for robot in namespaces}
         except (OSError, ValueError) as error:
             raise StartError(str(error)) from None
-        given = SimulationSettings.from_values(values)
         self._create_services(given, arena, namespaces)
+        self._has_amcl = given.localization == 'amcl'
         self._places = {robot: start[:2] for robot, start in arena.starts.items()}
         self._odom_frames = {messages.frame(robot, messages.ODOM): robot for robot in namespaces}
         self._tick = Timer(given.clock_rate)
@@ -93,7 +100,7 @@ class GazeboNode(WorldNode):
             self._subscribe(Odometry, truth, partial(self._on_truth, robot), qos)
             if self._batteries is not None:
                 self._motors[robot] = self._publisher(Bool, f'{namespace}/{MOTOR_POWER}', 1)
-            if self._navigation:
+            if self._navigation or self._has_amcl:
                 on_scan = partial(self._on_scan, robot)
                 self._subscribe(LaserScan, f'{namespace}/scan', on_scan, qos, raw=True)
         if self._map_frame:
@@ -120,6 +127,8 @@ class GazeboNode(WorldNode):
                 'poses, and keep their tasks and maps'
             )
             self._bodies = GazeboBodies()
+            if self._localization is not None:
+                self._localization.restart()
             for navigation in self._navigation.values():
                 navigation.replan()
         if self._is_active and self._tick.due(self._now_s):
@@ -160,14 +169,20 @@ class GazeboNode(WorldNode):
         if frame in self._sensors:
             points = self._sensors[frame].apply(points)
         self._bodies.add_scan(robot, stamp_ns / 1e9, points)
+        if self._localization is not None:
+            self._localization.note_scan(robot)
 
     def _localize(self) -> None:
-        """Publish map -> odom, so that map -> base_link is the true pose."""
-        transforms = [
-            messages.localization(robot, messages.stamp(pair[0]), self._map_frame, *pair[1:])
-            for robot in self._places
-            if (pair := self._bodies.take_pair(robot))
-        ]
+        """Publish map -> odom, so that map -> base_link is the true pose, or AMCL's estimate."""
+        if self._localization is None:
+            return
+        transforms = []
+        for robot in self._places:
+            if pair := self._bodies.take_pair(robot):
+                time_s, true, wheels = pair
+                correction = self._localization.localize(robot, time_s, true=true, wheels=wheels)
+                if correction is not None:
+                    transforms.append(correction)
         if transforms:
             self._transforms.publish(TFMessage(transforms=transforms))
 
@@ -185,7 +200,11 @@ class GazeboNode(WorldNode):
         for robot in self._places:
             if not self._bodies.has_pose(robot, self._now_s):
                 return f'Gazebo reports no pose of {robot}: its model was removed or did not load'
-            if self._navigation and not self._bodies.is_current(robot, self._now_s):
+            if self._bodies.is_current(robot, self._now_s):
+                continue
+            if self._has_amcl:
+                return f'no scan of {robot} arrives, so the model of AMCL cannot localize it'
+            if self._navigation:
                 return f'no scan of {robot} arrives, so the navigator cannot drive it'
         return ''
 

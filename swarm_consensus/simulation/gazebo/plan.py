@@ -96,6 +96,7 @@ def prepare(swarm: Swarm, gazebo: Gazebo, options: GazeboOptions, directory: Pat
     open_radio = options.world and not _OPEN_RADIO.keys() & swarm.simulation.keys()
     node, *robots = simulated(swarm, _OPEN_RADIO if open_radio else {}, twist=not options.bridge)
     values = {each.name: each.default for each in SIMULATION_PARAMETERS} | dict(node.parameters)
+    settings.check_localization(SimulationSettings.from_values(values))
     namespaces = settings.namespaces_from(values)
     root, arena = _world(values, gazebo, options)
     if options.search:
@@ -171,8 +172,9 @@ def _notes(
 ) -> Iterator[str]:
     unused = {'autostart': 'in Gazebo'}
     if options.world:
+        uses_seed = site or given.get('localization') == 'amcl'
         unused |= dict.fromkeys(
-            ('objects',) if site else ('seed', 'objects'), f'with the world {options.world}'
+            ('objects',) if uses_seed else ('seed', 'objects'), f'with the world {options.world}'
         )
     if options.world or site:
         unused['hidden'] = 'with a site or a world'

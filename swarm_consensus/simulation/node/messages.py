@@ -40,6 +40,9 @@ BASE = 'base_link'
 LIDAR = 'lidar'
 CAMERA = 'camera'
 OPTICAL = 'camera_optical'
+# The reported standard deviation of the heading, for each metre of that of the position. It is
+# chosen, not measured: as for the position, it is a few times the error of the model of AMCL.
+HEADING_RAD_PER_M = 0.25
 
 
 def stamp(seconds: float) -> Time:
@@ -80,10 +83,10 @@ def localization(
     robot: str, at: Time, map_frame: str, pose: Pose, wheels: Pose
 ) -> TransformStamped:
     """
-    Return the map -> odom transform of an error-free localization.
+    Return the map -> odom transform that puts a robot at a pose.
 
     :param map_frame: name of the world frame.
-    :param pose: true pose of the robot in the world frame: x and y in m, yaw in rad.
+    :param pose: pose of the robot in the world frame: x and y in m, yaw in rad.
     :param wheels: pose of the robot according to its odometry.
     """
     x_m, y_m, yaw = pose
@@ -100,13 +103,18 @@ def localization(
     return message
 
 
-def pose(at: Time, map_frame: str, true_pose: Pose) -> PoseWithCovarianceStamped:
-    """Return the pose of an error-free localization."""
+def pose(at: Time, map_frame: str, located: Pose, deviation_m: float) -> PoseWithCovarianceStamped:
+    """Return the pose of a localization, with a standard deviation on each axis."""
     message = PoseWithCovarianceStamped()
     message.header.stamp = at
     message.header.frame_id = map_frame
-    message.pose.pose.position.x, message.pose.pose.position.y, yaw = true_pose
+    message.pose.pose.position.x, message.pose.pose.position.y, yaw = located
     message.pose.pose.orientation = _turned(yaw)
+    variance_m2 = deviation_m**2
+    heading_rad2 = (HEADING_RAD_PER_M * deviation_m) ** 2
+    # The rows are x, y, z, roll, pitch and yaw.
+    covariance = np.diag([variance_m2, variance_m2, 0.0, 0.0, 0.0, heading_rad2])
+    message.pose.covariance = covariance.reshape(-1)
     return message
 
 

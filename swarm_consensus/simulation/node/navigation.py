@@ -16,6 +16,8 @@ from nav_msgs.msg import Path
 from rclpy.node import Node
 
 from swarm_consensus.simulation.nav2.course import Velocity
+from swarm_consensus.simulation.nav2.given_path import GivenPath
+from swarm_consensus.simulation.nav2.localization import Localization
 from swarm_consensus.simulation.nav2.model import REST, Nav2Model
 from swarm_consensus.simulation.node import messages
 from swarm_consensus.simulation.node.nav2_server import FEEDBACK_HZ, Nav2Server
@@ -38,6 +40,7 @@ class Navigation:
     :param frame: required frame of the goals; '' accepts any frame.
     :param topic: the velocity topic. The gate's gets `TwistStamped`, as from Nav2; any other gets
         `Twist`, which every bridge to Gazebo carries.
+    :param controller: the controller of `follow_path`.
     :param publisher: creates a publisher from its type, topic and depth.
     """
 
@@ -50,6 +53,7 @@ class Navigation:
         robot: str,
         namespace: str,
         topic: str,
+        controller: type[GivenPath],
         publisher: Callable[[type, str, int], Any],
     ) -> None:
         self._frame = frame
@@ -59,7 +63,12 @@ class Navigation:
         self._wheels = publisher(kind, f'{namespace}/{topic}', DEPTH)
         self._plans = publisher(Path, f'{namespace}/plan', DEPTH)
         self._chassis = ArenaChassis(ways, robot)
-        self._model = Nav2Model(self._chassis, REACHED_M)
+        self._model = Nav2Model(
+            self._chassis,
+            REACHED_M,
+            controller=controller,
+            newest_pose=self._chassis.newest_estimate,
+        )
         self._server = Nav2Server(node, f'{namespace}/', self._model, frame)
         self._driving = Timer(DRIVE_HZ)
         self._planning = Timer(PLAN_HZ)
@@ -84,23 +93,24 @@ class Navigation:
         self._command(REST)
         return subscribed
 
-    def step(self, bodies: Bodies, now_s: float) -> None:
-        """Publish the velocity, plan and feedback that are due."""
+    def step(self, bodies: Bodies, localization: Localization | None, now_s: float) -> None:
+        """Publish the velocity, plan and feedback that are due; None drives by the true pose."""
         # Gazebo's sensors start late; a goal waits for them.
         self._ready = self._ready or bodies.is_current(self._robot, now_s)
         if not self._ready:
             return
         self._chassis.bodies = bodies
+        self._chassis.localization = localization
         self._now_s = now_s
         if self._driving.due(now_s):
             if (velocity := self._server.step(now_s)) is not None:
                 self._command(velocity)
-            self._publish_plan(bodies, now_s)
+            self._publish_plan(now_s)
         # Nav2 ticks its tree in wall-clock time.
         if self._model.goal is not None and self._feedback.due(time.monotonic()):
-            self._server.publish_feedback(bodies.pose(self._robot))
+            self._server.publish_feedback(self._chassis.estimate())
 
-    def _publish_plan(self, bodies: Bodies, now_s: float) -> None:
+    def _publish_plan(self, now_s: float) -> None:
         """Publish the route of the trip when it is due, and an empty one when the trip ends."""
         trip = self._chassis.trip
         if trip is None:
@@ -109,7 +119,7 @@ class Navigation:
             self._chassis.trip = None
             route = []
         elif self._planning.due(now_s) and self._plans.get_subscription_count():
-            x_m, y_m, _ = bodies.pose(self._robot)
+            x_m, y_m, _ = self._chassis.estimate()
             route = trip.route((x_m, y_m))
         else:
             return

@@ -14,6 +14,7 @@ from swarm_consensus.core.graph.name_rules import NameKind, name_problem
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.simulation.embedded.arena import START_APART_M, Arena, draw, rooms
 from swarm_consensus.simulation.embedded.radio import ShadowedRadio
+from swarm_consensus.simulation.nav2.localization import AHEAD_S
 from swarm_consensus.simulation.node.parameters import SimulationSettings
 
 # Fraction of the radio range allowed between random start positions, so links survive the first
@@ -33,6 +34,27 @@ def read_arena(path: Path) -> Arena:
 
     content = msgspec.json.decode(path.read_bytes())
     return msgspec.convert(content, SiteArena if 'chargers' in content else Arena)
+
+
+def validate(values: Mapping[str, Value]) -> None:
+    """Raise ValueError for the invalid parameters that show without building the world."""
+    check_localization(SimulationSettings.from_values(values))
+    starts_from(values)
+
+
+def check_localization(settings: SimulationSettings) -> None:
+    """Raise ValueError if the model of AMCL is selected, but cannot keep its transform valid."""
+    if settings.localization != 'amcl':
+        return
+    if not settings.map_frame:
+        raise ValueError('localization is amcl, which needs a map_frame; set map_frame to map')
+    # A transform takes a scan and an odometry, and is valid until its stamp.
+    rate_min_hz = 1.0 / AHEAD_S
+    for name, rate_hz in (('scan_rate', settings.scan_rate), ('odom_rate', settings.odom_rate)):
+        if rate_hz < rate_min_hz:
+            raise ValueError(
+                f'{name} is {rate_hz:g} Hz, but localization amcl needs at least {rate_min_hz:g} Hz'
+            )
 
 
 def starts_from(values: Mapping[str, Value]) -> list[Pose]:

@@ -34,7 +34,7 @@ from swarm_consensus.simulation.embedded.odometry import WheelOdometry
 from swarm_consensus.simulation.embedded.physics import Physics, missing
 from swarm_consensus.simulation.node import messages
 from swarm_consensus.simulation.node.parameters import SIMULATION_PARAMETERS, SimulationSettings
-from swarm_consensus.simulation.node.settings import arena_from, namespaces_from
+from swarm_consensus.simulation.node.settings import arena_from, check_localization, namespaces_from
 from swarm_consensus.simulation.node.velocity_input import FOLLOW_S, VelocityInput
 from swarm_consensus.simulation.node.world import Timer, WorldThread
 from swarm_consensus.simulation.node.world_node import DEPTH, REPORT_S, WorldNode
@@ -85,6 +85,7 @@ class SimNode(WorldNode):
         if problem:
             raise StartError(f'nothing can be simulated here: {problem}')
         try:
+            check_localization(settings)
             arena = arena_from(values)
             namespaces = namespaces_from(values)
         except ValueError as error:
@@ -174,9 +175,13 @@ class SimNode(WorldNode):
         physics = self._physics
         now_s = physics.time_s
         self._advance(physics, lambda robot: physics.pose(robot)[:2], now_s)
+        is_scan_due = self._schedule['scan'].due(now_s)
+        if is_scan_due and self._localization is not None:
+            for robot in self._bodies:
+                self._localization.note_scan(robot)
         if self._schedule['odom'].due(now_s):
             self._publish_odometry(physics, now_s)
-        if self._schedule['scan'].due(now_s):
+        if is_scan_due:
             self._publish_scans(physics, now_s)
         if self._schedule['camera'].due(now_s):
             self._publish_images(physics, now_s)
@@ -195,11 +200,12 @@ class SimNode(WorldNode):
             body.wheels.update(*physics.wheels(robot), now_s)
             body.odom.publish(messages.odometry(robot, at, body.wheels))
             transforms.append(messages.transform(robot, at, body.wheels))
-            if self._map_frame:
-                correction = messages.localization(
-                    robot, at, self._map_frame, pose=physics.pose(robot), wheels=body.wheels.pose
+            if self._localization is not None:
+                correction = self._localization.localize(
+                    robot, now_s, true=physics.pose(robot), wheels=body.wheels.pose
                 )
-                transforms.append(correction)
+                if correction is not None:
+                    transforms.append(correction)
         self._transforms.publish(TFMessage(transforms=transforms))
 
     def _publish_scans(self, physics: Physics, now_s: float) -> None:

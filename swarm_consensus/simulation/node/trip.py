@@ -12,6 +12,7 @@ from numpy.typing import NDArray
 from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.simulation.embedded.physics import LIDAR_RANGE_M
 from swarm_consensus.simulation.nav2.course import Velocity
+from swarm_consensus.simulation.nav2.localization import Localization
 from swarm_consensus.simulation.node.pilot import Map, Pilot
 
 # An occupied goal counts as reached after BESIDE_S without progress within BESIDE_M of it. At that
@@ -100,20 +101,35 @@ class Trip:
 
 
 class ArenaChassis:
-    """A robot of a simulator, as a `Chassis` of the Nav2 model; set `bodies` before each step."""
+    """
+    A robot of a simulator, as a `Chassis` of the Nav2 model; set `bodies` before each step.
+
+    :ivar localization: the source of the robot's estimated pose; None for the true pose.
+    """
 
     bodies: Bodies
 
     def __init__(self, ways: Map, robot: str) -> None:
         self.trip: Trip | None = None
+        self.localization: Localization | None = None
         self._map = ways
         self._robot = robot
         # The goal of `trip`.
         self._goal: Pose | None = None
 
     def pose(self, now_s: float) -> Pose | None:
-        """Return the true pose, if it is up to date."""
-        return self.bodies.pose(self._robot) if self.bodies.has_pose(self._robot, now_s) else None
+        """Return the estimate, if it is up to date."""
+        return self.estimate() if self.bodies.has_pose(self._robot, now_s) else None
+
+    def estimate(self) -> Pose:
+        """Return the pose that a lookup at the present time gives."""
+        true = self.bodies.pose(self._robot)
+        return true if self.localization is None else self.localization.pose(true)
+
+    def newest_estimate(self) -> Pose:
+        """Return the pose that a lookup of the newest transform gives."""
+        true = self.bodies.pose(self._robot)
+        return true if self.localization is None else self.localization.newest_pose(true)
 
     def has_scan(self, now_s: float) -> bool:
         """Return whether the scan is up to date."""
@@ -125,7 +141,9 @@ class ArenaChassis:
 
     def is_free(self, place: Point, now_s: float) -> bool:
         """Return whether no lidar point is within the robot's radius of a position."""
-        x_m, y_m, yaw = self.bodies.pose(self._robot)
+        # As in a costmap, the scan is placed at the estimate. So the error of the localization
+        # moves the obstacles on the map, but not relative to the robot.
+        x_m, y_m, yaw = self.estimate()
         scan = self.bodies.scan(self._robot)
         near = scan < min(LIDAR_RANGE_M, math.dist(place, (x_m, y_m)) + RADIUS_M)
         # Points are complex numbers here, relative to the robot and along the axes of the map.

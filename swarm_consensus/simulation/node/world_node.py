@@ -20,7 +20,7 @@ from swarm_consensus.simulation.embedded.radio import ShadowedRadio
 from swarm_consensus.simulation.embedded.site_arena import SiteArena
 from swarm_consensus.simulation.node import messages
 from swarm_consensus.simulation.node.batteries import SimulatedBatteries
-from swarm_consensus.simulation.node.localization import TrueLocalization
+from swarm_consensus.simulation.node.localization import SimulatedLocalization
 from swarm_consensus.simulation.node.navigation import Navigation
 from swarm_consensus.simulation.node.pace import Pace
 from swarm_consensus.simulation.node.parameters import SimulationSettings
@@ -68,7 +68,7 @@ class WorldNode(ManagedNode):
         self._transforms = self._publisher(TFMessage, '/tf', TF_DEPTH)
         self._mounts = self._publisher(TFMessage, '/tf_static', TF_STATIC_QOS)
         self._localization = (
-            TrueLocalization(arena, self._map_frame, namespaces, self._publisher)
+            SimulatedLocalization(settings, arena, namespaces, self._publisher)
             if self._map_frame
             else None
         )
@@ -89,6 +89,7 @@ class WorldNode(ManagedNode):
                     robot=robot,
                     namespace=namespace,
                     topic=topic,
+                    controller=settings.controller_class(),
                     publisher=self._publisher,
                 )
                 self._entities.callback(self._navigation[robot].destroy)
@@ -126,8 +127,9 @@ class WorldNode(ManagedNode):
             self._localization.step(bodies, now_s)
         if self._batteries is not None:
             self._batteries.step(bodies, now_s)
-        for navigation in self._navigation.values():
-            navigation.step(bodies, now_s)
+        for robot, navigation in self._navigation.items():
+            model = None if self._localization is None else self._localization.model(robot)
+            navigation.step(bodies, model, now_s)
 
     def _report(self, now_s: float, problem: str = '') -> None:
         wanted = self._pace.factor

@@ -9,7 +9,7 @@ import shutil
 import signal
 import subprocess
 
-from geometry_msgs.msg import Twist
+from geometry_msgs.msg import PoseWithCovarianceStamped, Twist
 from nav_msgs.msg import Odometry
 from PIL import Image as Gif
 import pytest
@@ -25,6 +25,7 @@ from swarm_consensus.client import Status, SwarmClient, TaskStatus
 from swarm_consensus.core.base.problems import Problems
 from swarm_consensus.core.geometry.transforms import TransformBuffer
 from swarm_consensus.core.node.simulated_radio import LINKS_QOS
+from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.ros.transform_topics import feed_transforms
 from swarm_consensus.msg import RadioLinks
 from swarm_consensus.simulation.embedded.arena import draw
@@ -134,6 +135,42 @@ def test_custom_gazebo_world_handles_wheel_slip_reset_and_crashes(processes, tmp
         probe.wait_for(lambda: math.dist(place(truth[-1]), (-0.8, -2.5)) < 0.3)
     os.kill(gazebo.pids(run, 'gazebo')[0], signal.SIGKILL)
     assert run.wait() == 1 and 'gazebo died (SIGKILL); not restarted' in run.output
+
+
+def test_amcl_in_gazebo_updates_after_motion_and_restarts_with_the_world(
+    processes, tmp_path, repository
+):
+    file = tmp_path / 'swarm.yaml'
+    simulation = f'localization: amcl, map_frame: map, starts: [0, -0.5, 1.57], {RATES}'
+    file.write_text(f'{HEAD}robots: 1\nsimulation: {{{simulation}}}\n')
+    run = gazebo.start(processes, file, '--world', repository / 'worlds' / 'search.sdf')
+    with NodeProbe('/robot_1') as probe:
+        updates = probe.collect(PoseWithCovarianceStamped, 'amcl_pose', latched_qos(1))
+        frames = TransformBuffer()
+        subscribe = lambda *arguments: probe.node.create_subscription(*arguments, raw=True)
+        feed_transforms(frames, subscribe, Problems(), lambda _: None)
+        command = probe.publisher(Twist, 'cmd_vel')
+
+        def ahead_s():
+            odometry_ns = frames.newest_ns(['robot_1/base_link'])
+            correction_ns = frames.newest_ns(['robot_1/odom'])
+            return (correction_ns - odometry_ns) / 1e9 if odometry_ns and correction_ns else 0.0
+
+        probe.wait_for(lambda: updates and ahead_s() > 0.5)
+        assert [each.pose.covariance[0] for each in updates] == [0.0]
+        turn = Twist()
+        turn.angular.z = 0.5
+        probe.wait_for(lambda: command.publish(turn) or updates[-1].pose.covariance[0] > 0.2**2)
+        assert 0.001 < math.dist(place(updates[-1]), (0.0, -0.5)) < 0.5
+        command.publish(Twist())
+
+        updates.clear()
+        types = '--reqtype', 'gz.msgs.WorldControl', '--reptype', 'gz.msgs.Boolean'
+        request = '--timeout', '30000', '--req', 'reset: {all: true}'
+        gazebo.gz('service', '-s', '/world/search/control', *types, *request, run=run)
+        probe.wait_for(lambda: any(each.pose.covariance[0] == 0.0 for each in updates))
+    assert run.interrupt() == 0
+    assert 'Traceback' not in run.output
 
 
 # The objects of worlds/search.sdf.

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from importlib.util import find_spec
+import math
 from pathlib import Path
 import time
 from typing import Any
@@ -26,8 +28,12 @@ from swarm_testing.sim_world import start_world
 from swarm_testing.swarm_processes import shared_processes
 from tf2_msgs.msg import TFMessage
 
+from swarm_consensus.core.base.problems import Problems
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.geometry.transforms import TransformBuffer
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION
 from swarm_consensus.core.ros.qos import latched_qos
+from swarm_consensus.core.ros.transform_topics import feed_transforms
 from swarm_consensus.simulation.gazebo.bridge_config import RAW_CLOCK, expand
 
 pytestmark = pytest.mark.skipif(find_spec('mujoco') is None, reason='needs the extra `sim`')
@@ -161,6 +167,76 @@ def test_navigator_feeds_the_gate_and_can_be_deactivated(processes: ProcessGroup
             feedback.clear()
 
 
+def test_mppi_follows_a_path_by_the_estimate_of_amcl(processes: ProcessGroup) -> None:
+    start(
+        processes,
+        starts=[1.0, 1.0, 0.0, 7.0, 6.5, 3.0],
+        map_frame='map',
+        navigator='cmd_vel',
+        camera_rate=0.0,
+        localization='amcl',
+        controller='mppi',
+    )
+    with NodeProbe('/team/b') as probe:
+        updates = probe.collect(PoseWithCovarianceStamped, 'amcl_pose', latched_qos(1))
+        true_poses = probe.collect(PoseWithCovarianceStamped, 'pose', latched_qos(1))
+        resting = probe.collect(PoseWithCovarianceStamped, '/a/amcl_pose', latched_qos(1))
+        commands = probe.collect(Twist, 'cmd_vel')
+        transforms = probe.collect(TFMessage, '/tf')
+        frames = TransformBuffer()
+        subscribe = partial(probe.node.create_subscription, raw=True)
+        feed_transforms(frames, subscribe, Problems(), lambda _: None)
+        controller = ActionClient(probe.node, FollowPath, 'follow_path')
+
+        def now_ns() -> int:
+            return frames.newest_ns(['b/base_link']) or 0
+
+        wait_until_matched(probe, controller)
+        probe.wait_for(lambda: updates and resting and transforms)
+        # A lookup at the present time works only from the stamp of the first transform.
+        valid_ns = probe.wait_for(lambda: frames.newest_ns(['b/odom']))
+        probe.wait_for(lambda: now_ns() > valid_ns)
+        assert not updates[0].pose.covariance.any()
+
+        # The robot faces away from the path, so MPPI starts backwards.
+        goal = FollowPath.Goal()
+        goal.path.header.frame_id = 'map'
+        for step in range(13):
+            pose = PoseStamped()
+            pose.pose.position.x = 7.0 + 0.1 * step
+            pose.pose.position.y = 6.5
+            goal.path.poses.append(pose)
+        result = probe.wait_for(controller.send_goal_async(goal).result).get_result_async()
+        probe.wait_for(result.done)
+        assert (result.result().status, result.result().result.error_code) == (4, 0)
+        assert min(each.linear.x for each in commands) < -0.1
+
+        def estimate(stamp_ns: int) -> list[float]:
+            return frames.lookup('map', 'b/base_link', stamp_ns).translation[:2].tolist()
+
+        def error_m(true: PoseWithCovarianceStamped) -> float:
+            stamp = true.header.stamp
+            place = true.pose.pose.position
+            return math.dist(estimate(stamp.sec * SECOND + stamp.nanosec), (place.x, place.y))
+
+        # The robot comes to rest, and a lookup gets the last update.
+        settled_ns = now_ns() + 2 * SECOND
+        probe.wait_for(lambda: now_ns() > settled_ns)
+        assert math.dist(estimate(now_ns()), (8.2, 6.5)) < 0.3
+        # The error wanders, so a single pose may have none.
+        errors_m = [error_m(each) for each in true_poses if each.pose.covariance[0] > 0.2**2]
+        assert 0.02 < max(errors_m) < 0.5
+        assert true_poses[-1].pose.covariance[0] == updates[-1].pose.covariance[0] > 0.2**2
+        assert len(resting) == 1
+        stamps = [
+            {each.child_frame_id: each.header.stamp for each in message.transforms}
+            for message in transforms
+        ]
+        ahead = [(each['b/base_link'], each['b/odom']) for each in stamps if 'b/odom' in each]
+        assert 0 < len(ahead) < len(stamps)
+        assert all((now.sec + 1, now.nanosec) == (then.sec, then.nanosec) for now, then in ahead)
+
+
 def test_sim_time_pauses_while_inactive_and_follows_the_speed_parameter(
     processes: ProcessGroup,
 ) -> None:
@@ -218,10 +294,20 @@ def test_missing_mujoco_gives_an_install_hint(processes: ProcessGroup, tmp_path:
     assert 'Traceback' not in process.output
 
 
-def test_invalid_sim_parameters_exit_with_a_configuration_error(processes: ProcessGroup) -> None:
-    process = start(processes, starts=[1.0, 1.0, 0.0, 4.45, 1.0, 0.0], camera_rate=0.0)
+@pytest.mark.parametrize(
+    ('parameters', 'problem'),
+    [
+        ({'starts': [1.0, 1.0, 0.0, 4.45, 1.0, 0.0]}, 'b begins at 4.45, 1, within 0.2 m of a'),
+        ({'localization': 'amcl'}, 'localization is amcl, which needs a map_frame'),
+    ],
+    ids=['starts', 'amcl'],
+)
+def test_invalid_sim_parameters_exit_with_a_configuration_error(
+    processes: ProcessGroup, parameters: dict[str, Any], problem: str
+) -> None:
+    process = start(processes, camera_rate=0.0, **parameters)
     assert process.wait() == EXIT_CONFIGURATION
-    assert 'b begins at 4.45, 1, within 0.2 m of a wall' in process.output
+    assert problem in process.output
 
 
 # -- on one world; these come last, since it runs until the module ends ----------------------------

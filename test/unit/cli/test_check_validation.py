@@ -37,6 +37,9 @@ JUDGE = "judges: [{subject: sign, question: Which, endpoint: 'http://127.0.0.1:1
         ('simulation: {starts: [1, 2, 3]}', 'sim_node: starts has 3 numbers'),
         ('simulation: {starts: [1, 200, 3]}', 'sim_node: starts must be between -10 and 10'),
         ('simulation: {objects: 0}', 'sim_node: objects must be at least 1'),
+        ('simulation: {localization: amcl}', 'sim_node: localization is amcl, which needs a map_'),
+        ('worker: nav2\nsimulation: {localization: amcl, scan_rate: 0}', 'scan_rate is 0 Hz, but'),
+        ('worker: nav2\nsimulation: {localization: amcl, odom_rate: 0.5}', 'needs at least 1 Hz'),
     ],
 )
 def test_settings_that_a_node_refuses_are_reported_once_with_their_line(

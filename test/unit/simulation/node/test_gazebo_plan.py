@@ -75,6 +75,14 @@ def test_settings_without_effect_in_gazebo_are_reported(plan):
 
 
 @pytest.mark.slow
+def test_amcl_needs_a_map_frame_and_uses_the_seed_in_any_world(plan):
+    with pytest.raises(ValueError, match='needs a map_frame'):
+        plan('simulation: {localization: amcl}')
+    made = plan('simulation: {localization: amcl, map_frame: map, seed: 2}', world=WORLD)
+    assert not any('no effect' in note for note in made.notes)
+
+
+@pytest.mark.slow
 def test_custom_world_limits_radio_range_only_if_configured(plan):
     assert plan(world=WORLD).nodes[0].parameters['radio_range'] == 1000.0
     assert plan('simulation: {radio_range: 5}', world=WORLD).nodes[0].parameters['radio_range'] == 5
