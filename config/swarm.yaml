@@ -985,7 +985,8 @@ velocity_gate:
 simulation:
   # Configure and activate at start, without a lifecycle manager.
   #autostart: true
-  # Seed for the positions of objects and robots. Between 0 and 2147483647.
+  # Seed for the positions of objects and robots, and for the error of the localization. Between 0
+  # and 2147483647.
   #seed: 1
   # Number of objects in the world. With a site the default is 0; without, at least 1. Between 0 and
   # 12.
@@ -1008,12 +1009,21 @@ simulation:
   # Frame rate of each camera with a subscriber, in simulated time. 0: disabled, so no renderer is
   # needed. Between 0 and 100 Hz.
   #camera_rate: 10.0
-  # Frame of the world on `/tf`, e.g. `map`, in which the robots have exact poses. Empty: none, so
-  # that you can run your own localization.
+  # Frame of the world on `/tf`, e.g. `map`, in which the robots are localized. Empty: none, so that
+  # you can run your own localization.
   #map_frame: ""
   # Velocity topic of the robots, e.g. `cmd_vel`, with which `sim_node` offers `navigate_to_pose`
   # and `follow_path` for each robot instead of Nav2. Empty: disabled. `worker: nav2` sets it.
   #navigator: ""
+  # The controller with which the model of Nav2 serves `follow_path`. One of pure_pursuit, mppi.
+  #controller: pure_pursuit
+  # Source of the robots' poses. `amcl`: a model of AMCL, with its covariance and its error.
+  # `simple`: exact poses, but in the fast world an error of 5 cm without a covariance. `exact`:
+  # exact poses in all simulations. One of simple, exact, amcl.
+  #localization: simple
+  # The median standard deviation that the model of AMCL reports. With stock parameters, 0.4 in a
+  # warehouse and 0.25 in small rooms; 0.05 with `config/nav2/fleet.yaml`. Between 0.01 and 10 m.
+  #amcl_deviation: 0.4
   # Radio range between robots without obstacles. With a site the default is 1000 m. Between 0 and
   # 1000 m.
   #radio_range: 8.0

@@ -26,7 +26,7 @@ class SimulationSettings(SettingsGroup):
     autostart: bool = True
     """Configure and activate at start, without a lifecycle manager."""
     seed: Annotated[int, Option(0, 2**31 - 1)] = 1
-    """Seed for the positions of objects and robots."""
+    """Seed for the positions of objects and robots, and for the error of the localization."""
     objects: Annotated[int, Option(0, 12)] = 8
     """Number of objects in the world. With a site the default is 0; without, at least 1."""
     hidden: Annotated[int, Option(0, 12)] = 0
@@ -47,7 +47,7 @@ class SimulationSettings(SettingsGroup):
     """Frame rate of each camera with a subscriber, in simulated time. 0: disabled, so no renderer
     is needed."""
     map_frame: str = ''
-    """Frame of the world on `/tf`, e.g. `map`, in which the robots have exact poses. Empty: none,
+    """Frame of the world on `/tf`, e.g. `map`, in which the robots are localized. Empty: none,
     so that you can run your own localization."""
     navigator: str = ''
     """Velocity topic of the robots, e.g. `cmd_vel`, with which `sim_node` offers `navigate_to_pose`
@@ -55,8 +55,9 @@ class SimulationSettings(SettingsGroup):
     controller: Literal['pure_pursuit', 'mppi'] = 'pure_pursuit'
     """The controller with which the model of Nav2 serves `follow_path`."""
     localization: Literal['simple', 'exact', 'amcl'] = 'simple'
-    """`amcl`: a model of AMCL, with its covariance and its error. `simple`: exact poses, and in
-    the fast world an error of 5 cm without a covariance."""
+    """Source of the robots' poses. `amcl`: a model of AMCL, with its covariance and its error.
+    `simple`: exact poses, but in the fast world an error of 5 cm without a covariance. `exact`:
+    exact poses in all simulations."""
     amcl_deviation: Annotated[float, Option(0.01, 10.0, 'm')] = 0.4
     """The median standard deviation that the model of AMCL reports. With stock parameters, 0.4 in
     a warehouse and 0.25 in small rooms; 0.05 with `config/nav2/fleet.yaml`."""
