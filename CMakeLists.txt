@@ -77,6 +77,7 @@ set(interface_files
   msg/ClassTraffic.msg
   msg/ClosedArea.msg
   msg/Decision.msg
+  msg/FloorObstacle.msg
   msg/FlowControl.msg
   msg/Frame.msg
   msg/FrameCounters.msg

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from swarm_consensus.core.geometry.types import Point
     from swarm_consensus.features.routes.messages import RoutePose
     from swarm_consensus.features.site.graph.grid import FloorGrid
-    from swarm_consensus.features.site.site import Site
+    from swarm_consensus.features.site.settings import SiteSettings
 
 # Two maps differ if this many metres of wall edge are in only one of them.
 WALL_M = 0.5
@@ -21,16 +21,24 @@ WALL_M = 0.5
 _REACH_MAX_CELLS = 8
 
 
-def pose_findings(site: Site, pose: RoutePose) -> Iterator[Finding]:
-    """Yield what is wrong with a pose. velocity_gate holds a robot at the same uncertainty."""
-    allowed_m = site.margin / 4
-    if pose.uncertainty > allowed_m:
-        text = (
-            f'the pose is uncertain by {pose.uncertainty:.2f} m, '
-            f'but site.margin allows {allowed_m:g} m'
-        )
-        fix = 'localize the robot again, improve its localization, or raise site.margin'
+def lost_text(settings: SiteSettings, pose: RoutePose) -> str:
+    """Return why a pose is too uncertain to hold floor, or ''."""
+    if pose.uncertainty <= settings.uncertainty_max:
+        return ''
+    return (
+        f'the robot is lost: its pose is uncertain by {pose.uncertainty:.2f} m, '
+        f'and site.uncertainty_max is {settings.uncertainty_max:g} m'
+    )
+
+
+def pose_findings(settings: SiteSettings, pose: RoutePose) -> Iterator[Finding]:
+    """Yield what is wrong with a pose."""
+    if text := lost_text(settings, pose):
+        fix = 'give its localization the true pose, or drive it by hand (`swarm routes manual`)'
         yield Finding('localization-poor', text, fix, Severity.ERROR)
+    site = settings.site
+    if site is None:
+        return
     inside = site.floor.contains(pose.point)
     if not inside or site.floor.walls[site.floor.cell(pose.point)]:
         where = 'in a wall of' if inside else 'outside'

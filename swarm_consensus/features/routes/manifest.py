@@ -48,6 +48,15 @@ _DRIVER_NAMES = (
         'The pose uncertainty.',
         **_DRIVER,
     ),
+    topic(
+        'pose',
+        'geometry_msgs/msg/PoseWithCovarianceStamped',
+        'The pose uncertainty of slam_toolbox.',
+        **_DRIVER,
+    ),
+    topic(
+        'scan', 'sensor_msgs/msg/LaserScan', 'Shows the floor that an obstacle takes.', **_DRIVER
+    ),
     topic('map', 'nav_msgs/msg/OccupancyGrid', "Nav2's map, to compare with the site.", **_DRIVER),
     topic(
         'keep_place',
@@ -90,13 +99,22 @@ MANIFEST = Manifest(
         Executable(
             ROUTE_DRIVER,
             'driver_node.node',
-            publishes=('route_pose', 'route_goal', 'drive_status', 'diagnostics'),
+            publishes=(
+                'route_pose',
+                'route_goal',
+                'obstacle_report',
+                'drive_status',
+                'diagnostics',
+            ),
             subscribes=(
                 'held_path',
                 'stop_state',
                 'keep_place',
                 'route_goal_pose',
+                'obstacle_query',
                 'amcl_pose',
+                'pose',
+                'scan',
                 'tf',
                 'tf_static',
                 'map',
@@ -115,5 +133,7 @@ MANIFEST = Manifest(
         topic('route_pose', 'RoutePose', 'The pose, from the driver.', IN, stations=LOCAL),
         topic('route_goal', 'RouteGoal', 'The goal, from the driver.', IN, stations=LOCAL),
         topic('held_path', 'HeldPath', 'Where this robot may drive.', OUT, stations=LOCAL),
+        topic('obstacle_query', 'FloorObstacle', 'An obstacle to look for.', OUT, stations=LOCAL),
+        topic('obstacle_report', 'FloorObstacle', 'What the driver sees.', IN, stations=LOCAL),
     ),
 )

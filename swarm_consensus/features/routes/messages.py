@@ -18,6 +18,9 @@ from swarm_consensus.features.routes.protocol.plans import FoundRoute, NoRoute, 
 if TYPE_CHECKING:
     from swarm_consensus.features.routes.protocol.view import RouteView
 
+# x, y, x, y: two opposite corners of a rectangle.
+Corners = tuple[float, float, float, float]
+
 # An unchanged held path is repeated at this interval.
 PATH_REPEAT_NS = SECOND // 2
 # A driver must not use a held path that is older.
@@ -85,6 +88,23 @@ class HeldPath(FeatureOutput):
         return waiting_text(self.waits_for, self.waits_at)
 
 
+@value
+class ObstacleQuery(FeatureOutput):
+    """Asks the driver whether a near obstacle is still there. It answers only if it can see."""
+
+    name: str
+    corners: Corners
+
+
+@value
+class ObstacleReport(FeatureInput):
+    """The answer to an ObstacleQuery; without a name, a new obstacle that blocks the robot."""
+
+    name: str
+    corners: Corners
+    present: bool = True
+
+
 @dataclass(frozen=True)
 class RouteSearch(FeatureOutput):
     """Request to run the planner outside the loop; must be answered with RouteSearched."""
@@ -123,4 +143,5 @@ class RouteResponse(FeatureOutput):
     outcome: RouteOutcome | None = None
 
 
-RouteInput = RoutePose | RouteGoal | RouteSearched | RouteRequest
+DriverRequest = RoutePose | RouteGoal | ObstacleReport
+RouteInput = DriverRequest | RouteSearched | RouteRequest

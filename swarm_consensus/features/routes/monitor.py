@@ -27,6 +27,7 @@ NEAR_M = 5.0
 # Each cause is reported once it has lasted this long.
 CONFLICT_S = 4
 CLOSED_OFF_S = 10
+CRAMPED_S = 30
 INACTIVE_S = 30
 UNFIT_S = 4
 # The states whose duration the listing shows.
@@ -58,11 +59,14 @@ class _Observed:
         return _Episode(route.robot, self.state, route.points[route.reached])
 
 
-class _Cause(Enum):
+class WaitCause(Enum):
     """The causes of findings that concern only this robot."""
 
     INACTIVE = auto()
+    # Closures keep the robot from its goal.
     CLOSED_OFF = auto()
+    # Other robots keep it from claiming the floor that its uncertainty needs.
+    CRAMPED = auto()
 
 
 class RouteMonitor:
@@ -72,7 +76,7 @@ class RouteMonitor:
         self._core = core
         self._locations = core.config.of(SiteSettings).named()
         # The time at which each present episode or cause was first observed.
-        self._since_ns: dict[_Episode | _Cause, int] = {}
+        self._since_ns: dict[_Episode | WaitCause, int] = {}
         # The same for each present finding about the pose, by its code.
         self._unfit_since_ns: dict[str, int] = {}
         # The total time that each robot has waited, up to `_observed_ns`.
@@ -113,25 +117,29 @@ class RouteMonitor:
         return self._location_near(other.points[other.held])
 
     def findings(
-        self, view: RouteView, inactive: str, closed_off: bool, now_ns: int
+        self, view: RouteView, inactive: str, cause: WaitCause | None, now_ns: int
     ) -> Iterator[Finding]:
-        """Yield the findings; `closed_off` is whether closures keep this robot from its goal."""
+        """Yield the findings; `cause` is why this robot has no route."""
         observed = _observe_all(view)
         causes = []
         # Without a quorum, this robot's copy of the log may be out of date.
         if inactive and self._core.raft.has_quorum:
-            causes.append(_Cause.INACTIVE)
-        if closed_off and self._core.raft.has_quorum:
-            causes.append(_Cause.CLOSED_OFF)
+            causes.append(WaitCause.INACTIVE)
+        if cause and self._core.raft.has_quorum:
+            causes.append(cause)
         self._update_times(observed, causes, now_ns)
 
-        if self._duration_s(_Cause.INACTIVE, now_ns) >= INACTIVE_S:
+        if self._duration_s(WaitCause.INACTIVE, now_ns) >= INACTIVE_S:
             text = f'right of way is configured, but not in force: {inactive}'
             yield Finding('right-of-way-inactive', text, 'update all robots; remove `format_max`')
-        if self._duration_s(_Cause.CLOSED_OFF, now_ns) >= CLOSED_OFF_S:
+        if self._duration_s(WaitCause.CLOSED_OFF, now_ns) >= CLOSED_OFF_S:
             text = 'closed floor leaves the robot no way to its goal'
             fix = '`swarm routes` lists the closed areas; reopen one, or cancel the goal'
             yield Finding('goal-closed-off', text, fix)
+        if self._duration_s(WaitCause.CRAMPED, now_ns) >= CRAMPED_S:
+            text = 'the uncertain pose needs wider floor, and the robot has no way to more room'
+            fix = 'move a robot that it waits for, or improve its localization (nav2-parameters.md)'
+            yield Finding('floor-too-narrow', text, fix)
         if lost := self._lost_finding(view, observed, now_ns):
             yield lost
         if conflict := self._conflict_finding(view, observed, now_ns):
@@ -139,22 +147,24 @@ class RouteMonitor:
 
     def fitness(self, pose: RoutePose | None, now_ns: int) -> list[Finding]:
         """Return the lasting findings about this robot's pose."""
-        site = self._core.config.of(SiteSettings).site
-        found = list(pose_findings(site, pose)) if site and pose else []
+        settings = self._core.config.of(SiteSettings)
+        found = list(pose_findings(settings, pose)) if pose else []
         since_ns = first_seen(self._unfit_since_ns, [each.code for each in found], now_ns)
         self._unfit_since_ns = since_ns
         return [each for each in found if now_ns - since_ns[each.code] >= UNFIT_S * SECOND]
 
-    def _update_times(self, observed: list[_Observed], causes: list[_Cause], now_ns: int) -> None:
+    def _update_times(
+        self, observed: list[_Observed], causes: list[WaitCause], now_ns: int
+    ) -> None:
         episodes = [each.episode for each in observed if each.state in _TIMED_STATES]
         for episode in episodes:
             if episode.state == 'waiting' and episode in self._since_ns:
                 self._waited_ns[episode.robot] += now_ns - self._observed_ns
         self._observed_ns = now_ns
-        present: list[_Episode | _Cause] = [*episodes, *causes]
+        present: list[_Episode | WaitCause] = [*episodes, *causes]
         self._since_ns = first_seen(self._since_ns, present, now_ns)
 
-    def _duration_s(self, key: _Episode | _Cause, now_ns: int) -> float:
+    def _duration_s(self, key: _Episode | WaitCause, now_ns: int) -> float:
         return (now_ns - self._since_ns.get(key, now_ns)) / SECOND
 
     def _lost_finding(

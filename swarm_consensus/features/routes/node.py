@@ -31,7 +31,7 @@ _AUDITED_NAME_MAX = 128
 class RouteServices(NodePart):
     """Node part for right of way."""
 
-    outputs = (messages.RouteSearch, messages.HeldPath)
+    outputs = (messages.RouteSearch, messages.HeldPath, messages.ObstacleQuery)
 
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
@@ -44,12 +44,16 @@ class RouteServices(NodePart):
         self._serve(ClearRobot, 'clear_robot', self._on_clear)
         self._serve(SetManual, 'set_manual', self._on_manual)
         self._paths = None
+        self._queries = None
         if self._settings.right_of_way:
             self._paths = self._advertise(msg.HeldPath, 'held_path', wire.QOS)
+            self._queries = self._advertise(msg.FloorObstacle, 'obstacle_query', wire.QOS)
             on_pose = partial(self._on_input, wire.pose_of)
             on_goal = partial(self._on_input, wire.goal_of)
+            on_report = partial(self._on_input, wire.report_of)
             self._subscribe(msg.RoutePose, 'route_pose', on_pose, wire.QOS)
             self._subscribe(msg.RouteGoal, 'route_goal', on_goal, wire.QOS)
+            self._subscribe(msg.FloorObstacle, 'obstacle_report', on_report, wire.QOS)
 
     def begin(self, driver: Driver) -> None:
         """Start the planner's thread, if right of way is on."""
@@ -66,11 +70,16 @@ class RouteServices(NodePart):
             self._searches.close()
             self._searches = None
 
-    def deliver(self, output: messages.RouteSearch | messages.HeldPath) -> None:
-        """Start a search, or publish the held path."""
+    def deliver(
+        self, output: messages.RouteSearch | messages.HeldPath | messages.ObstacleQuery
+    ) -> None:
+        """Start a search, or publish an output for the driver."""
         if isinstance(output, messages.RouteSearch):
             if self._searches is not None:
                 self._searches.start(output)
+        elif isinstance(output, messages.ObstacleQuery):
+            if self._queries is not None:
+                self._queries.publish(wire.obstacle_message(output))
         elif self._paths is not None:
             message = wire.path_message(output)
             message.stamp = self._node.get_clock().now().to_msg()

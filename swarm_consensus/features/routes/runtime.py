@@ -17,12 +17,14 @@ from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.routes import messages
+from swarm_consensus.features.routes.fitness import lost_text
 from swarm_consensus.features.routes.freshness import LogFreshness
 from swarm_consensus.features.routes.listing import RouteListRequest, RouteListResponse
 from swarm_consensus.features.routes.manifest import FORMAT
-from swarm_consensus.features.routes.monitor import RouteMonitor
+from swarm_consensus.features.routes.monitor import RouteMonitor, WaitCause
+from swarm_consensus.features.routes.obstacle_watch import ObstacleWatch
 from swarm_consensus.features.routes.protocol import operations as ops
-from swarm_consensus.features.routes.protocol.agent import RouteAgent
+from swarm_consensus.features.routes.protocol.agent import CRAMPED, RouteAgent
 from swarm_consensus.features.routes.protocol.agent_effects import AgentStatus, PlanWanted, Propose
 from swarm_consensus.features.routes.protocol.agent_leader import (
     BATCH_S,
@@ -30,6 +32,7 @@ from swarm_consensus.features.routes.protocol.agent_leader import (
     ProgressBatcher,
 )
 from swarm_consensus.features.routes.protocol.agent_position import DockLine
+from swarm_consensus.features.routes.protocol.clearance import ClearanceRule
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.plans import NoRouteReason
 from swarm_consensus.features.routes.protocol.table import RouteTable
@@ -48,6 +51,8 @@ WORK_MAX_S = 24.0 * HOUR_S
 NO_GOAL = messages.RouteGoal(number=0, point=None, work_s=0.0, speed=0.5)
 OFF = 'right of way is off; set `site: {right_of_way: true}` in swarm.yaml'
 OLD = f'routes need format {FORMAT}, and a robot is absent, has `format_max` or is not updated'
+# The reasons of a held path that become a finding if they last.
+_WAIT_CAUSES = {NoRouteReason.CLOSED.value: WaitCause.CLOSED_OFF, CRAMPED: WaitCause.CRAMPED}
 CHANGE = OperationKind(
     command=lambda request_id, op, acked, base: ops.RouteCommand(request_id, acked, base, op),
     response=messages.RouteResponse,
@@ -73,6 +78,7 @@ class RouteFeature(Feature):
         self._settings = core.config.of(SiteSettings)
         self._monitor = RouteMonitor(core)
         self._freshness = LogFreshness(core.now_ns)
+        self._obstacles = ObstacleWatch(core.config.robot)
 
         # The newest inputs of the driver, and the time at which the pose was measured.
         self._goal = NO_GOAL
@@ -128,6 +134,8 @@ class RouteFeature(Feature):
             self._pose_ns = now_ns - round(request.age * SECOND)
             if self._agent and request.blocked and now_ns >= self._resume_ns:
                 self._agent.report_blocked()
+        elif isinstance(request, messages.ObstacleReport):
+            self._on_obstacle(request, now_ns)
         elif isinstance(request, messages.RouteSearched):
             if self._agent:
                 self._agent.on_plan(request.ticket, request.plan)
@@ -163,8 +171,8 @@ class RouteFeature(Feature):
         """Yield the findings about the routes, and about this robot's goal."""
         if not self._settings.right_of_way:
             return
-        closed_off = self._held is not None and self._held.reason == NoRouteReason.CLOSED.value
-        yield from self._monitor.findings(self.view, self.refusal(), closed_off, now_ns)
+        cause = _WAIT_CAUSES.get(self._held.reason) if self._held else None
+        yield from self._monitor.findings(self.view, self.refusal(), cause, now_ns)
         # A person may drive a robot off the map.
         is_manual = self._core.config.robot in self.view.manual
         yield from self._monitor.fitness(None if is_manual else self._fresh_pose(now_ns), now_ns)
@@ -185,6 +193,19 @@ class RouteFeature(Feature):
         if self._leading_term and self.view.routes:
             ticks = min(ticks, ticks_until(round(BATCH_S * SECOND), 0, tick_ns))
         return ticks
+
+    def _on_obstacle(self, report: messages.ObstacleReport, now_ns: int) -> None:
+        # A robot that does not know where it is cannot tell where an obstacle is.
+        if self._agent is None or self._located_pose(now_ns) is None:
+            return
+        if report.name:
+            if change := self._obstacles.on_answer(self.view, report, now_ns):
+                self._propose(change)
+        elif report.present and now_ns >= self._resume_ns:
+            if close := self._obstacles.close(self.view, report):
+                self._agent.report_obstacle(close)
+            else:
+                self._agent.report_blocked()
 
     def _follow_leadership(self) -> None:
         raft = self._core.raft
@@ -207,6 +228,11 @@ class RouteFeature(Feature):
 
     def _fresh_pose(self, now_ns: int) -> messages.RoutePose | None:
         return self._pose if now_ns < self._pose_ns + POSE_NS else None
+
+    def _located_pose(self, now_ns: int) -> messages.RoutePose | None:
+        """Return the pose, unless it is stale or the robot is lost."""
+        pose = self._fresh_pose(now_ns)
+        return None if pose is None or lost_text(self._settings, pose) else pose
 
     def _change_refusal(self, request: messages.RouteRequest) -> str:
         """Return why an operator's change is not proposed, or ''."""
@@ -241,7 +267,7 @@ class RouteFeature(Feature):
             planner,
             self._goal.speed,
             self._core.random_for('routes'),
-            clearance_mm=planner.graph.clearance,
+            rule=_clearance_rule(self._settings, planner.graph.clearance),
             graph=site.graph.digest[:12],
             tolerance_m=max(MARGIN_MIN_M, site.margin) / 2,
             docks=tuple(line for line in lines if line.dock != line.charger),
@@ -258,6 +284,7 @@ class RouteFeature(Feature):
     ) -> messages.HeldPath:
         """Step the agent, and return what the driver may do."""
         self._stepped_view = view
+        self._obstacles.observe(view)
         if stopped:
             self._resume_ns = now_ns + RESUME_NS
         is_manual = self._core.config.robot in view.manual
@@ -278,6 +305,11 @@ class RouteFeature(Feature):
             return replace(standing, phase=RoutePhase.MANUAL, reason='it is driven by hand')
         if self._agent is None:
             return replace(standing, phase=RoutePhase.NO_POSE)
+        if pose := self._located_pose(now_ns):
+            outputs += self._obstacles.queries(view, pose.point, now_ns)
+        elif pose := self._fresh_pose(now_ns):
+            reason = lost_text(self._settings, pose)
+            return replace(standing, phase=RoutePhase.NO_POSE, reason=reason)
         return self._agent_path(self._agent, view, standing, outputs)
 
     def _check_contact(self, is_manual: bool, now_ns: int) -> bool:
@@ -310,6 +342,7 @@ class RouteFeature(Feature):
             waits_for=status.waits_for,
             reason=status.reason,
             floor=agent.floor,
+            leeway=agent.leeway_m,
             remaining=agent.remaining_m,
             waits_at=self._monitor.waits_at(view, agent.robot, status.waits_for),
         )
@@ -324,8 +357,11 @@ class RouteFeature(Feature):
         if cut_off:
             # Only a new claim proves that the floor is still this robot's.
             agent.leave_route()
-        pose = None if cut_off else self._fresh_pose(now_ns)
-        agent.set_pose(pose.point if pose and pose.uncertainty <= self._settings.margin else None)
+        pose = None if cut_off else self._located_pose(now_ns)
+        if pose is None:
+            agent.set_pose(None)
+        else:
+            agent.set_pose(pose.point, pose.uncertainty)
         for effect in agent.step(now_ns / SECOND, view):
             if isinstance(effect, Propose):
                 self._propose(effect.operation, effect.ticket)
@@ -353,6 +389,18 @@ class RouteFeature(Feature):
             result = outcome if isinstance(outcome, ops.RouteOutcome) else None
             self._agent.on_result(ticket, result)
             self._stepped_view = None
+
+
+def _clearance_rule(settings: SiteSettings, site_mm: int) -> ClearanceRule:
+    least_margin_m = settings.margin
+    if settings.margin_min:
+        least_margin_m = min(settings.margin, max(MARGIN_MIN_M, settings.margin_min))
+    return ClearanceRule(
+        site_mm,
+        site_leeway_m=settings.margin / 2,
+        least_leeway_m=least_margin_m / 2,
+        tracking_m=settings.tracking_error,
+    )
 
 
 def _fleet_wait(view: RouteView, phase: RoutePhase) -> AgentStatus | None:

@@ -9,7 +9,13 @@ from rclpy.qos import QoSProfile
 from swarm_consensus import msg
 from swarm_consensus.core.base.units import to_metres
 from swarm_consensus.core.ros.same_fields import to_message
-from swarm_consensus.features.routes.messages import HeldPath, RouteGoal, RoutePose
+from swarm_consensus.features.routes.messages import (
+    HeldPath,
+    ObstacleQuery,
+    ObstacleReport,
+    RouteGoal,
+    RoutePose,
+)
 from swarm_consensus.features.routes.protocol.operations import COORDINATE_MAX_MM
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 
@@ -62,6 +68,29 @@ def goal_of(message: msg.RouteGoal) -> RouteGoal:
     x, y = (each if abs(each) <= _FAR_M else _FAR_M for each in (message.x, message.y))
     point = None if message.park else (x, y)
     return RouteGoal(message.number, point, work_s=message.work, speed=message.speed)
+
+
+def obstacle_message(obstacle: ObstacleQuery | ObstacleReport) -> msg.FloorObstacle:
+    """Return the message of a query or a report."""
+    message = msg.FloorObstacle(name=obstacle.name, corners=list(map(float, obstacle.corners)))
+    if isinstance(obstacle, ObstacleReport):
+        message.present = obstacle.present
+    return message
+
+
+def report_of(message: msg.FloorObstacle) -> ObstacleReport:
+    """Return the report of a message, or raise ValueError."""
+    query = query_of(message)
+    return ObstacleReport(query.name, query.corners, message.present)
+
+
+def query_of(message: msg.FloorObstacle) -> ObstacleQuery:
+    """Return the query of a message, or raise ValueError."""
+    a_x, a_y, b_x, b_y = map(float, message.corners)
+    corners = a_x, a_y, b_x, b_y
+    if not all(abs(each) <= _FAR_M for each in corners):
+        raise ValueError(f'invalid corners {corners}')
+    return ObstacleQuery(message.name, corners)
 
 
 def path_message(held: HeldPath) -> msg.HeldPath:

@@ -22,6 +22,7 @@ MARGIN_MIN_M = 0.2
 # The default gives each of two robots 0.1 m for tracking, and three times a localization error of
 # 0.05 m.
 MARGIN_M = 0.5
+TRACKING_M = 0.1
 
 
 class SiteSettings(FeatureSettings):
@@ -40,7 +41,15 @@ class SiteSettings(FeatureSettings):
     """Radius of a circle that contains the largest robot."""
     margin: Annotated[float, Option(0.0, 10.0, 'm')] = MARGIN_M
     """Gap between robots on neighbouring waypoints, for errors of tracking and localization.
-    Each robot has half of it."""
+    Each robot has half of it, and more while its localization is uncertain."""
+    margin_min: Annotated[float, Option(0.0, 10.0, 'm')] = 0.0
+    """With right of way: a robot whose covariance allows it holds floor for this smaller margin,
+    but at least 0.2 m. 0: never less than `margin`."""
+    tracking_error: Annotated[float, Option(0.0, 5.0, 'm')] = TRACKING_M
+    """With right of way: how far a robot's controller leaves its path."""
+    uncertainty_max: Annotated[float, Option(0.01, 4.0, 'm')] = 1.5
+    """With right of way: a robot whose position has a larger standard deviation is lost, and
+    stands."""
     locations: tuple[str, ...] = ()
     """Named poses. In swarm.yaml, a mapping of names to `[x, y]` or `{at: [x, y], heading: 90 deg,
     charger: true}`. As a node parameter, each is `<name> <x> <y> [heading <rad>] [charger]`."""

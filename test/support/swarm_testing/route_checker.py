@@ -12,6 +12,8 @@ import math
 
 # The table rounds its coordinates.
 ROUNDING_M = 0.005
+# Each of two bodies may be 0.05 m from its claim, and a robot may drive along another.
+ESCAPE_SLACK_M = 0.135
 
 
 def _segments(path):
@@ -82,14 +84,44 @@ class RouteChecker:
 
     :ivar carried: robots that have not claimed floor since they were put down or cleared. Others
         may hold the floor under them, so nothing is promised about their bodies.
+    :ivar clearances: the clearance of each robot in the table, if it is not the spacing.
     """
 
     def __init__(self, radius, spacing):
         self.radius, self.spacing = radius, spacing
         self.carried = set()
+        self.clearances = {}
+        # For each robot on too narrow floor: the other bodies, and the least gap to each.
+        self._escapes = {}
 
-    def check_told(self, bodies, told):
-        """Check the bodies against the path that each robot believes it holds, however stale."""
+    def apart(self, a, b, clearances=None):
+        """Return the distance that the floor of two robots must keep."""
+        clearances = self.clearances if clearances is None else clearances
+        return max(clearances.get(a, self.spacing), clearances.get(b, self.spacing)) - ROUNDING_M
+
+    def check_narrow(self, bodies, narrow):
+        """
+        Check that a robot on too narrow floor only drives away from the robots that stand near it.
+
+        :param narrow: for each robot that has such a path, the clearance that it needs, or None if
+            that has changed since its claim; and whether its route has a goal.
+        """
+        self._escapes = {name: each for name, each in self._escapes.items() if name in narrow}
+        for name, (needed, has_goal) in narrow.items():
+            assert not has_goal, f'{name} drives to its goal on too narrow floor'
+            if needed is None or name in self.carried:
+                self._escapes.pop(name, None)
+                continue
+            here = bodies[name]
+            first = {x: (at, min(needed, math.dist(at, here))) for x, at in bodies.items()}
+            for other, (at, least) in self._escapes.setdefault(name, first).items():
+                if other != name and other not in self.carried and bodies[other] == at:
+                    assert math.dist(here, at) >= least - ESCAPE_SLACK_M, (
+                        f'{name} approaches {other} on too narrow floor'
+                    )
+
+    def check_told(self, bodies, told, clearances):
+        """Check the bodies against the path and clearance that each robot believes it holds."""
         for name, path in told.items():
             if path and name not in self.carried:
                 off = gap((bodies[name],), path)
@@ -98,7 +130,7 @@ class RouteChecker:
                 )
         paths = [(name, path) for name, path in told.items() if path]
         for (a, first), (b, second) in combinations(paths, 2):
-            assert gap(first, second) >= self.spacing - ROUNDING_M, (
+            assert gap(first, second) >= self.apart(a, b, clearances), (
                 f'{a} and {b} hold floor that overlaps: {first} and {second}'
             )
         for name, at in bodies.items():
@@ -122,7 +154,7 @@ class RouteChecker:
                 f'{name} at {bodies[name]} is outside what it holds in the table: {held[name]}'
             )
         for (a, first), (b, second) in combinations(held.items(), 2):
-            assert b in conflicts[a] or gap(first, second) >= self.spacing - ROUNDING_M, (
+            assert b in conflicts[a] or gap(first, second) >= self.apart(a, b), (
                 f'{a} and {b} hold floor that overlaps in the table: {first} and {second}'
             )
 
@@ -152,7 +184,7 @@ class RouteChecker:
             if b in routes[a][2]:
                 continue
             for (n, first), (m, second) in product(steps[a], steps[b]):
-                if _is_near(*first, *second, self.spacing - ROUNDING_M):
+                if _is_near(*first, *second, self.apart(a, b)):
                     assert behind(a, n, b, m) or behind(b, m, a, n), (
                         f'step {n} of {a} and step {m} of {b} overlap and have no order'
                     )

@@ -41,6 +41,8 @@ FAULTS = (
     *('crash', 'restart', 'partition', 'partition', 'lag', 'stall', 'loss', 'failover'),
     *('snapshot', 'carry', 'close', 'remove', 'redirect'),
 )
+# Standard deviations that robots report, and the clearances that they need on these sites.
+NEEDED_M = {0.0: 0.5, 0.01: 0.5, 0.03: 0.6, 0.06: 0.7, 0.12: 0.8, 0.17: 0.9}
 
 
 @cache
@@ -73,6 +75,9 @@ class ModelledRouteWorld(RouteWorld):
     def told(self, robot):
         return (robot.agent.path, robot.agent.status.phase) if robot.alive else ((), None)
 
+    def own_row(self, robot):
+        return robot.view.routes.get(robot.name)
+
     def lose(self, share):
         self.log = replace(self.log, loss=share)
 
@@ -81,16 +86,19 @@ class FaultRun:
     """
     One seed: robots drive to shared goals during faults, and must reach them all afterwards.
 
+    :param blurs: whether the robots' uncertainties change too; only with the modelled log.
     :ivar seen: how often each fault and some of their consequences occurred.
     """
 
-    def __init__(self, seed, world_class=ModelledRouteWorld):
+    def __init__(self, seed, world_class=ModelledRouteWorld, blurs=False):
+        self.blurs, self._blurred = blurs, set()
         self.random = random = Random(seed)
         self.site = site = site_of(list(PLANS)[seed % len(PLANS)])
         self.points = [tuple(each) for each in site.graph.points.tolist()]
         self.checker, self.seen = RouteChecker(RADIUS_M, site.graph.spacing), Counter()
         starts = []
-        for _ in range(random.randint(3, 6)):
+        # The sites have no room for more robots with wide floor.
+        for _ in range(random.randint(3, 4 if blurs else 6)):
             starts.append(self._place([(each,) for each in starts], 0.55))
         spots = [self.points[each] for each in planner_of(site).spots]
         self.goals = [each.point for each in site.locations] * 2 + random.sample(spots, 2)
@@ -117,6 +125,8 @@ class FaultRun:
         while world.now < end:
             self._advance(random.uniform(0.5, 3))
             self._fault(random.choice(FAULTS), random.choice(self.robots))
+            if self.blurs:
+                self._blur(random.choice(self.robots))
         self.faulty = False
         world.lose(0.0)
         # In some runs one robot stays where it died, until the others have done what they can.
@@ -139,7 +149,12 @@ class FaultRun:
             if dead and (route := world.view.routes.get(dead.name)):
                 # A robot with a goal beside the held floor, or trapped by it, may have to wait.
                 held = _metres(route.points[route.reached : route.held + 1])
-                graph = self.points, self.site.graph.edges.tolist(), held, 1.0
+                graph = (
+                    self.points,
+                    self.site.graph.edges.tolist(),
+                    held,
+                    1.6 if self.blurs else 1.0,
+                )
                 waiting = [x for x in waiting if reachable(*graph, x.position(world.now), x.goal)]
             if not waiting:
                 return
@@ -194,6 +209,10 @@ class FaultRun:
         else:
             world.send(robot.index, random.choice((None, *self.goals)), 1.0)
 
+    def _blur(self, robot):
+        self._blurred.add(robot.name)
+        self.world.blur(robot.index, self.random.choice(list(NEEDED_M)))
+
     def _boot(self, robot):
         self._down.discard(robot.name)
         self.world.restart(robot.index)
@@ -232,9 +251,10 @@ class FaultRun:
                 self._claiming.add(name)
             elif phase != RoutePhase.CONFLICT and name in self._claiming:
                 checker.carried.discard(name)
-        checker.check_told(bodies, {name: path for name, (path, _) in told.items()})
-        checker.check_table(bodies, held, {n: r.conflicts for n, r in view.routes.items()})
+        clearances = self._check_clearances(bodies, told) if self.blurs else {}
+        checker.check_told(bodies, {name: path for name, (path, _) in told.items()}, clearances)
         self._check_order()
+        checker.check_table(bodies, held, {n: r.conflicts for n, r in view.routes.items()})
         for robot in self.robots:
             # A person resolves a conflict that lasts, by moving the robot that was put there.
             stuck = told[robot.name][1] == RoutePhase.CONFLICT and robot.name in checker.carried
@@ -243,8 +263,27 @@ class FaultRun:
                 self.seen['conflict'] += 1
                 self._carry(robot, [*held.values(), *((at,) for at in bodies.values())])
 
+    def _check_clearances(self, bodies, told):
+        """Check the robots whose floor is too narrow, and return what each believes it holds."""
+        clearances, narrow = {}, {}
+        for robot in self.robots:
+            path, phase = told[robot.name]
+            if phase == RoutePhase.CLAIMING:
+                self._blurred.discard(robot.name)
+            if not path:
+                continue
+            row, needed = self.world.own_row(robot), NEEDED_M[robot.deviation]
+            clearances[robot.name] = row.clearance / 1000
+            self.seen[f'clearance {row.clearance / 1000:.1f}'] += 1
+            if row.clearance / 1000 < needed - 0.005:
+                self.seen['escape'] += 1
+                narrow[robot.name] = None if robot.name in self._blurred else needed, row.paused
+        self.checker.check_narrow(bodies, narrow)
+        return clearances
+
     def _check_order(self, *_):
         view = self.world.view
+        self.checker.clearances = {n: r.clearance / 1000 for n, r in view.routes.items()}
         shape = [(r.id, len(r.points), r.conflicts) for r in view.routes.values()]
         if shape != self._shape:
             self._shape = shape
@@ -260,12 +299,12 @@ def _metres(points):
     return tuple((x / 1000, y / 1000) for x, y in points)
 
 
-def run_seeds(seeds, world_class=ModelledRouteWorld):
+def run_seeds(seeds, world_class=ModelledRouteWorld, blurs=False):
     """Run seeds and return what occurred in them. A failure names its seed."""
     seen = Counter()
     for seed in seeds:
         try:
-            seen += FaultRun(seed, world_class).run()
+            seen += FaultRun(seed, world_class, blurs).run()
         except Exception as error:
             error.add_note(f'seed {seed} in {world_class.__name__}')
             raise

@@ -10,6 +10,7 @@ from random import Random
 from swarm_consensus.features.routes.protocol.agent import RouteAgent
 from swarm_consensus.features.routes.protocol.agent_effects import PlanWanted, Propose
 from swarm_consensus.features.routes.protocol.agent_leader import BATCH_S, ProgressBatcher
+from swarm_consensus.features.routes.protocol.clearance import ClearanceRule
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.planner import RoutePlanner
 from swarm_consensus.features.routes.protocol.table import RouteTable
@@ -45,6 +46,8 @@ class ModelledRobot:
         self.at, self.leg = tuple(at), None
         self.stalled = self.cut_off = self.lagging = self.asked = 0.0
         self.timer = math.inf
+        # The standard deviation that its localization reports.
+        self.deviation = 0.0
 
     def position(self, now):
         """Return the true position."""
@@ -87,6 +90,8 @@ class RouteWorld:
         self.now, self.random, self.log = 0.0, Random(seed), log or LogModel()
         self.roadmap, self.planner = roadmap, planner or RoutePlanner(roadmap, goals)
         self.clearance = round(roadmap.graph.spacing * 1000) - 3
+        leeway_m = roadmap.graph.spacing / 2 - roadmap.radius
+        self.rule = ClearanceRule(self.clearance, leeway_m, leeway_m, tracking_m=leeway_m / 2)
         self.table, self.batcher = table_class(), batcher_class()
         self.next_task, self.noise, self.give_up = next_task, noise, give_up
         self.entries, self.outcomes, self.plans = Counter(), Counter(), Counter()
@@ -145,7 +150,7 @@ class RouteWorld:
             self.planner,
             robot.speed,
             Random(self.random.random()),
-            clearance_mm=self.clearance,
+            rule=self.rule,
             tolerance_m=TOLERANCE_M,
         )
         self.send(index, robot.goal, robot.work)
@@ -163,6 +168,12 @@ class RouteWorld:
         robot = self.robots[index]
         robot.stalled = max(robot.stalled, self.now + seconds)
         self.at(robot.stalled, self._step, robot)
+
+    def blur(self, index, deviation):
+        """Change the standard deviation that a robot reports."""
+        robot = self.robots[index]
+        robot.deviation = deviation
+        self._step(robot)
 
     def carry(self, index, point):
         """Put a robot somewhere else."""
@@ -256,7 +267,7 @@ class RouteWorld:
         x, y = robot.position(now)
         if noise := self.noise:
             x, y = x + random.uniform(-noise, noise), y + random.uniform(-noise, noise)
-        agent.set_pose((x, y))
+        agent.set_pose((x, y), robot.deviation)
         for effect in agent.step(now, robot.view):
             if isinstance(effect, PlanWanted):
                 plan = self.planner.plan(robot.view, effect.request)

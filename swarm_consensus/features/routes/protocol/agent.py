@@ -22,6 +22,8 @@ driver may follow `path`, and nothing else. `path` has the points of the route f
 4. A step is left: reached < offered.
 5. The robot is not docked, that is, holding the line of the charger that is its goal. On that
    line, the docking server moves it.
+6. The route's clearance is as wide as the robot's uncertainty needs (clearance.py), or the route
+   is a claim or leads to room; see below.
 
 In each step with an active route and a position, `offered` grows to `held`, with two exceptions:
 
@@ -33,14 +35,20 @@ In each step with an active route and a position, `offered` grows to `held`, wit
 The agent leaves its route, and needs a new claim before the robot drives again, if
 
 - the robot is further than the tolerance from the offered part of the route, and is not docked;
-- it is at rest in a conflict, and its route has more than one point;
-- it is driven by hand, or the route has another clearance than the agent;
+- it is at rest in a conflict, and its route has more than one point or can be narrower;
+- it is driven by hand;
+- it is at rest, and must or may change its clearance (`_should_claim_again`);
 - it is at rest on the line to its charger's dock, and can claim the line or must make others
   leave it (`_await_line`);
-- or the runtime calls `report_blocked` while there is a path, or `leave_route`.
+- or the runtime reports an obstacle while there is a path, or calls `leave_route`.
 
 A claim waits until the robot is at rest, unless it is driven by hand. Until it is committed, the
 table does not know where a robot is that has left its route.
+
+Only a claim changes the clearance. So a robot whose uncertainty outgrows its route stops, and
+claims as wide as the held floor of the others allows. If that is still too narrow, it is *cramped*:
+it waits for the others to pass, and then drives to the nearest place with room, without coming
+nearer to them. If it has no such way, it asks them to move off. With room, it claims again.
 
 A missing position empties the path, and the route stays active. But the robot reports progress only
 with a position and an active route, and the leader marks a silent robot as lost. A lost robot keeps
@@ -53,12 +61,14 @@ and while any robot is driven by hand at an unknown position.
 
 from __future__ import annotations
 
+from collections.abc import Callable
 import math
 from random import Random
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.units import MM_PER_M, to_metres, to_mm
 from swarm_consensus.core.geometry.types import Point, PointMm, point_to_metres
+from swarm_consensus.core.geometry.uncertainty import error_m
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent_effects import (
     AgentEffect,
@@ -81,17 +91,20 @@ from swarm_consensus.features.routes.protocol.agent_state import (
     ImprovementTimer,
     PendingProposal,
     PendingRequests,
+    RouteKind,
     RouteRetries,
     SeenTable,
 )
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker, nearest
+from swarm_consensus.features.routes.protocol.clearance import ClearanceRule, RobotClearance
 from swarm_consensus.features.routes.protocol.geometry import Segment
-from swarm_consensus.features.routes.protocol.parking import can_claim, in_the_way
+from swarm_consensus.features.routes.protocol.parking import can_claim, gaps_mm, in_the_way
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.plans import (
     FoundRoute,
     NoRoute,
     NoRouteReason,
+    RoomQuery,
     RouteQuery,
 )
 
@@ -120,6 +133,11 @@ HORIZON_MIN_M = 1.4
 MANUAL_MM = 1000
 # A goal that is nearer than this to a charger's location is that charger.
 SAME_POINT_MM = 10
+# A cramped robot waits this long for the others to pass, before it drives away from them.
+CRAMPED_S = 2.0
+CRAMPED = 'its uncertain pose needs wider floor, and other robots are too near'
+# The tolerance of a narrow route is its leeway, but at least this.
+TOLERANCE_MIN_MM = 100
 
 
 class RouteAgent:
@@ -127,7 +145,7 @@ class RouteAgent:
     Claims floor, obtains routes and follows the robot along them.
 
     :param random: must differ between boots.
-    :param clearance_mm: the distance between the centres of two robots.
+    :param rule: gives the clearance for the uncertainty of the position.
     :param tolerance_m: a robot that is further than this from its path is somewhere else. It has
         reached a point within half of that.
     :param docks: a robot that is on one of these lines claims all of it.
@@ -140,7 +158,7 @@ class RouteAgent:
         speed_mps: float,
         random: Random,
         *,
-        clearance_mm: int,
+        rule: ClearanceRule,
         graph: str = '',
         tolerance_m: float = 0.1,
         docks: tuple[DockLine, ...] = (),
@@ -156,7 +174,7 @@ class RouteAgent:
         self.due_s = 0.0
 
         self._planner = planner
-        self._clearance_mm = clearance_mm
+        self._clearance = RobotClearance(rule)
         self._graph = graph
 
         self._now_s = 0.0
@@ -173,9 +191,11 @@ class RouteAgent:
         self._retries = RouteRetries(random)
         self._improvement = ImprovementTimer()
 
-    def set_pose(self, point: Point | None) -> None:
-        """Take the robot's position, or None if it is unknown."""
+    def set_pose(self, point: Point | None, deviation_m: float = 0.0) -> None:
+        """Take the robot's position, or None if it is unknown, and its standard deviation."""
         self._position.set(point)
+        if at := self._position.point:
+            self._clearance.observe(at, deviation_m)
 
     def go_to(self, point: Point | None, work_s: float = 0.0) -> None:
         """Go to a point, where work of `work_s` is expected, and stay until the next call."""
@@ -207,8 +227,13 @@ class RouteAgent:
         closure = ops.FloorClosure(
             name, a, b, area=False, by=self.robot, reason='the robot made no progress'
         )
-        self._effects.append(Propose(ops.CloseFloor(closure, BLOCKED_MS)))
-        self.leave_route()
+        self.report_obstacle(ops.CloseFloor(closure, BLOCKED_MS))
+
+    def report_obstacle(self, close: ops.CloseFloor) -> None:
+        """Close the floor that blocks the robot's path, and plan again."""
+        if self.path and self._route:
+            self._effects.append(Propose(close))
+            self.leave_route()
 
     def on_plan(self, ticket: int, plan: FoundRoute | NoRoute) -> None:
         """Take the result of a search."""
@@ -226,6 +251,8 @@ class RouteAgent:
         if isinstance(plan, FoundRoute):
             if query.goal:
                 proposal = PendingProposal(start, self._goal.number, plan.operation.goal)
+            elif isinstance(query, RoomQuery):
+                proposal = PendingProposal(start, kind=RouteKind.TO_ROOM)
             else:
                 proposal = PendingProposal(start)
             self._propose(plan.operation, proposal)
@@ -278,7 +305,12 @@ class RouteAgent:
             floor = self._follow_or_claim(view, row, at)
         if floor != self.floor:
             self.floor = floor
-        may_drive = len(floor) > 1 and self._docks.stage is not DockStage.DOCKED
+        is_docked = self._docks.stage is DockStage.DOCKED
+        must_stop = self._must_stop_to_widen()
+        if must_stop and self.path:
+            # A slow robot counts as at rest, but the next claim must be where it ends up.
+            self._position.restart_rest()
+        may_drive = len(floor) > 1 and not is_docked and not must_stop
         self.path = self.floor if may_drive else ()
 
         if self._is_heartbeat_due():
@@ -306,9 +338,21 @@ class RouteAgent:
             return AgentStatus(RoutePhase.ARRIVED)
         if self._docks.stage is DockStage.WAITING:
             return AgentStatus(RoutePhase.WAITING)
+        if self._is_too_narrow() and not self.path and not self._route.is_at(self._goal):
+            if self._must_stop_to_widen():
+                return AgentStatus(RoutePhase.CLAIMING)
+            return AgentStatus(RoutePhase.WAITING, self._too_near(view), CRAMPED)
         if self._goal.point:
             return self._status_with_goal(view, self._route)
         return self._status_without_goal(view, self._route)
+
+    @property
+    def leeway_m(self) -> float:
+        """How far the true centre may be from `floor`. A cramped robot needs more than it holds."""
+        clearance_mm = self._clearance.needed_mm
+        if self._route and (self._must_stop_to_widen() or not self._is_too_narrow()):
+            clearance_mm = self._route.clearance_mm
+        return self._clearance.rule.leeway_m(clearance_mm)
 
     @property
     def remaining_m(self) -> float:
@@ -335,7 +379,7 @@ class RouteAgent:
     def _status_without_goal(self, view: RouteView, route: ActiveRoute) -> AgentStatus:
         if self.path:
             return AgentStatus(RoutePhase.PARKING)
-        if route.tracker.reached == len(route.tracker.points) - 1:
+        if route.has_ended:
             return AgentStatus(RoutePhase.PARKED)
         return AgentStatus(RoutePhase.PARKING, view.waiting_for(self.robot))
 
@@ -349,9 +393,6 @@ class RouteAgent:
         if route_id != self._table.route_id:
             self._table.route_id = route_id
             self._adopt(row)
-        if self._route and row and row.clearance != self._clearance_mm:
-            # This is the wider claim from a time in which the robot was driven by hand.
-            self.leave_route()
         return row
 
     def _adopt(self, row: RobotRoute | None) -> None:
@@ -374,6 +415,8 @@ class RouteAgent:
 
     def _activated(self, row: RobotRoute, proposal: PendingProposal) -> ActiveRoute | None:
         """Return the route of a committed proposal; None if the robot has left its predecessor."""
+        if proposal.kind is RouteKind.CLAIM_BY_HAND:
+            return None
         if proposal.start is None:
             reached = 0
             offered = row.held
@@ -382,8 +425,16 @@ class RouteAgent:
             offered = self._route.tracker.offered - proposal.start
         else:
             return None
-        tracker = PathTracker(row.points, self._position.tolerance_mm, reached, offered)
-        return ActiveRoute(tracker, proposal.goal_number, proposal.goal_index)
+        leeway_mm = self._clearance.rule.leeway_m(row.clearance) * MM_PER_M
+        tolerance_mm = min(self._position.tolerance_mm, max(TOLERANCE_MIN_MM, leeway_mm))
+        return ActiveRoute(
+            PathTracker(row.points, tolerance_mm, reached, offered),
+            proposal.kind,
+            clearance_mm=row.clearance,
+            since_s=self._now_s,
+            goal_number=proposal.goal_number,
+            goal_index=proposal.goal_index,
+        )
 
     def _follow_or_claim(
         self, view: RouteView, row: RobotRoute | None, at: PointMm
@@ -391,22 +442,73 @@ class RouteAgent:
         """Follow the active route, or claim floor if there is none. Return the new `floor`."""
         at_rest = self._position.observe_rest(self._now_s)
         free_line = self._dock(view, row, at, at_rest)
-        if self._route:
+
+        def claim_points() -> tuple[PointMm, ...]:
+            return free_line.points if free_line else (self._claim_point(row, at),)
+
+        def fitting_mm() -> int:
+            return self._fitting_mm(view, claim_points())
+
+        if self._route and row:
             # A docked robot makes no progress along its line, since that would release it.
             docked = self._docks.stage is DockStage.DOCKED
             on_path = docked or self._route.tracker.follow(at)
-            # A conflict may be on floor ahead, which a new claim gives up.
-            can_end_conflict = at_rest and row and row.conflicts and len(row.points) > 1
-            if not on_path or can_end_conflict:
+            if not on_path or (at_rest and self._should_claim_again(view, self._route, fitting_mm)):
                 self.leave_route()
         if self._route and row:
             return self._drive(view, row, self._route)
         if at_rest and self._may_request(view):
-            if free_line:
-                self._claim(view, free_line.charger, self._clearance_mm, dock=(free_line.dock,))
-            else:
-                self._claim(view, self._claim_point(row, at), self._clearance_mm)
+            self._claim(view, claim_points(), fitting_mm(), RouteKind.CLAIM)
         return ()
+
+    def _should_claim_again(
+        self, view: RouteView, route: ActiveRoute, fitting_mm: Callable[[], int]
+    ) -> bool:
+        """
+        Return whether a robot at rest on its route gains from a new claim.
+
+        :param fitting_mm: returns the clearance that the claim would have, which takes time.
+        """
+        row = view.routes[self.robot]
+        clearance = self._clearance
+        if row.conflicts:
+            # A conflict may be on floor ahead or aside, which a new claim gives up.
+            return len(row.points) > 1 or fitting_mm() < row.clearance
+        if self.path or self._docks.stage is not DockStage.AWAY:
+            return False
+        if self._is_too_narrow():
+            return self._must_stop_to_widen() or (
+                route.kind is not RouteKind.TO_ROOM and fitting_mm() >= clearance.needed_mm
+            )
+        # The change is optional. It must not cost a way to the goal, or others their order.
+        if clearance.wanted_mm == row.clearance or route.leads_to(self._goal):
+            return False
+        return not view.is_awaited(self.robot) and fitting_mm() == clearance.wanted_mm
+
+    def _is_too_narrow(self) -> bool:
+        return self._route is not None and self._route.clearance_mm < self._clearance.needed_mm
+
+    def _must_stop_to_widen(self) -> bool:
+        """Return whether the robot has outgrown a route on which it would go on."""
+        route = self._route
+        if route is None or not self._is_too_narrow():
+            return False
+        if route.kind is RouteKind.TO_ROOM:
+            return route.has_ended
+        return route.kind is RouteKind.ORDINARY and not route.is_at(self._goal)
+
+    def _fitting_mm(self, view: RouteView, points: tuple[PointMm, ...]) -> int:
+        """Return the clearance of a claim of some points."""
+        clearance = self._clearance
+        if clearance.wanted_mm == clearance.least_mm:
+            return clearance.wanted_mm
+        gaps = gaps_mm(view, self.robot, points).values()
+        return clearance.fitting_mm(min(gaps, default=clearance.wanted_mm))
+
+    def _too_near(self, view: RouteView) -> tuple[str, ...]:
+        """Return the robots whose held floor keeps this one from widening its own."""
+        gaps = gaps_mm(view, self.robot, view.routes[self.robot].held_points)
+        return tuple(sorted(name for name, gap in gaps.items() if gap < self._clearance.needed_mm))
 
     def _follow_person(self, view: RouteView, row: RobotRoute | None) -> None:
         """Keep the claim under a robot that is driven by hand, or report it as lost."""
@@ -417,11 +519,11 @@ class RouteAgent:
             if row and not row.lost and self._is_heartbeat_due():
                 self._effects.append(Propose(ops.LoseRobot(self.robot)))
             return
-        wide_mm = min(self._clearance_mm + MANUAL_MM, ops.CLEARANCE_MAX_MM)
+        wide_mm = min(self._clearance.wanted_mm + MANUAL_MM, ops.CLEARANCE_MAX_MM)
         claim = row if row and row.clearance == wide_mm and not row.unconfirmed else None
         is_current = claim is not None and self._position.is_near(claim.points[0])
         if not is_current and self._may_request(view):
-            self._claim(view, self._claim_point(row, at), wide_mm)
+            self._claim(view, (self._claim_point(row, at),), wide_mm, RouteKind.CLAIM_BY_HAND)
         # Without a heartbeat, a robot that has outrun its claim becomes lost, and the others wait.
         if claim and self._is_heartbeat_due() and math.dist(at, claim.points[0]) <= MANUAL_MM:
             self._effects.append(SendProgress(ops.RouteProgress(self.robot, claim.id, reached=0)))
@@ -434,7 +536,9 @@ class RouteAgent:
         line = self._docks.under(at, self._position.tolerance_mm)
         if line is None:
             return None
-        is_free = can_claim(view, self.robot, Segment.between(*line.points), self._clearance_mm)
+        # The dock guides the robot along the line, so the least clearance is enough there.
+        least_mm = self._clearance.least_mm
+        is_free = can_claim(view, self.robot, Segment.between(*line.points), least_mm)
         if row and self._route and self._is_goal(line.charger):
             if self._holds_line(row, self._route, line):
                 self._docks.stage = DockStage.DOCKED
@@ -472,9 +576,11 @@ class RouteAgent:
         Lanes and parking spots have no slack, so a localization error would cause a conflict.
         """
         roadmap = self._planner.roadmap
-        # A robot may use only its half of the margin; its neighbour has the other.
-        half_margin_mm = self._clearance_mm / 2 - roadmap.radius * MM_PER_M
-        slack_mm = min(self._position.tolerance_mm, half_margin_mm)
+        clearance = self._clearance
+        # The true centre must stay within the leeway of the point.
+        leeway_mm = clearance.needed_mm / 2 - roadmap.radius * MM_PER_M
+        error_mm = error_m(clearance.deviation_m) * MM_PER_M
+        slack_mm = min(self._position.tolerance_mm, leeway_mm - error_mm)
         waypoints = roadmap.entries(point_to_metres(at))
         candidates = [self._planner.graph.points[each] for each in waypoints[:1]]
         if row:
@@ -482,19 +588,20 @@ class RouteAgent:
         return next((each for each in candidates if math.dist(each, at) <= slack_mm), at)
 
     def _claim(
-        self, view: RouteView, at: PointMm, clearance_mm: int, dock: tuple[PointMm, ...] = ()
+        self, view: RouteView, points: tuple[PointMm, ...], clearance_mm: int, kind: RouteKind
     ) -> None:
+        """Claim one point, or the line from a dock."""
         claim = ops.ClaimFloor(
             robot=self.robot,
             base=view.version,
             tag=self._pending.new_ticket(),
-            at=at,
+            at=points[-1],
             clearance=clearance_mm,
             horizon=to_mm(max(HORIZON_MIN_M, HORIZON_S * self.speed_mps)),
             graph=self._graph,
-            dock=dock,
+            dock=points[:-1],
         )
-        self._propose(claim, PendingProposal(start=None))
+        self._propose(claim, PendingProposal(start=None, kind=kind))
 
     def _drive(self, view: RouteView, row: RobotRoute, route: ActiveRoute) -> tuple[Point, ...]:
         """Extend the path, plan and report as needed, and return the new `floor`."""
@@ -507,7 +614,10 @@ class RouteAgent:
             self._retries.set_askers(in_the_way(view, self.robot))
         may_plan = not (row.conflicts or row.lost) and self._docks.stage is DockStage.AWAY
         if may_plan and self._may_request(view):
-            self._plan_if_needed(row, route)
+            if self._is_too_narrow():
+                self._look_for_room(route)
+            else:
+                self._plan_if_needed(row, route)
         self._publish_wanted(view, row)
         self._report_progress(row, route)
         if row.conflicts:
@@ -531,6 +641,22 @@ class RouteAgent:
         if self._is_heartbeat_due() or report != route.reported:
             route.reported = report
             self._effects.append(SendProgress(report))
+
+    def _look_for_room(self, route: ActiveRoute) -> None:
+        """Start the search of a cramped robot, once the others have had time to pass."""
+        if route.kind is RouteKind.CLAIM and self._now_s >= route.since_s + CRAMPED_S:
+            tracker = route.tracker
+            query = RoomQuery(
+                self.robot,
+                speed=self.speed_mps,
+                start=tracker.reached,
+                keep=tracker.offered - tracker.reached,
+                tag=self._pending.new_ticket(),
+                age_s=self._now_s - self._table.since_s,
+                room_mm=self._clearance.needed_mm,
+            )
+            self._pending.await_search(query)
+            self._effects.append(PlanWanted(query.tag, query))
 
     def _plan_if_needed(self, row: RobotRoute, route: ActiveRoute) -> None:
         """Start a search for a parking spot, for a route to the goal, or for a faster route."""

@@ -7,6 +7,7 @@ Times are seconds of the agent's clock, which never runs backwards and is never 
 from __future__ import annotations
 
 from dataclasses import dataclass
+from enum import Enum, auto
 from random import Random
 
 from swarm_consensus.core.base.values import value
@@ -72,6 +73,18 @@ class AgentGoal:
         self.wanted = ()
 
 
+class RouteKind(Enum):
+    """Why a route was proposed."""
+
+    CLAIM = auto()
+    # The claim of a robot that is driven by hand. The agent never follows it.
+    CLAIM_BY_HAND = auto()
+    # It leads away from other robots, to a place where the robot can claim wider floor.
+    TO_ROOM = auto()
+    # It leads to a goal or a parking spot, or is what remains after a yield.
+    ORDINARY = auto()
+
+
 @dataclass(slots=True)
 class ActiveRoute:
     """
@@ -86,6 +99,10 @@ class ActiveRoute:
     """
 
     tracker: PathTracker
+    kind: RouteKind
+    # The clearance of the route, and the time at which it became active.
+    clearance_mm: int
+    since_s: float
     # The request whose point the route leads to. None for a claim, a yield or a route to park.
     goal_number: int | None
     # The index of that point, or 0. It is beyond the last point if the table has cut the route.
@@ -94,6 +111,15 @@ class ActiveRoute:
     onward: bool = False
     # The last report that was sent to the leader.
     reported: RouteProgress | None = None
+
+    @property
+    def has_ended(self) -> bool:
+        """Whether the robot has reached the last point."""
+        return self.tracker.reached == len(self.tracker.points) - 1
+
+    def is_at(self, goal: AgentGoal) -> bool:
+        """Return whether the robot has arrived at the point of a request."""
+        return self.leads_to(goal) and self.tracker.reached == self.goal_index
 
     def leads_to(self, goal: AgentGoal) -> bool:
         """Return whether the route was planned for a request, and still contains its point."""
@@ -107,9 +133,10 @@ class PendingProposal:
     # The point of the present route at which the new one starts. None for a claim, which starts
     # where the robot stands.
     start: int | None
-    # The new route takes these two; see ActiveRoute.
+    # The new route takes these three; see ActiveRoute.
     goal_number: int | None = None
     goal_index: int = 0
+    kind: RouteKind = RouteKind.ORDINARY
 
     @property
     def is_claim(self) -> bool:

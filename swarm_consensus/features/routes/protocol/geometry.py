@@ -100,10 +100,11 @@ def _ends_against(
     return near, start_side * end_side < 0
 
 
-def close_pairs(a: Ints, b: Ints, clearance_mm: int) -> tuple[Ints, Ints]:
-    """Return the index pairs of segments (rows) that are nearer than the clearance."""
-    in_a, in_b = box_pairs(a, b, clearance_mm)
-    close, _ = contacts(a[in_a].T, b[in_b].T, clearance_mm)
+def close_pairs(a: Ints, b: Ints, clearance_mm: Ints | int) -> tuple[Ints, Ints]:
+    """Return the index pairs of segments (rows) nearer than one clearance, or that of each `b`."""
+    in_a, in_b = box_pairs(a, b, int(np.max(clearance_mm, initial=0)))
+    of_pairs_mm = clearance_mm[in_b] if isinstance(clearance_mm, np.ndarray) else clearance_mm
+    close, _ = contacts(a[in_a].T, b[in_b].T, of_pairs_mm)
     return in_a[close], in_b[close]
 
 

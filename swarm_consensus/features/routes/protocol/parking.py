@@ -9,11 +9,11 @@ import math
 import numpy as np
 
 from swarm_consensus.core.geometry.types import PointMm
+from swarm_consensus.features.routes.protocol.agent_tracker import nearest
 from swarm_consensus.features.routes.protocol.geometry import (
     Segment,
-    box_pairs,
+    close_pairs,
     closed_by,
-    contacts,
     rows_of,
 )
 from swarm_consensus.features.routes.protocol.operations import STEP_MAX_MM
@@ -40,12 +40,9 @@ def owners_near(
     if not steps:
         return ()
     owners = [route for route, _ in steps]
-    step_rows = rows_of(step for _, step in steps)
-    path_rows = rows_of(path)
     clearances_mm = np.array([max(route.clearance, clearance_mm) for route in owners])
-    in_steps, in_path = box_pairs(step_rows, path_rows, int(clearances_mm.max()))
-    close, _ = contacts(step_rows[in_steps].T, path_rows[in_path].T, clearances_mm[in_steps])
-    return tuple(sorted({owners[index].robot for index in in_steps[close]}))
+    _, close = close_pairs(rows_of(path), rows_of(step for _, step in steps), clearances_mm)
+    return tuple(sorted({owners[index].robot for index in close}))
 
 
 def can_claim(view: RouteView, robot: str, line: Segment, clearance_mm: int) -> bool:
@@ -55,6 +52,41 @@ def can_claim(view: RouteView, robot: str, line: Segment, clearance_mm: int) -> 
     others = [route for route in view.routes.values() if route.robot != robot]
     held = [(route, step) for route in others for step in wanted_steps(route.held_points)]
     return not owners_near(held, [line], clearance_mm)
+
+
+def gaps_mm(view: RouteView, robot: str, points: Sequence[PointMm]) -> dict[str, int]:
+    """
+    Return the distance from a point or a short line to the held floor of each other robot.
+
+    Robots that are driven by hand only pass by, and do not count.
+    """
+    gaps = {}
+    for name, route in view.routes.items():
+        if name != robot and name not in view.manual:
+            held = route.held_points
+            to_held_mm = (math.dist(each, nearest(each, held)) for each in points)
+            to_points_mm = (math.dist(each, nearest(each, points)) for each in held)
+            # `nearest` rounds to whole mm.
+            gaps[name] = int(min(*to_held_mm, *to_points_mm)) - 1
+    return gaps
+
+
+def outline(path: Sequence[PointMm], width_mm: int) -> tuple[PointMm, ...]:
+    """Return a path that goes around the end of another one, and along both of its sides."""
+    left = []
+    right = []
+    for index, (x, y) in enumerate(path):
+        before_x, before_y = path[max(0, index - 1)]
+        after_x, after_y = path[min(len(path) - 1, index + 1)]
+        direction = math.atan2(after_y - before_y, after_x - before_x)
+        left_x = round(-width_mm * math.sin(direction))
+        left_y = round(width_mm * math.cos(direction))
+        left.append((x + left_x, y + left_y))
+        right.append((x - left_x, y - left_y))
+    end_x, end_y = path[-1]
+    corners = (1, 1), (-1, 1), (-1, -1), (1, -1), (1, 1)
+    square = [(end_x + dx * width_mm, end_y + dy * width_mm) for dx, dy in corners]
+    return *square, *reversed(left), *right
 
 
 def in_the_way(view: RouteView, robot: str) -> tuple[str, ...]:

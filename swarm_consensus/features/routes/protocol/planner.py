@@ -14,6 +14,8 @@ from itertools import pairwise
 import math
 
 import numpy as np
+from numpy.typing import NDArray
+from scipy.spatial import KDTree
 
 from swarm_consensus.core.base.units import HOUR_MS, MS_PER_S, to_mm
 from swarm_consensus.core.geometry.types import Point, PointMm, point_to_mm
@@ -33,12 +35,13 @@ from swarm_consensus.features.routes.protocol.plans import (
     FoundRoute,
     NoRoute,
     NoRouteReason,
+    RoomQuery,
     RouteQuery,
 )
 from swarm_consensus.features.routes.protocol.rules import execute
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 from swarm_consensus.features.site.graph.roadmap import Roadmap
-from swarm_consensus.features.site.graph.waypoints import CORRIDOR
+from swarm_consensus.features.site.graph.waypoints import CORRIDOR, PASSAGE
 
 # A robot that has a route searches often for a faster one, so each such search is short.
 _STATES_FOR_GAIN = 600
@@ -75,6 +78,15 @@ class RoutePlanner:
         self._spot_kinds = {
             self.graph.points[spot]: roadmap.graph.kinds[spot] for spot in self.spots
         }
+        # The distance from each waypoint to the nearest floor that other robots cannot avoid.
+        points = np.array(self.graph.points)
+        in_aisles = points[np.isin(roadmap.graph.kinds, (CORRIDOR, PASSAGE))]
+        needed = np.concatenate((in_aisles, np.reshape(self.locations_mm, (-1, 2))))
+        self._rooms_mm, _ = KDTree(needed).query(points)
+
+    def roomy_spots(self, clearance_mm: int) -> NDArray[np.int64]:
+        """Return the spots on which a robot with wide floor blocks no location and no aisle."""
+        return self.spots[self._rooms_mm[self.spots] >= clearance_mm]
 
     def is_parking_spot(self, point: PointMm) -> bool:
         """Return whether a point is a parking spot."""
@@ -98,8 +110,10 @@ class RoutePlanner:
 
     def _plan_once(self, view: RouteView, query: RouteQuery) -> FoundRoute | NoRoute:
         """Rule out what fails at any time, which is cheap, and then search in time."""
-        kept = _KeptLeg(view.routes[query.robot], query)
-        floor = QueryFloor(self.graph, self.roadmap, view, query, start=kept.points[-1])
+        old = view.routes[query.robot]
+        kept = _KeptLeg(old, query)
+        graph = self.graph.for_clearance(old.clearance)
+        floor = QueryFloor(graph, self.roadmap, view, query, start=kept.points[-1])
         if not floor.graph.is_joined():
             return NoRoute(NoRouteReason.UNREACHABLE)
         if floor.goal is None:
@@ -182,12 +196,16 @@ class _Plan:
         # If this is not 0, the robot has a route, and wants only one that is so much faster.
         self._gain_ms = round(query.gain_s * MS_PER_S)
         self._kept_arrivals_ms = kept.arrivals_ms(self._speed_mm_per_s)
-        self._end_choices = floor.end_choices(planner.spots, stays_long=query.stays_long)
+        clearance_mm = floor.base.clearance
+        spots = [planner.spots]
+        if clearance_mm > floor.base.site_clearance:
+            spots.insert(0, planner.roomy_spots(clearance_mm))
+        self._end_choices = floor.end_choices(spots, stays_long=query.stays_long)
 
         view_now = replace(view, time_ms=_now_ms(view, query))
         self._estimates = RouteEstimates(view_now, planner.pause)
         self._timetable = Timetable(
-            planner.graph, self._estimates, query.robot, planner.pause, passed=query.passes
+            floor.base, self._estimates, query.robot, planner.pause, passed=query.passes
         )
         self._start = self._start_visit()
         self._search = self._new_search(floor.closed)
@@ -254,7 +272,7 @@ class _Plan:
         """Return a search that may leave the floor of the other locations, but not enter it."""
         goal_point = self._floor.graph.points[goal]
         others = [Segment.at(point) for point in self._planner.locations_mm if point != goal_point]
-        closed: dict[Part, bool] = dict.fromkeys(self._planner.graph.parts_under(others), True)
+        closed: dict[Part, bool] = dict.fromkeys(self._floor.base.parts_under(others), True)
         closed.update(self._floor.closed)
         return self._new_search(closed)
 
@@ -283,6 +301,8 @@ class _Plan:
         """Return why the search did not reach the targets; None means that there were none."""
         if self._gain_ms:
             return NoRoute(NoRouteReason.STAY)
+        if isinstance(self._query, RoomQuery):
+            return self._floor.explain_no_room()
         if self._search.states_left <= 0:
             return NoRoute(NoRouteReason.GAVE_UP)
         if targets is None:

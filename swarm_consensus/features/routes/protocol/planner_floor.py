@@ -6,27 +6,45 @@ It gives the search its distances and the places to end, and explains why there 
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 import math
 
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.units import to_metres
 from swarm_consensus.core.geometry.types import PointMm, point_to_metres, point_to_mm
-from swarm_consensus.features.routes.protocol.geometry import Mask, Segment, closed_by
+from swarm_consensus.features.routes.protocol.geometry import (
+    Mask,
+    Segment,
+    close_pairs,
+    closed_by,
+    rows_of,
+)
+from swarm_consensus.features.routes.protocol.obstacles import axis_gaps_mm
 from swarm_consensus.features.routes.protocol.operations import (
     POINTS_MAX,
     STEP_MAX_MM,
     FloorClosure,
 )
-from swarm_consensus.features.routes.protocol.parking import owners_near, wanted_steps
+from swarm_consensus.features.routes.protocol.parking import (
+    gaps_mm,
+    outline,
+    owners_near,
+    wanted_steps,
+)
 from swarm_consensus.features.routes.protocol.planner_graph import (
     Part,
     PlannerGraph,
     Weights,
     link_between,
 )
-from swarm_consensus.features.routes.protocol.plans import NoRoute, NoRouteReason, RouteQuery
+from swarm_consensus.features.routes.protocol.plans import (
+    NoRoute,
+    NoRouteReason,
+    RoomQuery,
+    RouteQuery,
+)
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.features.site.graph.waypoints import CORRIDOR, PASSAGE
@@ -37,6 +55,8 @@ _IDLE_DETOUR_MM = 1e5
 _LOST_DETOUR_MM = 1e8
 # A robot in a closed area counts the way through it this many times, so that it leaves soon.
 _CLOSED_AREA_FACTOR = 10
+# A robot that must not approach something may come this much nearer, so that it can drive along it.
+_ALONG_MM = 30
 
 
 class QueryGraph:
@@ -59,15 +79,19 @@ class QueryGraph:
         self.entries: dict[int, list[int]] = {}
         self.extra_segments: list[Segment] = []
 
-    def join(self, point: PointMm) -> int:
-        """Return the node at a point, and link it to the graph if it is new."""
+    def join(self, point: PointMm, reach_mm: int = 0) -> int:
+        """
+        Return the node at a point, and link it to the graph if it is new.
+
+        :param reach_mm: a point with no free line to a waypoint joins the nearest within this.
+        """
         newest = len(self.points) - 1
         if newest in self.entries and self.points[newest] == point:
             # The goal is the start, which has joined already.
             return newest
         waypoint = self._base.numbers.get((point, point))
         if waypoint is None:
-            return self._add_node(point)
+            return self._add_node(point, reach_mm)
         self.entries[waypoint] = [waypoint]
         return waypoint
 
@@ -82,9 +106,12 @@ class QueryGraph:
         by_added = [min(by_waypoint[entry] for entry in self.entries[node]) for node in added]
         return by_waypoint + by_added
 
-    def _add_node(self, point: PointMm) -> int:
+    def _add_node(self, point: PointMm, reach_mm: int) -> int:
         node = len(self.points)
         near = self._roadmap.entries(point_to_metres(point))
+        if not near:
+            around = self._roadmap.waypoints_within(point_to_metres(point), to_metres(reach_mm))
+            near = sorted(around, key=lambda each: (math.dist(point, self.points[each]), each))[:1]
         entries = [each for each in near if math.dist(point, self.points[each]) <= STEP_MAX_MM]
         self.entries[node] = entries
         self.points.append(point)
@@ -106,6 +133,7 @@ class QueryFloor:
     """
     Where one robot may drive and end its route.
 
+    :param base: the graph with the robot's clearance.
     :param start: the last point that the new route keeps of the present one.
     :ivar start: the node of that point; `goal` is that of the query's goal, if it has one.
     :ivar closed: the closed parts, and for each whether the robot may leave an area over it.
@@ -120,10 +148,12 @@ class QueryFloor:
         *,
         start: PointMm,
     ) -> None:
-        self._base = base
+        self.base = base
         self._kinds = roadmap.graph.kinds
         self.graph = QueryGraph(base, roadmap)
-        self.start = self.graph.join(start)
+        # An uncertain position may lie in a wall, and improves only if the robot drives.
+        is_uncertain = base.clearance > base.site_clearance
+        self.start = self.graph.join(start, reach_mm=base.clearance if is_uncertain else 0)
         self.goal = None if query.goal is None else self.graph.join(point_to_mm(query.goal))
 
         self._others = [route for name, route in view.routes.items() if name != query.robot]
@@ -138,6 +168,10 @@ class QueryFloor:
         if view.closures:
             self._close(view.closures.values())
             self._close_ways_deeper_into_areas()
+        # The distance that the end of the route must keep from other robots; 0 if it is the usual.
+        self._room_mm = query.room_mm if isinstance(query, RoomQuery) else 0
+        self._gaps_mm = gaps_mm(view, query.robot, [start]) if self._room_mm else {}
+        self._close_ways_towards_robots()
         # The same, and without the floor of the robots that are not going to move.
         self._passable_weights = self._weights.copy()
         for route in self._others:
@@ -152,8 +186,12 @@ class QueryFloor:
         """Return whether the query has a goal on closed floor."""
         return self.goal is not None and self.graph.parts[self.goal] in self.closed
 
-    def end_choices(self, spots: NDArray[np.int64], *, stays_long: bool) -> list[list[int]]:
-        """Return groups of waypoints on which the route may end, from the best to the worst."""
+    def end_choices(self, spots: list[NDArray[np.int64]], *, stays_long: bool) -> list[list[int]]:
+        """
+        Return groups of waypoints on which the route may end, from the best to the worst.
+
+        :param spots: groups of parking spots in that order.
+        """
         kinds = self._kinds
         is_free = self._free_parts()
         is_unwanted = is_free.copy()
@@ -162,11 +200,14 @@ class QueryFloor:
         is_free = is_free[: len(kinds)]
         is_unwanted = is_unwanted[: len(kinds)]
 
-        good_spots = spots[is_unwanted[spots]]
+        if self._room_mm:
+            return self._roomy_ends(is_free, is_unwanted)
         choices = []
-        if stays_long:
-            choices.append(good_spots[kinds[good_spots] != CORRIDOR])
-        choices.append(good_spots)
+        for group in spots:
+            good_spots = group[is_unwanted[group]]
+            if stays_long:
+                choices.append(good_spots[kinds[good_spots] != CORRIDOR])
+            choices.append(good_spots)
         choices.append(np.flatnonzero(is_unwanted & (kinds != PASSAGE)))
         # Reaching a goal is worth ending in another robot's way, but parking is not.
         choices.append(np.flatnonzero(is_unwanted if self.goal is None else is_free))
@@ -177,7 +218,7 @@ class QueryFloor:
         graph = self.graph
         goal_nodes = [] if self.goal is None else [self.goal]
         if goal_nodes:
-            on_empty_floor_mm = graph.remaining_mm(targets, self._base.lengths_mm)
+            on_empty_floor_mm = graph.remaining_mm(targets, self.base.lengths_mm)
             if on_empty_floor_mm[self.start] == math.inf:
                 return NoRoute(NoRouteReason.UNREACHABLE)
         waypoints = self._path_through_robots(targets)
@@ -188,8 +229,60 @@ class QueryFloor:
         nodes = dict.fromkeys([self.start, *waypoints, *goal_nodes])
         path = tuple(graph.points[node] for node in nodes)[-POINTS_MAX:]
         final_steps = [(route, step) for route in self._others for step in _final_floor(route)]
-        blockers = owners_near(final_steps, wanted_steps(path), self._base.clearance)
-        return NoRoute(NoRouteReason.BLOCKED, blockers, path)
+        blockers = owners_near(final_steps, wanted_steps(path), self.base.clearance)
+        return NoRoute(NoRouteReason.BLOCKED, blockers, self._wanted_for(path, blockers))
+
+    def explain_no_room(self) -> NoRoute:
+        """Return the robots that are too near, and floor around the start that they must leave."""
+        near = sorted(robot for robot, gap_mm in self._gaps_mm.items() if gap_mm < self._room_mm)
+        width_mm = self._room_mm - min(self.base.clearance, self.base.site_clearance)
+        around = outline([self.graph.points[self.start]], width_mm)
+        return NoRoute(NoRouteReason.BLOCKED, tuple(near), around)
+
+    def _wanted_for(
+        self, path: tuple[PointMm, ...], blockers: tuple[str, ...]
+    ) -> tuple[PointMm, ...]:
+        """Return the floor that the robots in the way of a path must leave."""
+        # Robots of release 0.4 have the site's clearance, and keep only that from wanted floor.
+        site_mm = self.base.site_clearance
+        plain = [each for each in self._others if each.clearance == site_mm]
+        steps = [(route, step) for route in plain for step in _final_floor(route)]
+        beside = {each.robot for each in plain if each.robot in blockers}
+        beside -= set(owners_near(steps, wanted_steps(path), site_mm))
+        if not beside:
+            return path
+        return (*path, *outline(path, self.base.clearance - site_mm))[:POINTS_MAX]
+
+    def _roomy_ends(self, is_free: Mask, is_unwanted: Mask) -> list[list[int]]:
+        """Return the choices of `end_choices` for a robot that needs room."""
+        floor = [
+            step
+            for route in self._others
+            for step in (*wanted_steps(route.held_points), *_final_floor(route))
+        ]
+        has_room = np.ones(len(self._weights), bool)
+        has_room[self.base.parts_under(floor, self._room_mm)] = False
+        has_room = has_room[: len(is_free)]
+        choices = np.flatnonzero(has_room & is_unwanted), np.flatnonzero(has_room & is_free)
+        return [waypoints.tolist() for waypoints in choices if len(waypoints)]
+
+    def _close_ways_towards_robots(self) -> None:
+        """Close the floor on which a robot that needs room would have less than it has."""
+        for route in self._others:
+            if route.robot in self._gaps_mm:
+                keep_mm = min(self._room_mm, self._gaps_mm[route.robot] - _ALONG_MM)
+                held = wanted_steps(route.held_points)
+                for step in held:
+                    self._forbid(self.base.touching(step, keep_mm))
+                extra = self.graph.extra_segments
+                near, _ = close_pairs(rows_of(extra), rows_of(held), keep_mm)
+                self._forbid([extra[index] for index in near])
+
+    def _forbid(self, parts: Iterable[Part]) -> None:
+        for part in parts:
+            self.closed[part] = False
+            if isinstance(part, int):
+                self._weights[part] = math.inf
 
     def _path_through_robots(self, targets: list[int]) -> list[int] | None:
         """Return the waypoints to a target if other robots made way; None if the way is closed."""
@@ -197,7 +290,7 @@ class QueryFloor:
         for route in self._others:
             detour_mm = _LOST_DETOUR_MM if route.lost else _IDLE_DETOUR_MM
             weights[self._final_parts[route.robot]] += detour_mm
-        remaining_mm, successors = self._base.shortest_paths(targets, weights)
+        remaining_mm, successors = self.base.shortest_paths(targets, weights)
         entry = min(self.graph.entries[self.start], key=remaining_mm.__getitem__)
         if remaining_mm[entry] == math.inf:
             return None
@@ -215,17 +308,22 @@ class QueryFloor:
 
     def _wanted_parts(self) -> list[int]:
         """Return the parts on which a parked robot would be in another's way."""
-        wanted = [step for route in self._others for step in wanted_steps(route.wanted)]
+        parts = [
+            part
+            for route in self._others
+            for part in self.base.parts_under(wanted_steps(route.wanted), route.clearance)
+        ]
         if self.goal is not None:
             # The next robot may have the same goal.
-            wanted.append(Segment.at(self.graph.points[self.goal]))
-        return self._base.parts_under(wanted)
+            parts += self.base.parts_under([Segment.at(self.graph.points[self.goal])])
+        return parts
 
     def _close(self, closures: Collection[FloorClosure]) -> None:
         """Close the parts in each closure. The robot may leave the areas that it starts in."""
-        base = self._base
+        base = self.base
         numbered = len(base.segments)
-        at_start = np.array([Segment.at(self.graph.points[self.start])])
+        start = self.graph.points[self.start]
+        at_start = np.array([Segment.at(start)])
         segments = np.vstack([base.segments, *self.graph.extra_segments])
         parts: list[Part] = [*range(numbered), *self.graph.extra_segments]
         for closure in closures:
@@ -240,19 +338,22 @@ class QueryFloor:
                     self.closed.setdefault(part, True)
                 else:
                     self.closed[part] = False
+            # A robot that stands beside an area leaves without coming nearer, or crossing it.
+            gap_mm = max(axis_gaps_mm(closure, start)) - _ALONG_MM
+            if starts_inside and gap_mm > 0:
+                nearer = closed_by([closure], segments, 2 * gap_mm)
+                self._forbid([parts[index] for index in np.flatnonzero(nearer)])
 
     def _close_ways_deeper_into_areas(self) -> None:
         """Let a robot leave an area only towards its border, so it does not cross a closed door."""
-        outside = [node for node in range(len(self._base.points)) if node not in self.closed]
+        outside = [node for node in range(len(self.base.points)) if node not in self.closed]
         starts_inside = any(self.closed.values())
         if not (outside and starts_inside and self.graph.is_joined()):
             return
         depths_mm = self.graph.remaining_mm(outside, self._weights)
-        for node, links in enumerate(self._base.links):
+        for node, links in enumerate(self.base.links):
             if depths_mm[node] > depths_mm[self.start]:
-                for link in links:
-                    self.closed[link.part] = False
-                    self._weights[link.part] = math.inf
+                self._forbid(link.part for link in links)
 
 
 def _final_floor(route: RobotRoute) -> list[Segment]:

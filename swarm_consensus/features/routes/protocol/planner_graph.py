@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from copy import copy
 from functools import lru_cache
 import math
 from typing import NamedTuple
@@ -31,6 +32,7 @@ _LENGTH_MIN_MM = 0.001
 # `near` computes all parts within this many clearances at once.
 _BATCH_CLEARANCES = 3
 _CACHED_SEGMENTS = 4096
+_CACHED_CLEARANCES = 16
 
 
 @value
@@ -68,6 +70,7 @@ class PlannerGraph:
     Numbers the waypoints and then the edges. Both directions of an edge have one number.
 
     :ivar clearance: two parts that are nearer than this many mm exclude each other.
+    :ivar site_clearance: the clearance for which the waypoints were placed.
     :ivar segments: the floor of each part, one in each row.
     :ivar numbers: the number of each part, by its two ends. Both ends of a waypoint are equal.
     :ivar links: the links that leave each waypoint.
@@ -80,7 +83,8 @@ class PlannerGraph:
         two_way_edges, edge_numbers = np.unique(np.sort(graph.edges), axis=0, return_inverse=True)
         edge_parts = edge_numbers.ravel() + count
 
-        self.clearance = to_mm(graph.spacing) - _ROUNDING_MM
+        self.site_clearance = to_mm(graph.spacing) - _ROUNDING_MM
+        self.clearance = self.site_clearance
         self.points: list[PointMm] = [(x, y) for x, y in points.tolist()]
         self.segments = np.concatenate([np.tile(points, 2), points[two_way_edges].reshape(-1, 4)])
         self.numbers = {(point, point): number for number, point in enumerate(self.points)}
@@ -102,6 +106,7 @@ class PlannerGraph:
         self._extent_mm = self.lengths_mm.max() / 2 + 1
         self._near: dict[int, list[int]] = {}
         self.touching = lru_cache(_CACHED_SEGMENTS)(self._touching)
+        self.for_clearance = lru_cache(_CACHED_CLEARANCES)(self._for_clearance)
 
     def near(self, part: int) -> list[int]:
         """Return the parts that a part excludes."""
@@ -122,6 +127,15 @@ class PlannerGraph:
             matrix, indices=targets, min_only=True, return_predecessors=True
         )
         return ShortestPaths(remaining_mm.tolist(), successors)
+
+    def _for_clearance(self, clearance_mm: int) -> PlannerGraph:
+        """Return the graph as a robot with another clearance sees it. The arrays are shared."""
+        if clearance_mm == self.clearance:
+            return self
+        other = copy(self)
+        other.clearance = clearance_mm
+        other._near = {}
+        return other
 
     def _compute_near_around(self, part: int) -> None:
         """Fill the cache for a whole neighbourhood, which is much cheaper than part by part."""

@@ -152,14 +152,16 @@ class Timetable:
         self._on_part: dict[int, list[Interval]] = defaultdict(list)
         # When a part is excluded by a robot that is off the graph, or has a wider clearance.
         self._beside_part: dict[int, list[Interval]] = defaultdict(list)
-        # The segments of those robots, and at the same index the time of each.
+        # The segments of those robots, and at the same index the clearance and time of each.
         self._off_graph_segments: list[Segment] = []
+        self._off_graph_clearances_mm: list[int] = []
         self._off_graph_times: list[Interval] = []
         for name, route in estimates.view.routes.items():
             if name != robot:
                 self._reserve(route, is_passed=name in passed)
                 pause()
         self._off_graph_array = np.array(self._off_graph_segments, np.int64).reshape(-1, 4)
+        self._off_graph_clearances = np.array(self._off_graph_clearances_mm, np.int64)
         self._gaps: dict[Part, list[Interval]] = {}
 
     def gaps(self, part: Part) -> list[Interval]:
@@ -178,7 +180,9 @@ class Timetable:
             busy = list(self._beside_part.get(part, ()))
         else:
             near = graph.touching(part, graph.clearance)
-            _, found = close_pairs(np.array([part]), self._off_graph_array, graph.clearance)
+            _, found = close_pairs(
+                np.array([part]), self._off_graph_array, self._off_graph_clearances
+            )
             busy = [self._off_graph_times[index] for index in found]
         for each in self._on_part.keys() & near:
             busy += self._on_part[each]
@@ -197,6 +201,7 @@ class Timetable:
                 continue
             segment = Segment.between(start, end)
             self._off_graph_segments.append(segment)
+            self._off_graph_clearances_mm.append(clearance_mm)
             self._off_graph_times.append(interval)
             for part in graph.touching(segment, clearance_mm):
                 self._beside_part[part].append(interval)

@@ -39,6 +39,17 @@ class RouteQuery:
 
 
 @value
+class RoomQuery(RouteQuery):
+    """
+    Ask for a route to the nearest waypoint that is `room_mm` away from all other robots.
+
+    The route comes no nearer to a robot than that, or than its start already is.
+    """
+
+    room_mm: int = 0
+
+
+@value
 class FoundRoute:
     """A route, and its proposal. It reaches its goal in `arrival_s`."""
 

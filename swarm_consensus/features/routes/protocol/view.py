@@ -200,6 +200,13 @@ class RouteView:
         names = self._names_by_slot()
         return tuple(sorted(names[key // STRIDE] for key in keys))
 
+    def is_awaited(self, robot: str) -> bool:
+        """Return whether any step of another robot waits for a robot."""
+        if self.arrays is None:
+            return False
+        _, (_, awaited) = self.arrays
+        return bool((awaited // STRIDE == self.routes[robot].slot).any())
+
     def _names_by_slot(self) -> dict[int, str]:
         return {route.slot: name for name, route in self.routes.items()}
 

@@ -15,6 +15,7 @@ import math
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.core.geometry.uncertainty import error_m
 
 # Forwards and to the left in m/s, and the turn rate in rad/s.
 BodyVelocity = tuple[float, float, float]
@@ -99,6 +100,7 @@ class _DeadReckoning:
         self._reported: Pose = (0.0, 0.0, 0.0)
         # The time of the reported pose; never if that is invalid.
         self.reported_ms = -math.inf
+        # The part of the leeway that the error of that pose takes.
         self.uncertainty_m = 0.0
         # The velocities of the last RECKONING_MS, the oldest first.
         self._history: deque[_TimedVelocity] = deque(maxlen=HISTORY_MAX)
@@ -111,7 +113,7 @@ class _DeadReckoning:
         valid = math.hypot(*pose) < POSE_NORM_MAX and uncertainty_m >= 0
         self._reported = pose
         self.reported_ms = at_ms if valid else -math.inf
-        self.uncertainty_m = uncertainty_m
+        self.uncertainty_m = min(uncertainty_m, error_m(uncertainty_m))
 
     def advance(self, velocity: BodyVelocity, now_ms: int) -> None:
         """Take the present velocity, and update `pose` and `peak_mps`."""
@@ -244,10 +246,10 @@ class FloorLimit:
             return ''
         if now_ms - self._reckoning.reported_ms > POSE_MS:
             return f'the route driver has sent no valid pose for {POSE_MS / MS_PER_S:g} s'
-        # The other half of the leeway is left for tracking.
-        uncertainty_max_m = self._floor.leeway_m / 2
-        if self._reckoning.uncertainty_m > uncertainty_max_m:
-            return f'the pose is uncertain by over {uncertainty_max_m:g} m (site.margin / 4)'
+        # The leeway grows with the uncertainty, unless the robot is lost.
+        leeway_m = self._floor.leeway_m
+        if self._reckoning.uncertainty_m > leeway_m:
+            return f'the pose is uncertain by more than the leeway of its floor, {leeway_m:g} m'
         return ''
 
     def apply(self, command: BodyVelocity, now_ms: int) -> BodyVelocity:

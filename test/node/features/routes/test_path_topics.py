@@ -10,10 +10,11 @@ import pytest
 from swarm_testing.doctor_fleet import Fleet
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
-from swarm_testing.released import THIRD_RELEASE, sources_of
+from swarm_testing.released import FOURTH_RELEASE, THIRD_RELEASE, sources_of
 
 from swarm_consensus import msg
 from swarm_consensus.client import HeldPath, RoutePhase, SwarmClient
+from swarm_consensus.examples.path_follower import step
 from swarm_consensus.features.routes import wire
 
 AT, GOAL = (2.5, 2.0), (3.5, 3.0)
@@ -64,6 +65,10 @@ def send_invalid_values():
                     setattr(message, field, value)
                     publisher.publish(message)
                     probe.turn(0.005)
+        report = node.create_publisher(msg.FloorObstacle, 'obstacle_report', 1000)
+        probe.wait_for(report.get_subscription_count)
+        for name, value in product(('', 'unknown'), ODD):
+            report.publish(msg.FloorObstacle(name=name, corners=[value, 0.0, 1.0, value]))
         last = msg.RouteGoal(number=2**64 - 1, x=math.nan)
         probe.wait_for(lambda: last.number in goals or goal.publish(last))
 
@@ -115,6 +120,68 @@ def test_no_path_is_held_until_an_old_robot_is_updated(processes, tmp_path, repo
 
     asyncio.run(wait_for_update())
     run_example(processes)
+
+
+class Driver:
+    """Moves a point along the held path of a robot."""
+
+    def __init__(self, client, at, uncertainty):
+        self.routes, self.at, self.uncertainty, self.held = (
+            client.routes,
+            at,
+            uncertainty,
+            HeldPath(),
+        )
+
+    async def watch(self):
+        async for held in self.routes.held_paths():
+            self.held = held
+
+    async def step(self):
+        self.at = step(self.at, self.held.points)
+        await self.routes.report_pose(*self.at, uncertainty=self.uncertainty)
+
+
+def test_a_robot_of_the_last_release_makes_way_for_wide_floor(processes, tmp_path, repository):
+    fleet = fleet_of(2, processes, tmp_path, repository)
+    fleet.start(1)
+    fleet.start(2, environment=sources_of(FOURTH_RELEASE, repository, tmp_path / 'old'))
+    fleet.wait()
+
+    async def share(new_client, old_client):
+        new, old = Driver(new_client, (3.5, 4.0), 0.5), Driver(old_client, (2.0, 1.5), 0.0)
+        watchers = [asyncio.create_task(each.watch()) for each in (new, old)]
+
+        async def drive(holds):
+            while not holds():
+                await asyncio.gather(new.step(), old.step(), asyncio.sleep(0.05))
+                assert math.dist(new.at, old.at) > 1.45
+
+        def at_goal(driver, number):
+            return (driver.held.goal, driver.held.phase) == (number, RoutePhase.ARRIVED)
+
+        await drive(lambda: new.held.phase is old.held.phase is RoutePhase.PARKED)
+        # The goal is clear of the old robot by its own clearance, but not by the wider one.
+        x, y = parked = old.at
+        goal = (x + 1.2 if x < 3.5 else x - 1.2), y
+        number = await new.routes.set_goal(goal)
+        await drive(lambda: at_goal(new, number))
+        assert old.at != parked and new.held.leeway > 0.5
+        await new.routes.set_goal((5.0, 6.0))
+        number = await old.routes.set_goal(goal)
+        await drive(lambda: at_goal(old, number))
+        for each in watchers:
+            each.cancel()
+
+    async def connect():
+        async with (
+            SwarmClient.connect('robot_1', timeout=WAIT_S) as new_client,
+            SwarmClient.connect('robot_2', timeout=WAIT_S) as old_client,
+            asyncio.timeout(3 * WAIT_S),
+        ):
+            await share(new_client, old_client)
+
+    asyncio.run(connect())
 
 
 @pytest.mark.parametrize('phase', [None, *RoutePhase])

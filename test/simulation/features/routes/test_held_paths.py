@@ -27,14 +27,15 @@ WEST, DOOR, EAST = (3.0, 4.0), (7.0, 4.0), (11.0, 4.0)
 class Floor:
     """Robots in `blind` send no pose, and those in `stuck` do not move. r3 has no body."""
 
-    def __init__(self, **at):
-        site = {'robot_radius': 0.2, 'margin': 0.3, 'locations': ('door_1 7 4',)}
+    def __init__(self, site=(), **at):
+        site = {'robot_radius': 0.2, 'margin': 0.3, 'locations': ('door_1 7 4',), **dict(site)}
         settings = SiteSettings(map=str(MAP), right_of_way=True, **site).loaded()
         self.swarm = VirtualSwarm(3, site=settings, snapshot_entries=10, trailing_entries=2)
         self.site = settings.site
         self.at = at
         self.blind = set()
         self.stuck = set()
+        self.deviations = {}
         self.held = dict.fromkeys(self.swarm.robots, messages.HeldPath())
         self.goals = {}
         self._inbox = self.swarm.inbox(messages.RouteSearch, messages.HeldPath)
@@ -50,7 +51,8 @@ class Floor:
             for robot in filter(self.swarm.world.up, self.at.keys() - self.blind):
                 if robot not in self.stuck:
                     self.at[robot] = step(self.at[robot], self.held[robot].points)
-                self.swarm.world.put(robot, messages.RoutePose(self.at[robot]))
+                pose = messages.RoutePose(self.at[robot], uncertainty=self.deviations.get(robot, 0))
+                self.swarm.world.put(robot, pose)
                 if (goal := self.goals.get(robot)) and goal.number != self.held[robot].goal:
                     self.swarm.world.put(robot, goal)
             self.swarm.run(0.1)
@@ -112,12 +114,59 @@ def test_the_path_is_repeated_without_poses_and_names_the_floor_at_rest():
         assert (floor.held[robot].phase, floor.held[robot].floor) == (Phase.NO_POSE, ())
 
 
-@pytest.mark.parametrize('fault', [{'uncertainty': 0.4}, {'age': 4.0}])
+@pytest.mark.parametrize('fault', [{'uncertainty': 1.6}, {'age': 4.0}])
 def test_an_uncertain_or_old_pose_is_no_pose(fault):
     floor = Floor(r1=WEST)
     floor.blind.add('r1')
     floor.swarm.world.put('r1', replace(messages.RoutePose(floor.at['r1']), **fault))
     floor.reach('r1', Phase.NO_POSE, 0.2)
+
+
+@pytest.mark.slow
+def test_an_uncertain_robot_drives_on_wider_floor_and_only_a_lost_one_stands():
+    floor = Floor(r1=WEST)
+    floor.go('r1', EAST)
+    floor.work(2)
+    floor.deviations['r1'] = 0.4
+    floor.work(5, lambda: floor.held['r1'].points and floor.held['r1'].leeway > 0.5)
+    assert floor.listing().routes[0].clearance == pytest.approx(1.5, abs=0.01)
+    floor.deviations['r1'] = 2.0
+    floor.work(6)
+    assert 'is lost' in floor.held['r1'].reason and not floor.held['r1'].floor
+    assert route_row(floor.listing().routes[0]).split()[1] == 'lost'
+    floor.deviations['r1'] = 0.4
+    floor.reach('r1', Phase.ARRIVED)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ('margin_min', 'deviation', 'leeway'), [(0.0, 0.01, 0.25), (0.3, 0.01, 0.15), (0.3, 0.0, 0.25)]
+)
+def test_a_robot_holds_less_only_if_its_file_and_a_covariance_allow_it(
+    margin_min, deviation, leeway
+):
+    floor = Floor({'margin': 0.5, 'margin_min': margin_min}, r1=WEST)
+    floor.deviations['r1'] = deviation
+    floor.work(2)
+    floor.go('r1', (5.0, 4.0))
+    floor.reach('r1', Phase.ARRIVED)
+    assert floor.held['r1'].leeway == pytest.approx(leeway)
+    assert floor.listing().routes[0].clearance == pytest.approx(0.4 + 2 * leeway, abs=0.01)
+
+
+@pytest.mark.slow
+def test_a_robot_without_a_way_to_more_room_is_a_finding_until_the_other_moves():
+    floor = Floor(r1=WEST, r2=EAST)
+    floor.stuck.add('r2')
+    floor.at.update(r1=(0.4, 0.4), r2=(1.0, 1.0))
+    floor.deviations['r1'] = 0.5
+    floor.work(40)
+    assert floor.at['r1'] == (0.4, 0.4) and floor.held['r1'].waits_for == ('r2',)
+    assert 'floor-too-narrow' in {x.code for x in floor.swarm.status('r1').status.findings}
+    floor.stuck.clear()
+    floor.reach('r1', Phase.PARKED)
+    floor.work(5, lambda: not floor.swarm.status('r1').status.findings)
+    assert floor.view.routes['r1'].clearance > 1400
 
 
 @pytest.mark.slow

@@ -12,8 +12,10 @@ from swarm_testing.route_runtimes import RuntimeRouteRobots
 
 from swarm_consensus.features.routes.protocol import holding
 from swarm_consensus.features.routes.protocol import operations as ops
+from swarm_consensus.features.routes.protocol.agent import RouteAgent
 from swarm_consensus.features.routes.protocol.agent_leader import ProgressBatcher
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker
+from swarm_consensus.features.routes.protocol.planner_floor import QueryFloor
 from swarm_consensus.features.routes.protocol.table import RouteTable
 
 
@@ -25,6 +27,16 @@ def test_promise_holds_with_a_modelled_log():
 @pytest.mark.slow
 def test_promise_holds_on_real_runtimes():
     assert run_seeds(range(1), RuntimeRouteRobots)['arrival']
+
+
+@pytest.mark.slow
+def test_promise_holds_while_clearances_change():
+    assert run_seeds(range(8), blurs=True).keys() >= {'clearance 0.5', 'clearance 0.9', 'escape'}
+
+
+@pytest.mark.soak
+def test_two_hundred_seeds_in_which_clearances_change():
+    assert run_seeds(range(200), blurs=True).keys() >= {'lost', 'cleared', 'conflict', 'escape'}
 
 
 @pytest.mark.soak
@@ -39,12 +51,12 @@ def test_fifty_seeds_on_real_runtimes(first):
     assert run_seeds(range(first, first + 25), RuntimeRouteRobots).keys() >= {'lost', 'cleared'}
 
 
-def is_found(monkeypatch, pattern):
+def is_found(monkeypatch, pattern, blurs=False):
     """Return whether one of many seeds fails with a message; none waits for its goals."""
     monkeypatch.setattr('swarm_testing.route_faults.PATIENCE_S', 0)
     for seed in range(100):
         try:
-            run_seeds([seed])
+            run_seeds([seed], blurs=blurs)
         except AssertionError as error:
             if re.search(pattern, str(error)):
                 print(f'seed {seed}: {error}')
@@ -98,3 +110,14 @@ def test_checker_finds_a_lost_robot_that_never_continues(monkeypatch):
     monkeypatch.setattr(ProgressBatcher, 'step', step)
     with pytest.raises(AssertionError, match='goals are not reached'):
         run_seeds(range(40))
+
+
+def test_checker_finds_a_robot_that_outgrows_its_floor_and_drives_on(monkeypatch):
+    monkeypatch.setattr(RouteAgent, '_must_stop_to_widen', lambda agent: False)
+    assert is_found(monkeypatch, 'to its goal on too narrow floor', blurs=True)
+
+
+@pytest.mark.slow
+def test_checker_finds_a_cramped_robot_that_approaches_another(monkeypatch):
+    monkeypatch.setattr(QueryFloor, '_close_ways_towards_robots', lambda floor: None)
+    assert is_found(monkeypatch, 'approaches', blurs=True)

@@ -5,11 +5,12 @@ import math
 
 import numpy as np
 import pytest
+from swarm_testing.route_checker import gap
 from swarm_testing.route_world import LogModel, RouteWorld
 
-from swarm_consensus.features.routes.protocol import agent_state
+from swarm_consensus.features.routes.protocol import agent_state, clearance
 from swarm_consensus.features.routes.protocol import operations as ops
-from swarm_consensus.features.routes.protocol.agent import RouteAgent
+from swarm_consensus.features.routes.protocol.agent import CRAMPED, RouteAgent
 from swarm_consensus.features.routes.protocol.agent_effects import Propose
 from swarm_consensus.features.routes.protocol.agent_position import DockLine
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker
@@ -385,3 +386,73 @@ def test_goal_fails_if_its_route_has_too_many_points(monkeypatch):
     assert 'more than 1024 waypoints' in world.robots[0].agent.status.reason
     world.send(0, cell(4, 4))
     assert world.run(50).done == 1
+
+
+def test_robot_that_outgrows_its_floor_stops_once_and_goes_on_wider():
+    world = fleet(WEST)
+    world.send(0, DEAD_END)
+    world.run(3).blur(0, 0.2)
+    agent = world.robots[0].agent
+    assert agent.floor and not agent.path
+    for deviation in (0.22, 0.1, 0.21):
+        world.run(world.now + 2).blur(0, deviation)
+    assert world.run(40).done == 1 and world.entries['ClaimFloor'] == 2
+    assert agent.leeway_m >= world.rule.tracking_m + 0.27
+
+
+def test_floor_gets_narrow_again_once_the_localization_has_been_good_for_a_while(monkeypatch):
+    monkeypatch.setattr(clearance, 'MEMORY_MM', 2000)
+    world = fleet(WEST)
+    world.blur(0, 0.3)
+    assert row(world.run(2)).clearance > 1200
+    world.blur(0, 0.005)
+    world.send(0, DEAD_END)
+    run_until(world, lambda: world.done)
+    assert row(world.run(world.now + 5)).clearance == world.clearance
+
+
+@pytest.mark.parametrize('uncertain', [(0,), (0, 1)])
+@pytest.mark.parametrize('at_boot', [False, True])
+def test_neighbours_whose_floor_must_grow_part_without_coming_nearer(uncertain, at_boot):
+    world = fleet(cell(2, 3), cell(3, 3))
+    for index in range(2):
+        world.stall(index, 3)
+    world.run(0 if at_boot else 2)
+    for index in uncertain:
+        world.blur(index, 0.3)
+    gaps = []
+    while world.now < 30:
+        world.run(world.now + 0.1)
+        gaps.append(math.dist(*(each.position(world.now) for each in world.robots)))
+    assert min(gaps) > 0.66 and gaps[-1] > 1.2
+    assert phase(world, 0) == phase(world, 1) == RoutePhase.PARKED
+    assert all(row(world, index).clearance > 1200 for index in uncertain)
+
+
+def test_cramped_robot_in_a_dead_end_asks_the_other_to_move_off():
+    world = fleet(DEAD_END, cell(14, 2))
+    world.stall(1, 15)
+    world.blur(0, 0.3)
+    world.send(0, WEST)
+    status = world.run(14).robots[0].agent.status
+    assert (status.waits_for, status.reason) == (('robot_1',), CRAMPED) and row(world).wanted
+    run_until(world, lambda: world.done)
+
+
+def test_uncertain_position_in_a_wall_still_gets_a_route():
+    world = fleet((cell(1, 3)[0] - 0.55, cell(1, 3)[1]))
+    world.send(0, EAST)
+    assert phase(world.run(5)) == RoutePhase.UNREACHABLE
+    world.blur(0, 0.4)
+    world.send(0, EAST)
+    run_until(world, lambda: world.done)
+
+
+def test_robot_beside_a_small_closed_area_leaves_around_it():
+    world = fleet((2.0, 2.6))
+    world.submit(ops.CloseFloor(ops.FloorClosure('box', (2300, 2550), (2400, 2650), True)))
+    passed = []
+    world.on_move.append(lambda robot, start, end, *_: passed.append((start, end)))
+    world.send(0, (3.15, 2.6))
+    run_until(world, lambda: world.done)
+    assert min(gap(step, ((2.3, 2.6), (2.4, 2.6))) for step in passed) > 0.25

@@ -229,7 +229,7 @@ def test_goal_with_very_long_work_is_reached(settings):
 @pytest.mark.parametrize(
     ('point', 'uncertainty', 'code', 'text'),
     [
-        ((2.0, 2.0), 0.2, 'localization-poor', 'uncertain by 0.20 m, but site.margin allows'),
+        ((2.0, 2.0), 1.6, 'localization-poor', 'lost: its pose is uncertain by 1.60 m'),
         ((4.0, 0.5), 0.0, 'robot-off-map', 'in a wall of site.map, at (4.0, 0.5)'),
         ((-3.0, 2.0), 0.0, 'robot-off-map', 'outside site.map'),
     ],
@@ -242,7 +242,7 @@ def test_pose_that_does_not_fit_the_site_is_a_finding(settings, point, uncertain
             fleet.swarm.world.put('r1', pose)
             fleet.work(1)
 
-    good = messages.RoutePose((2.0, 2.0), uncertainty=settings.margin / 4)
+    good = messages.RoutePose((2.0, 2.0), uncertainty=0.7)
     bad = messages.RoutePose(point, uncertainty=uncertainty)
     for pose, seconds in ((good, 8), (bad, 2), (good, 6)):
         report(pose, seconds)

@@ -145,7 +145,7 @@ def ready(floor=LINE):
         (lambda limit: limit.set_floor((), 0.2, 0, manual=True), 2001, 'no held path'),
         (lambda limit: limit.set_pose(0, math.nan, 0, 0), 0, 'no valid pose'),
         (lambda limit: limit.set_pose(0, 0, 0, 0, math.nan), 0, 'no valid pose'),
-        (lambda limit: limit.set_pose(0, 0, 0, 0, 0.11), 0, 'uncertain by over 0.1 m'),
+        (lambda limit: limit.set_pose(0, 0, 0, 0, 0.21), 0, 'more than the leeway of its floor'),
         (lambda limit: limit.set_floor(LINE, math.inf, 0), 0, 'not finite'),
         (lambda limit: limit.set_floor(LINE, 0.2, 0, problem='cut off'), 0, 'cut off'),
     ],
