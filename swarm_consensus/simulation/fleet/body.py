@@ -5,9 +5,13 @@ from __future__ import annotations
 import math
 from typing import NamedTuple
 
+import numpy as np
+from numpy.typing import NDArray
+
 from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.features.routes.driving.scan import FloorScan
 from swarm_consensus.simulation.embedded.battery import Battery
-from swarm_consensus.simulation.fleet.floor import SharedFloor, position_of
+from swarm_consensus.simulation.fleet.floor import SharedFloor, cast_rays, position_of
 from swarm_consensus.simulation.nav2.course import Velocity, advance
 from swarm_consensus.simulation.nav2.localization import Localization
 from swarm_consensus.simulation.nav2.model import REST
@@ -23,6 +27,9 @@ class AccelerationLimits(NamedTuple):
 ACCELERATION = AccelerationLimits(linear_mps2=1.0, angular_radps2=3.2)
 # The lidar sees other robots this far, as Nav2's obstacle layer does by default.
 LIDAR_RANGE_M = 2.5
+# Its scan is that of a small lidar.
+SCAN_RAYS = 360
+SCAN_RANGE_M = 3.5
 # The gap that a robot keeps to walls.
 WALL_GAP_M = 0.04
 # The gap that a robot keeps to other robots.
@@ -102,6 +109,22 @@ class KinematicBody:
         in_range = map(position_of, self.floor.near(self, LIDAR_RANGE_M))
         return [other for other in in_range if self.floor.walls.in_sight(here, other)]
 
+    def scan(self) -> FloorScan | None:
+        """Return the lidar's scan, placed on the map by the estimated pose."""
+        if not self.lidar_works:
+            return None
+        floor = self.floor
+        ranges_m = cast_rays(
+            floor.walls,
+            self.position,
+            _directions(self.yaw),
+            SCAN_RANGE_M,
+            discs=map(position_of, floor.near(self, SCAN_RANGE_M)),
+            radius_m=floor.radius_m,
+        )
+        x_m, y_m, yaw = self.estimate
+        return FloorScan((x_m, y_m), _directions(yaw), ranges_m, SCAN_RANGE_M)
+
     def is_clear(self, yaw: float, way_m: float) -> bool:
         """Return whether a short, straight drive keeps the gaps or does not narrow them."""
         x_m, y_m, _ = self.at
@@ -137,6 +160,12 @@ class KinematicBody:
             if touches and apart_m < math.dist(self.position, other_position):
                 hit = True
         return hit
+
+
+def _directions(yaw: float) -> NDArray[np.float64]:
+    """Return the unit vectors of the rays of a lidar."""
+    angles = yaw + np.linspace(0.0, math.tau, SCAN_RAYS, endpoint=False)
+    return np.stack((np.cos(angles), np.sin(angles)), axis=1)
 
 
 def _approach(present: float, wanted: float, change_max: float) -> float:

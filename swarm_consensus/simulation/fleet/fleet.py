@@ -11,7 +11,7 @@ from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.core.health.finding import Finding, merged
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.keyvalue.messages import RangeResponse
-from swarm_consensus.features.routes.messages import HeldPath, RouteSearch
+from swarm_consensus.features.routes.messages import HeldPath, ObstacleQuery, RouteSearch
 from swarm_consensus.features.routes.searches import search
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.features.site.settings import SiteSettings
@@ -147,6 +147,8 @@ class KinematicFleet:
             robot.order(now_ns, output)
         elif isinstance(output, HeldPath) and robot.routes:
             robot.routes.held = output
+        elif isinstance(output, ObstacleQuery) and robot.routes:
+            robot.routes.look_for(output)
         elif isinstance(output, RangeResponse):
             robot.store.answer(output)
 

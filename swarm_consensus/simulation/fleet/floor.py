@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 import math
 from typing import Protocol
 
 import numpy as np
+from numpy.typing import NDArray
 from scipy.ndimage import distance_transform_edt
 
 from swarm_consensus.core.geometry.types import Point, Pose
@@ -88,3 +90,26 @@ class SharedFloor:
             else:
                 self.robot_contacts += 1
         return gap_m < 0.0
+
+
+def cast_rays(
+    walls: FloorGrid,
+    origin: Point,
+    directions: NDArray[np.float64],
+    range_m: float,
+    *,
+    discs: Iterable[Point],
+    radius_m: float,
+) -> NDArray[np.float64]:
+    """Return how far each ray runs to a wall or a disc; inf if it meets neither within a range."""
+    ways_m = np.arange(0.0, range_m, walls.resolution / 2)
+    in_wall = walls.walls_at(origin + directions[:, None] * ways_m[:, None])
+    ranges_m = np.where(in_wall.any(axis=1), ways_m[in_wall.argmax(axis=1)], np.inf)
+    for centre in discs:
+        offset = np.subtract(centre, origin)
+        along_m = directions @ offset
+        half_chords_squared = radius_m**2 - (offset @ offset - along_m**2)
+        hit = (along_m > 0) & (along_m < range_m) & (half_chords_squared > 0)
+        to_disc_m = along_m[hit] - np.sqrt(half_chords_squared[hit])
+        ranges_m[hit] = np.minimum(ranges_m[hit], to_disc_m)
+    return ranges_m

@@ -10,6 +10,7 @@ from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.nav2_driver import Nav2Driver
 from swarm_consensus.features.routes.driving.driver import RouteDriver
+from swarm_consensus.features.routes.driving.scan import ObstacleFinder
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model, Nav2State
 
 _ENDS = {
@@ -55,8 +56,14 @@ class ModelActionClient:
 class ModelControllerClient:
     """Connects a `RouteDriver` to the model; implements `ControllerPort`."""
 
-    def __init__(self, nav2: Nav2Model, put: Callable[[Input], None], speed_mps: float) -> None:
-        self.driver = RouteDriver(put, self, speed_mps, pose_ns=SECOND)
+    def __init__(
+        self,
+        nav2: Nav2Model,
+        put: Callable[[Input], None],
+        speed_mps: float,
+        obstacles: ObstacleFinder,
+    ) -> None:
+        self.driver = RouteDriver(put, self, speed_mps, obstacles, pose_ns=SECOND)
         self._nav2 = nav2
         self._now_ns = 0
 

@@ -15,6 +15,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.routes.driving.driver import RouteDriver
+from swarm_consensus.features.routes.driving.scan import ObstacleFinder
 from swarm_consensus.features.shift.protocol.log import ShiftLog
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.stop.settings import VelocityGateSettings
@@ -80,7 +81,8 @@ class FleetRobot:
         self.routes: RouteDriver | None = None
         self._client: ModelActionClient | ModelControllerClient
         if site.right_of_way:
-            self._client = ModelControllerClient(self.nav2, put, settings.speed)
+            obstacles = ObstacleFinder(body.floor.walls, body.floor.radius_m, body.scan)
+            self._client = ModelControllerClient(self.nav2, put, settings.speed, obstacles)
             self.routes = self._client.driver
         else:
             self._client = ModelActionClient(self.nav2)

@@ -13,7 +13,12 @@ from rclpy.qos import QoSProfile
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.transforms import BASE_FRAMES, NoTransformError, TransformBuffer
+from swarm_consensus.core.geometry.transforms import (
+    BASE_FRAMES,
+    NoTransformError,
+    Transform,
+    TransformBuffer,
+)
 from swarm_consensus.core.geometry.types import Pose, Vector
 from swarm_consensus.core.ros.transform_topics import feed_transforms
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
@@ -91,14 +96,24 @@ class RobotLocator:
         q = goal.pose.orientation
         if not frame or not math.isfinite(at.x + at.y + at.z + q.x + q.y + q.z + q.w):
             raise NoTransformError('the goal needs a frame_id and finite numbers')
-        # The transforms above the common ancestor of the two frames do not matter.
-        frames = set(self._buffer.above(frame)) ^ set(self._buffer.above(self._map))
-        transform = self._buffer.lookup(self._map, frame, self._buffer.newest_ns(frames) or 0)
+        transform = self.to_map(frame)
         x_m, y_m, _ = transform.rotation @ (at.x, at.y, at.z) + transform.translation
         dx, dy, _ = transform.rotation @ _forward(q)
         if not math.isfinite(dx + dy):
             raise NoTransformError('the orientation of the goal is invalid')
         return float(x_m), float(y_m), math.atan2(dy, dx)
+
+    def to_map(self, frame: str, stamp_ns: int = 0) -> Transform:
+        """
+        Return the transform from a frame to the map; raise PerceptionError if there is none.
+
+        :param stamp_ns: its time. 0, or a time after the newest transform, gives the newest.
+        """
+        frame = frame.lstrip('/')
+        # The transforms above the common ancestor of the two frames do not matter.
+        frames = set(self._buffer.above(frame)) ^ set(self._buffer.above(self._map))
+        newest_ns = self._buffer.newest_ns(frames) or 0
+        return self._buffer.lookup(self._map, frame, min(stamp_ns or newest_ns, newest_ns))
 
     def _age_ns(self, now_ns: int, stamp_ns: int) -> int:
         """Return the age of the newest stamp. A stamp from a clock that runs ahead also ages."""

@@ -16,7 +16,6 @@ import time
 from typing import Any
 
 from diagnostic_msgs.msg import DiagnosticStatus
-from geometry_msgs.msg import PoseWithCovarianceStamped
 from nav2_msgs.action import NavigateToPose
 from rclpy.callback_groups import CallbackGroup, MutuallyExclusiveCallbackGroup
 from rclpy.clock import Clock, ClockType
@@ -31,8 +30,6 @@ from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.simulated_time import SimulatedClock
-from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
-from swarm_consensus.features.driving.node.goal_client import NEWEST
 from swarm_consensus.features.driving.node.localization import RobotLocator
 from swarm_consensus.features.driving.node.navigator import LATCHED, stamped_pose
 from swarm_consensus.features.driving.protocol.calls import CallEnd
@@ -40,14 +37,17 @@ from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.features.driving.protocol.nav2_driver import WORKER_GOAL, DriveStatus
 from swarm_consensus.features.routes import wire
+from swarm_consensus.features.routes.driver_node.covariance import PoseCovariance
 from swarm_consensus.features.routes.driver_node.follower import PathFollower
 from swarm_consensus.features.routes.driver_node.goals import ClientGoals, GoalEnded
 from swarm_consensus.features.routes.driver_node.health import DriverHealth
+from swarm_consensus.features.routes.driver_node.lidar import Lidar
 from swarm_consensus.features.routes.driver_node.server import RouteActionServer
 from swarm_consensus.features.routes.driver_node.settings import ROUTE_DRIVER_PARAMETERS
 from swarm_consensus.features.routes.driving.driver import RouteDriver
+from swarm_consensus.features.routes.driving.scan import ObstacleFinder
 from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
-from swarm_consensus.features.routes.messages import RouteGoal, RoutePose
+from swarm_consensus.features.routes.messages import DriverRequest, ObstacleReport, RouteGoal
 from swarm_consensus.features.site.settings import SiteSettings
 
 # The period of the driver's steps.
@@ -72,8 +72,6 @@ class RouteDriverNode(ManagedNode):
         self._settings = NodeParameters(self, frozen=lambda: bool(self._entities))
         self.autostart = bool(self._settings.declare(ROUTE_DRIVER_PARAMETERS)['autostart'])
         self._settings.warn_of_unknown()
-        # The standard deviation of the position on `amcl_pose`; inf if that is invalid.
-        self._uncertainty_m = 0.0
         # When the newest goal began.
         self._begun_ns = 0
         self._published_status: DriveStatus | None = None
@@ -109,7 +107,12 @@ class RouteDriverNode(ManagedNode):
         self._entities.append(health.destroy)
         # A random first number distinguishes this boot's goals from those that the runtime has.
         first = random.getrandbits(62) + 1
-        self._driver = RouteDriver(self._put, self._follower, values['speed'], number=first)
+        lidar = Lidar(self, group, values['scan_topic'], self._now_ns, self._locator.to_map)
+        self._entities.append(lidar.destroy)
+        obstacles = ObstacleFinder(self._site.floor, self._site.roadmap.radius, lidar.scan)
+        self._driver = RouteDriver(
+            self._put, self._follower, values['speed'], obstacles, number=first
+        )
         self._follower.ended = self._driver.controller.ended
         self._goals = ClientGoals(self._driver, values['stay'], values['has_worker'])
         self._server = RouteActionServer(self, group, self._begin)
@@ -118,8 +121,9 @@ class RouteDriverNode(ManagedNode):
     def _create_publishers(self) -> None:
         self._poses = self.create_publisher(msg.RoutePose, 'route_pose', wire.QOS)
         self._requests = self.create_publisher(msg.RouteGoal, 'route_goal', wire.QOS)
+        self._reports = self.create_publisher(msg.FloorObstacle, 'obstacle_report', wire.QOS)
         self._status = self.create_publisher(DiagnosticStatus, 'drive_status', LATCHED)
-        for publisher in (self._poses, self._requests, self._status):
+        for publisher in (self._poses, self._requests, self._reports, self._status):
             self._entities.append(partial(self.destroy_publisher, publisher))
 
     def _create_inputs(self, group: CallbackGroup) -> None:
@@ -131,17 +135,9 @@ class RouteDriverNode(ManagedNode):
             )
             self._entities.append(partial(self.destroy_subscription, subscription))
 
-        # The localization may publish with any QoS, and may have latched its last pose.
-        further = StateSubscriptions(
-            self,
-            kind=PoseWithCovarianceStamped,
-            topic='amcl_pose',
-            callback=self._on_covariance,
-            permanent=NEWEST,
-            group=group,
-        )
-        self._entities.append(further.destroy)
-        subscribe(PoseWithCovarianceStamped, 'amcl_pose', self._on_covariance, NEWEST)
+        self._covariance = PoseCovariance(self, group)
+        self._entities.append(self._covariance.destroy)
+        subscribe(msg.FloorObstacle, 'obstacle_query', self._on_query, wire.QOS)
         subscribe(msg.HeldPath, 'held_path', self._on_path, wire.QOS)
         subscribe(msg.StopState, 'stop_state', self._on_stop, LATCHED)
         subscribe(Float64, 'keep_place', self._on_keep, LATCHED)
@@ -190,12 +186,12 @@ class RouteDriverNode(ManagedNode):
         while self._entities:
             self._entities.pop()()
 
-    def _on_covariance(self, message: PoseWithCovarianceStamped) -> None:
-        # The covariance is a 6 x 6 matrix in rows, which begins with x and y.
-        xx, xy, yy = (float(message.pose.covariance[index]) for index in (0, 1, 7))
-        # The standard deviation along the longer axis of the ellipse.
-        variance = (xx + yy) / 2 + math.hypot((xx - yy) / 2, xy)
-        self._uncertainty_m = math.sqrt(max(variance, 0.0)) if variance < math.inf else math.inf
+    def _on_query(self, message: msg.FloorObstacle) -> None:
+        try:
+            self._driver.look_for(wire.query_of(message))
+        except ValueError as error:
+            text = f'invalid obstacle_query: {error}'
+            self.get_logger().warning(text, throttle_duration_sec=10.0)
 
     def _on_path(self, message: msg.HeldPath) -> None:
         try:
@@ -236,9 +232,11 @@ class RouteDriverNode(ManagedNode):
         self._goals.begin(self._begun_ns, (x, y, 0.0), yaw, stays=stays, on_end=ended)
         return True
 
-    def _put(self, request: RoutePose | RouteGoal) -> None:
+    def _put(self, request: DriverRequest) -> None:
         if isinstance(request, RouteGoal):
             self._requests.publish(wire.goal_message(request))
+        elif isinstance(request, ObstacleReport):
+            self._reports.publish(wire.obstacle_message(request))
         else:
             self._poses.publish(wire.pose_message(request))
 
@@ -256,8 +254,9 @@ class RouteDriverNode(ManagedNode):
             return
         now_ns = self._now_ns()
         located = self._locator.find()
-        if self._uncertainty_m == math.inf:
-            located = 'the covariance on amcl_pose is not finite'
+        deviation_m = self._covariance.deviation_m
+        if deviation_m == math.inf:
+            located = 'the covariance of the pose is not finite'
         controller = self._driver.controller
         controller.available = self._follower.ready()
         controller.taken_over = controller.available and self._follower.driver.taken_over
@@ -266,7 +265,7 @@ class RouteDriverNode(ManagedNode):
                 self._driver.cancel()
             elif not isinstance(located, str):
                 handle.publish_feedback(self._feedback(now_ns, located))
-        self._goals.step(now_ns, located, self._uncertainty_m, self._locator.age_ns / SECOND)
+        self._goals.step(now_ns, located, deviation_m, self._locator.age_ns / SECOND)
         status = self._goals.status(now_ns)
         if status != self._published_status:
             self._published_status = status

@@ -20,6 +20,8 @@ class RouteDriverSettings(SettingsGroup):
     0: until its next goal or task, or a call of `park`."""
     has_worker: bool = False
     """Whether the robot parks only after its `nav_worker` has reported that it is idle."""
+    scan_topic: str = 'scan'
+    """Topic of the laser scan that shows the floor that an obstacle takes."""
     controller_id: str = ''
     """Plugin of `controller_server` that follows the path. Empty: the only one."""
     goal_checker_id: str = ''

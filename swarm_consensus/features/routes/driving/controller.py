@@ -4,7 +4,7 @@ Turns a held path into goals of Nav2's `follow_path`, and tracks their results.
 The path is driven one leg at a time (legs.py). A goal either follows a leg or turns on the spot.
 Each call of `PathController.steer` does one of these things:
 
-    a goal is active               keep it, replace it with a longer one, or cancel it
+    a goal is active               keep it, replace it, or cancel it
     the leg's end is not reached   send a goal that turns towards the leg, or follows it
     the last leg's end is reached  send a goal that turns to the heading, or report the arrival
 """
@@ -39,8 +39,17 @@ EXTENSION_MAX_M = 0.5
 SETTLE_NS = 2 * SECOND // 5
 # The delay of the next goal after an error.
 RETRY_NS = SECOND
-# A goal that moves nothing for this long is sent again: a restarted controller gives no result.
-RESEND_NS = 3 * SECOND
+# A goal under which the robot stands for this long is sent again. No result comes from a controller
+# that was restarted, that sways before the end of its path, or that the gate brakes.
+STAND_NS = SECOND
+# The same for a turn, which may be slow.
+STAND_TURNING_NS = 3 * SECOND
+# A robot that has stood turns on the spot first if it faces further off its path.
+RESTART_RAD = 0.3
+# A robot that turns by less still stands.
+SWAY_RAD = 0.25
+# At one place, this many turns count as progress: MPPI turns to and fro before an obstacle.
+TURNS_MAX = 2
 
 
 class ControllerPort(Protocol):
@@ -99,6 +108,46 @@ class _Leg:
     yaw: float
 
 
+class _Progress:
+    """
+    When a robot last moved.
+
+    :ivar stirred_ns: when it last drove or turned.
+    :ivar advanced_ns: when it last drove, turned as one of its first turns at a place asked, or was
+        not meant to move.
+    :ivar turns: the number of turns that were sent since it last drove.
+    """
+
+    def __init__(self) -> None:
+        self.stirred_ns = 0
+        self.advanced_ns = 0
+        self.turns = 0
+        # The position at the last drive, and the yaw at the last movement.
+        self._place: Point | None = None
+        self._yaw = 0.0
+
+    def reset(self, now_ns: int) -> None:
+        """Note that the robot is not meant to move."""
+        self.advanced_ns = now_ns
+        self.turns = 0
+
+    def observe(self, now_ns: int, pose: Pose, is_turning: bool) -> bool:
+        """Take a pose, and return whether the robot has advanced."""
+        x_m, y_m, yaw = pose
+        has_driven = self._place is None or math.dist((x_m, y_m), self._place) > NEAR_M
+        if not has_driven and angle(yaw, self._yaw) <= SWAY_RAD:
+            return False
+        self.stirred_ns = now_ns
+        self._yaw = yaw
+        if has_driven:
+            self._place = x_m, y_m
+            self.turns = 0
+        elif not is_turning or self.turns > TURNS_MAX:
+            return False
+        self.advanced_ns = now_ns
+        return True
+
+
 class PathController:
     """
     Drives one leg at a time, and turns on the spot between legs.
@@ -106,20 +155,21 @@ class PathController:
     The controller stops short by its goal tolerance, but the robot must reach the end of what it
     holds to release the floor behind it. So that distance is measured, and added to each path.
 
+    :param speed_mps: the robot's top speed.
     :ivar available: whether the action has a server; set by the caller.
     :ivar taken_over: whether it has a goal of another client; set by the caller.
+    :ivar offset: the controller's position minus that of `steer`, in m; set by the caller.
     :ivar failure: of the last goal with a result; None after a success, a movement or `stop`.
-    :ivar moved_ns: when the robot last moved or turned, or was not meant to.
     """
 
-    def __init__(self, port: ControllerPort) -> None:
+    def __init__(self, port: ControllerPort, speed_mps: float) -> None:
         self.available = True
         self.taken_over = False
+        self.offset: Point = (0.0, 0.0)
         self.failure: ControllerFailure | None = None
-        self.moved_ns = 0
         self._port = port
-        # The pose at the last movement.
-        self._moved_to: Pose | None = None
+        self._speed_mps = speed_mps
+        self._progress = _Progress()
         # The newest goal since `stop`. No other goal is active.
         self._goal: _Goal | None = None
         self._goals_sent = 0
@@ -130,6 +180,11 @@ class PathController:
         # The index at which the present leg starts in a held path that begins with `_path_start`.
         self._leg_start = 0
         self._path_start: Point | None = None
+
+    @property
+    def moved_ns(self) -> int:
+        """When the robot last made progress, or was not meant to."""
+        return self._progress.advanced_ns
 
     def ended(self, now_ns: int, goal: int, end: CallEnd, code: int = 0, text: str = '') -> None:
         """Record the result of a goal. A replaced one is aborted without a code."""
@@ -156,19 +211,23 @@ class PathController:
         self._goal = None
         self._path_start = None
         self.failure = None
-        self.moved_ns = now_ns
+        self._progress.reset(now_ns)
 
     def steer(self, now_ns: int, pose: Pose, line: Sequence[Point], heading: float | None) -> bool:
         """Follow a path, and return whether the robot is at its end, with `heading` if given."""
         x_m, y_m, _ = pose
         here = x_m, y_m
-        self._note_movement(now_ns, pose)
-        self._cancel_if_ignored(now_ns)
+        is_turning = self._goal is not None and self._goal.only_turns
+        if self._progress.observe(now_ns, self._for_controller(pose), is_turning):
+            self.failure = None
         leg = self._present_leg(line, here)
 
         active = self._goal_in(_GoalState.ACTIVE)
         if active is not None:
-            self._supervise(now_ns, active, pose, leg, line=line)
+            if self._has_stood(now_ns, active):
+                self._restart(now_ns, active, pose, leg)
+            else:
+                self._supervise(now_ns, active, pose, leg, line=line)
             return False
 
         # A path without a heading may still grow, unless it is a single point.
@@ -184,17 +243,22 @@ class PathController:
         goal = self._goal
         return goal if goal is not None and goal.state is state else None
 
-    def _note_movement(self, now_ns: int, pose: Pose) -> None:
-        if self._moved_to is None or _differ(pose, self._moved_to):
-            self._moved_to = pose
-            self.moved_ns = now_ns
-            self.failure = None
+    def _has_stood(self, now_ns: int, goal: _Goal) -> bool:
+        stood_ns = now_ns - max(self._progress.stirred_ns, goal.changed_ns)
+        return stood_ns > (STAND_TURNING_NS if goal.only_turns else STAND_NS)
 
-    def _cancel_if_ignored(self, now_ns: int) -> None:
-        """Cancel a goal that moves nothing, so that it is sent again."""
-        active = self._goal_in(_GoalState.ACTIVE)
-        if active is not None and now_ns - max(self.moved_ns, active.changed_ns) > RESEND_NS:
+    def _restart(self, now_ns: int, goal: _Goal, pose: Pose, leg: _Leg) -> None:
+        """Replace a goal that moves nothing. Cancel it if the robot may need no further one."""
+        x_m, y_m, _ = pose
+        left_m = math.dist((x_m, y_m), leg.end)
+        if goal.only_turns:
             self._cancel(now_ns)
+        elif left_m < CLOSE_M:
+            # The controller has stopped short without a result, unless something is in its way.
+            self._extension_m = max(self._extension_m, min(CLOSE_M, self._extension_m + left_m))
+            self._cancel(now_ns)
+        else:
+            self._start(now_ns, pose, leg, off_max_rad=RESTART_RAD)
 
     def _present_leg(self, line: Sequence[Point], here: Point) -> _Leg:
         """Return the present leg, although the held path may still begin before it."""
@@ -295,13 +359,15 @@ class PathController:
         yaw = bearing(legs.point_at(leg.points[::-1], CLOSE_M), leg.end)
         x_m, y_m = leg.end
         beyond = x_m + self._extension_m * math.cos(yaw), y_m + self._extension_m * math.sin(yaw)
-        return legs.dense([*leg.points, beyond], yaw)
+        return legs.dense([*leg.points, beyond], yaw, self._speed_mps)
 
     def _send(self, now_ns: int, poses: list[Pose], end: Point) -> None:
         previous = self._goal
         approaches = previous.approaches if previous is not None and previous.end == end else 0
         only_turns = len(poses) == 1
-        if not only_turns:
+        if only_turns:
+            self._progress.turns += 1
+        else:
             approaches += 1
         _, _, yaw = poses[-1]
         self._goals_sent += 1
@@ -314,7 +380,12 @@ class PathController:
             changed_ns=now_ns,
         )
         # The port may call `ended` before it returns.
-        self._port.follow(self._goals_sent, poses)
+        self._port.follow(self._goals_sent, [self._for_controller(each) for each in poses])
+
+    def _for_controller(self, pose: Pose) -> Pose:
+        x_m, y_m, yaw = pose
+        dx_m, dy_m = self.offset
+        return x_m + dx_m, y_m + dy_m, yaw
 
     def _cancel(self, now_ns: int) -> None:
         active = self._goal_in(_GoalState.ACTIVE)
@@ -322,11 +393,3 @@ class PathController:
             active.state = _GoalState.CANCELLED
             self._due_ns = now_ns + SETTLE_NS
             self._port.cancel(active.number)
-
-
-def _differ(pose: Pose, other: Pose) -> bool:
-    """Return whether the change between two poses counts as a movement."""
-    x_m, y_m, yaw = pose
-    other_x_m, other_y_m, other_yaw = other
-    way_m = math.dist((x_m, y_m), (other_x_m, other_y_m))
-    return way_m > NEAR_M or angle(yaw, other_yaw) > TURN_RAD

@@ -18,22 +18,27 @@ from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
-from swarm_consensus.features.routes.driving.controller import (
-    ControllerFailure,
-    ControllerPort,
-    PathController,
-)
+from swarm_consensus.features.routes.driving.controller import ControllerPort, PathController
+from swarm_consensus.features.routes.driving.lookout import Lookout
 from swarm_consensus.features.routes.driving.requests import GoalSender, PoseSender
-from swarm_consensus.features.routes.messages import HeldPath, RouteGoal, RoutePose
+from swarm_consensus.features.routes.driving.scan import ObstacleFinder, PathView
+from swarm_consensus.features.routes.messages import (
+    DriverRequest,
+    HeldPath,
+    ObstacleQuery,
+    RoutePose,
+)
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 
 # The robot stands this long after a drive or a task, since the next step of a transport follows.
 LINGER_NS = 2 * SECOND
 # A robot that does not move for this long reports the passage as blocked.
 BLOCKED_NS = 8 * SECOND
-# After this many stalls in a row at one place, without an obstacle, the robot is at fault.
+# After this time already, it tries to get past a wall.
+SIDESTEP_NS = 3 * SECOND // 2
+# After this many stalls, without an obstacle or a drive between them, the robot is at fault.
 STALLS_MAX = 3
-SAME_PLACE_M = 0.1
+SAME_PLACE_M = 0.2
 # A held path ends at the goal if its last point is this near.
 AT_GOAL_M = 0.01
 # A blocked passage can cause these codes of `follow_path`. Any other is a fault of the robot.
@@ -43,6 +48,9 @@ BLOCKED_CODES = (
     Nav2Code.FOLLOW_FAILED_TO_MAKE_PROGRESS,
 )
 MISSING = "no server for the action 'follow_path': is Nav2 running, in this namespace?"
+STANDS = 'the robot does not move'
+# MPPI reports no obstacle, so only a scan tells one from a fault of the robot.
+STANDS_UNSEEN = f'{STANDS}, or an obstacle is in its way; a laser scan on `scan` would tell'
 TAKEN_OVER = "another client has sent a goal to Nav2's controller"
 
 
@@ -66,22 +74,26 @@ class _Drive:
 
 
 class _StallCounter:
-    """Counts how often in a row a robot has stalled at one place."""
+    """Counts how often a robot has stalled since it last drove."""
 
     def __init__(self) -> None:
         self.count = 0
         self._place: Point | None = None
 
     def add(self, place: Point) -> None:
-        """Count a stall; one at a new place is the first."""
-        if self._place is None or math.dist(place, self._place) >= SAME_PLACE_M:
-            self.count = 0
+        """Count a stall."""
         self.count += 1
         self._place = place
+
+    def observe(self, place: Point) -> None:
+        """Take a position. A robot that has left the place of its stall can drive."""
+        if self._place is not None and math.dist(place, self._place) >= SAME_PLACE_M:
+            self.reset()
 
     def reset(self) -> None:
         """Forget the stalls."""
         self.count = 0
+        self._place = None
 
 
 class RouteDriver:
@@ -90,6 +102,7 @@ class RouteDriver:
 
     :param put: passes a request to the robot's runtime.
     :param speed: the robot's speed in m/s.
+    :param obstacles: examines the robot's laser scan.
     :param number: of the first goal; it must differ from those of an earlier driver.
     :param pose_ns: the longest interval between two poses.
     :ivar held: the runtime's newest output; set by the caller.
@@ -101,13 +114,15 @@ class RouteDriver:
 
     def __init__(
         self,
-        put: Callable[[RoutePose | RouteGoal], None],
+        put: Callable[[DriverRequest], None],
         port: ControllerPort,
         speed: float,
+        obstacles: ObstacleFinder,
+        *,
         number: int = 1,
         pose_ns: int = 0,
     ) -> None:
-        self.controller = PathController(port)
+        self.controller = PathController(port, speed)
         self.held = HeldPath()
         self.stopped = False
         self.waiting = False
@@ -121,6 +136,7 @@ class RouteDriver:
 
         self._goals = GoalSender(put, speed, number)
         self._poses = PoseSender(put, pose_ns)
+        self._lookout = Lookout(put, obstacles)
         self._stalls = _StallCounter()
         # While a drive is active, the newest goal is its place.
         self._drive: _Drive | None = None
@@ -170,6 +186,10 @@ class RouteDriver:
     def cancel(self) -> None:
         self._cancel_requested = True
 
+    def look_for(self, query: ObstacleQuery) -> None:
+        """Answer a query of the runtime at the next step."""
+        self._lookout.ask(query)
+
     def step(
         self, now_ns: int, at: RobotLocation | str, uncertainty_m: float = 0.0, age_s: float = 0.0
     ) -> None:
@@ -184,11 +204,20 @@ class RouteDriver:
             self.controller.stop(now_ns)
             self.waiting = False
             return
-        here = at.x_m, at.y_m
-        blocked = self._follow_held_path(now_ns, here, at.yaw)
+        lookout = self._lookout
+        lookout.observe((at.x_m, at.y_m), uncertainty_m)
+        self._sidestep_if_stuck(now_ns)
+        self.controller.offset = lookout.sidestep
+        here = lookout.position
+        self._stalls.observe((at.x_m, at.y_m))
+        blocked = False
+        if self._follow_held_path(now_ns, here, at.yaw):
+            blocked = self._judge_stall(now_ns, (at.x_m, at.y_m))
         if self.waiting:
             self.waited_ns = now_ns
-        pose = RoutePose(here, blocked=blocked, yaw=at.yaw, uncertainty=uncertainty_m, age=age_s)
+        pose = RoutePose(
+            here, blocked=blocked, yaw=at.yaw, uncertainty=lookout.uncertainty_m, age=age_s
+        )
         self._poses.update(now_ns, pose)
 
     # -- the goal ----------------------------------------------------------------------------------
@@ -236,7 +265,7 @@ class RouteDriver:
     # -- the motion --------------------------------------------------------------------------------
 
     def _follow_held_path(self, now_ns: int, here: Point, yaw: float) -> bool:
-        """Steer or stop the robot, set `waiting`, and return whether the path is blocked."""
+        """Steer or stop the robot, set `waiting`, and return whether it has stalled."""
         held = self.held
         drive = self._confirmed_drive()
         arrived = drive is not None and held.phase is RoutePhase.ARRIVED
@@ -255,7 +284,7 @@ class RouteDriver:
             if heading is not None:
                 self._end(CallEnd.SUCCEEDED)
             return False
-        return self._check_progress(now_ns, here)
+        return self._has_stalled(now_ns)
 
     def _may_drive(self, now_ns: int) -> bool:
         """Return whether a robot that holds a path may follow it."""
@@ -279,40 +308,66 @@ class RouteDriver:
         goal = self._goals.goal.point
         return goal is not None and math.dist(line[-1], goal) < AT_GOAL_M
 
-    def _check_progress(self, now_ns: int, here: Point) -> bool:
-        """Stop a robot that has not moved for BLOCKED_NS; return whether its path is blocked."""
+    def _sidestep_if_stuck(self, now_ns: int) -> None:
+        moved_ns = self.controller.moved_ns
+        if self.held.points and now_ns - moved_ns > SIDESTEP_NS:
+            self._lookout.try_sidestep(self.held.points, moved_ns, self._reports_obstacle())
+
+    def _reports_obstacle(self) -> bool:
+        """Return whether the controller has failed because of something in its costmap."""
         failure = self.controller.failure
-        if failure is not None and failure.code == Nav2Code.FOLLOW_PATIENCE_EXCEEDED:
+        return failure is not None and failure.code == Nav2Code.FOLLOW_PATIENCE_EXCEEDED
+
+    def _has_stalled(self, now_ns: int) -> bool:
+        """Return whether the robot has made no progress for BLOCKED_NS."""
+        if self._reports_obstacle():
             self.waiting = True
+        failure = self.controller.failure
         if failure is not None and failure.end is CallEnd.REJECTED:
             # Nav2 is inactive, which says nothing about the path.
             return False
-        if now_ns - self.controller.moved_ns <= BLOCKED_NS:
-            return False
+        return now_ns - self.controller.moved_ns > BLOCKED_NS
+
+    def _judge_stall(self, now_ns: int, here: Point) -> bool:
+        """
+        Stop a stalled robot. End its drive if it is at fault, or report the obstacle in its way.
+
+        :returns: whether the step ahead must be closed, since the obstacle's floor is unknown.
+        """
+        failure = self.controller.failure
         self.controller.stop(now_ns)
-        return self._judge_stall(now_ns, here, failure)
-
-    def _judge_stall(self, now_ns: int, here: Point, failure: ControllerFailure | None) -> bool:
-        """End the drive if the robot is at fault; else return whether the path is blocked."""
         code = Nav2Code.NONE if failure is None else failure.code
-        # Only a blocked step can be closed; a turn at the goal that fails ends the drive.
-        has_step = bool(self.held.points)
-        if code == Nav2Code.FOLLOW_PATIENCE_EXCEEDED and has_step:
-            self._stalls.reset()
-        else:
-            self._stalls.add(here)
-
         if failure is not None and code not in BLOCKED_CODES:
             reason = f'follow_path fails: {failure.text} (error_code {code})'
             self._end(CallEnd.ROBOT_FAULT, reason, code)
             return False
+
+        # Only a blocked step can be closed; a turn at the goal that fails ends the drive.
+        line = self.held.points
+        seen = self._lookout.on_path(line or self.held.floor)
+        is_seen_blocked = seen is not None and seen.is_blocked
+        if line and (is_seen_blocked or code == Nav2Code.FOLLOW_PATIENCE_EXCEEDED):
+            self.waiting = True
+            self._stalls.reset()
+        else:
+            self._stalls.add(here)
         if self._stalls.count >= STALLS_MAX:
             code = code or Nav2Code.FOLLOW_FAILED_TO_MAKE_PROGRESS
-            self._end(CallEnd.ROBOT_FAULT, 'the robot does not move', code)
+            self._end(CallEnd.ROBOT_FAULT, _fault_text(seen), code)
             return False
+
         controller_lost = failure is not None and failure.end is CallEnd.LOST
-        if controller_lost or not has_step:
+        if controller_lost or not line:
             return False
         self.recoveries += 1
         self.recovered_ns = now_ns
+        if seen is not None and seen.obstacle is not None:
+            self._lookout.report(seen.obstacle)
+            return False
         return True
+
+
+def _fault_text(seen: PathView | None) -> str:
+    if seen is None:
+        return STANDS_UNSEEN
+    return f'{STANDS}; something is in its way at the goal' if seen.is_blocked else STANDS

@@ -16,8 +16,11 @@ BEND_M = 0.7
 LOOP_RAD = 2.0
 # The direction of a shorter step is ignored.
 TINY_M = 0.1
-# The largest distance between two poses of a path for the controller.
-SPACING_M = 0.1
+# MPPI follows a path only if 20 poses lie within its horizon of 2.8 s. So the poses are as far
+# apart as the robot drives in SPACING_S, within these limits.
+SPACING_S = 0.1
+SPACING_MIN_M = 0.01
+SPACING_MAX_M = 0.05
 
 
 @value
@@ -82,11 +85,12 @@ def point_at(line: Sequence[Point], way_m: float) -> Point:
     return line[-1]
 
 
-def dense(line: Sequence[Point], yaw: float) -> list[Pose]:
+def dense(line: Sequence[Point], yaw: float, speed_mps: float) -> list[Pose]:
     """Return poses along a path, of which the last has the direction `yaw`."""
+    spacing_m = min(SPACING_MAX_M, max(SPACING_MIN_M, SPACING_S * speed_mps))
     poses: list[Pose] = []
     for a, b in pairwise(line):
-        count = math.ceil(math.dist(a, b) / SPACING_M)
+        count = math.ceil(math.dist(a, b) / spacing_m)
         along = bearing(a, b)
         poses += [(*_between(a, b, step / count), along) for step in range(count)]
     return [*poses, (*line[-1], yaw)]

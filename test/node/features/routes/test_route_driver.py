@@ -16,6 +16,7 @@ import pytest
 from rclpy.action import ActionClient
 from rclpy.node import Node
 from rclpy.parameter import Parameter
+from sensor_msgs.msg import LaserScan
 from std_srvs.srv import Trigger
 from swarm_testing.node_probe import NodeProbe
 from tf2_msgs.msg import TFMessage
@@ -28,7 +29,7 @@ from swarm_consensus.features.driving.node.navigator import LATCHED, stamped_pos
 from swarm_consensus.features.routes.driver_node.node import RouteDriverNode
 from swarm_consensus.features.tasks.worker import findings
 from swarm_consensus.features.tasks.worker.nav_worker import NavWorker
-from swarm_consensus.msg import HeldPath, RouteGoal, RoutePose, Task, TaskState
+from swarm_consensus.msg import FloorObstacle, HeldPath, RouteGoal, RoutePose, Task, TaskState
 from swarm_consensus.simulation.nav2.course import advance
 from swarm_consensus.simulation.nav2.model import REST, Nav2Model
 from swarm_consensus.simulation.node.nav2_server import Nav2Server
@@ -165,10 +166,28 @@ def test_action_behaves_like_nav2(ros_environment, floor_plan, monkeypatch):
         worker.end()
         worker.destroy_node()
 
+        # The covariance of slam_toolbox counts until AMCL has sent one.
         localized = PoseWithCovarianceStamped()
+        localized.pose.covariance[0] = 0.0025
+        probe.publisher(PoseWithCovarianceStamped, 'pose', LATCHED).publish(localized)
+        probe.wait_for(lambda: poses[-1].uncertainty == pytest.approx(0.05))
         localized.pose.covariance[0], localized.pose.covariance[7] = 0.01, 0.04
         probe.publisher(PoseWithCovarianceStamped, 'amcl_pose', LATCHED).publish(localized)
         probe.wait_for(lambda: poses[-1].uncertainty == pytest.approx(0.2))
+
+        # A scan of the robot, which faces 2 rad, with something 1 m ahead.
+        scan = LaserScan(angle_min=-0.5, angle_increment=0.02, range_min=0.1, range_max=8.0)
+        scan.header.frame_id = 'base_link'
+        x, y, _ = advance(base.at, (1.1, 0.0), 1.0)
+        query = FloorObstacle(name='box', corners=[x - 0.2, y - 0.2, x + 0.2, y + 0.2])
+        scans = probe.publisher(LaserScan, 'scan')
+        queries = probe.publisher(FloorObstacle, 'obstacle_query')
+        reports = probe.collect(FloorObstacle, 'obstacle_report')
+        probe.node.create_timer(0.1, lambda: (scans.publish(scan), queries.publish(query)))
+        for range_m, present in ((1.0, True), (math.inf, False)):
+            scan.ranges = [range_m] * 51
+            probe.wait_for(lambda present=present: reports and reports[-1].present == present)
+        assert reports[-1].name == 'box'
 
         last = send('map', *EAST)
         probe.wait_for(driver.leave())

@@ -28,6 +28,7 @@ from swarm_consensus.features.routes.protocol.agent_tracker import nearest
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.features.stop.settings import VelocityGateSettings
 from swarm_consensus.features.tasks.messages import TaskRequest
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces, TaskPlace
@@ -35,8 +36,10 @@ from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 from swarm_consensus.operations.recovery.plan import plan_recovery
 from swarm_consensus.operations.recovery.rewriting import recover
+from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
 from swarm_consensus.simulation.fleet.shift import TransportShift
+from swarm_consensus.simulation.node.parameters import SimulationSettings
 from swarm_consensus.simulation.robot_settings import settings_of
 
 MAP = Path(__file__).parents[4] / 'worlds/two_rooms/map.yaml'
@@ -44,17 +47,26 @@ SITE = f'{{map: {MAP}, robot_radius: 0.2, right_of_way: true}}'
 A, B, C = ROBOTS = 'robot_1', 'robot_2', 'robot_3'
 STARTS = {A: (4.5, 4.0, 0.0), B: (9.5, 4.0, 3.1), C: (4.5, 6.0, 0.0)}
 ACROSS = {A: (10.5, 2.5), B: (3.5, 2.5), C: (10.5, 5.5)}
+# AMCL with the shipped parameters, and with the stock ones.
+TUNED = {'localization': 'amcl', 'amcl_deviation': 0.05, 'controller': 'mppi'}
+STOCK = {'amcl_deviation': 0.25}
 AREA = ops.CloseFloor(ops.FloorClosure('door', (6800, 3000), (7200, 5000), True))
 
 
 class Floor:
-    """Three robots. Each moving robot must be on what the newest replica holds for it."""
+    """Three robots. Each moving body must be on what the newest replica holds for it."""
 
-    def __init__(self, change=lambda config: config, site=SITE):
+    def __init__(self, change=lambda config: config, site=SITE, **models):
         robots = settings_of(parse_swarm(f'{{swarm: a, robots: 3, site: {site}}}', 'a'))
         self.swarm = VirtualSwarm.of_settings([replace(x, config=change(x.config)) for x in robots])
         self.world, self.site = self.swarm.world, robots[0].config.of(SiteSettings).site
-        self.fleet = KinematicFleet(self.swarm.simulation, self.site.roadmap, STARTS, noise_m=0.03)
+        self.fleet = KinematicFleet(
+            self.swarm.simulation,
+            self.site.roadmap,
+            STARTS,
+            SimulationSettings(**TUNED | models),
+            gates=dict.fromkeys(ROBOTS, VelocityGateSettings()),
+        )
         self.ended = {}
         self.swarm.simulation.run_until_led()
 
@@ -82,10 +94,10 @@ class Floor:
             assert self.fleet.floor.robot_contacts == 0
             for name, robot in self.fleet.robots.items():
                 if robot.body.velocity[0]:
-                    row, (x, y, _) = self.rows()[name], robot.body.estimate
+                    row, (x, y, _) = self.rows()[name], robot.body.at
                     held = row.points[row.reached : row.held + 1]
                     at = x * 1000, y * 1000
-                    assert math.dist(at, nearest(at, held)) < 200
+                    assert math.dist(at, nearest(at, held)) < row.clearance / 2 - 200
         assert not until, {name: self.held(name) for name in ROBOTS}
 
     def send(self, *robots, goals=ACROSS):
@@ -214,19 +226,102 @@ def test_a_goal_off_the_map_fails_and_a_closed_door_is_waited_for():
 
 
 @pytest.mark.slow
-def test_an_obstacle_closes_its_edge_and_the_robot_drives_around_it():
+@pytest.mark.parametrize('controller', ['pure_pursuit', 'mppi'])
+def test_robots_with_a_stock_amcl_cross_the_door_and_the_gate_hardly_brakes(controller):
+    floor = Floor(**STOCK, controller=controller)
+    floor.send(*ROBOTS)
+    floor.arrive(*ROBOTS)
+    gates = [each.gate for each in floor.fleet.robots.values()]
+    assert sum(each.reduced for each in gates) < 0.02 * sum(each.commands for each in gates)
+    assert all(row.clearance > 1100 for row in floor.rows().values())
+    assert floor.fleet.floor.wall_contacts == 0
+
+
+@pytest.mark.slow
+def test_a_door_frame_in_the_way_of_a_badly_localized_robot_is_sidestepped():
+    floor = Floor(controller='pure_pursuit')
+    body = floor.fleet.robots[A].body
+    body.localization = Misplaced()
+    floor.send(A)
+    floor.run(45, lambda: floor.ended)
+    assert floor.ended == {A: CallEnd.SUCCEEDED} and floor.fleet.floor.wall_contacts == 0
+    assert not floor.fleet.robots[A].routes.recoveries
+
+
+class Misplaced:
+    """A localization that is 0.27 m off across the door, and never improves."""
+
+    deviation_m = 0.3
+
+    def advance(self, true, duration_s):
+        pass
+
+    def pose(self, true):
+        return true[0], true[1] + 0.27, true[2]
+
+    newest_pose = pose
+
+
+def put_box(floor, at):
+    """Add a body that has claimed no floor."""
+    box = copy(floor.fleet.robots[A].body)
+    box.at = *at, 0.0
+    floor.fleet.floor.bodies.append(box)
+    return box
+
+
+def closures(floor):
+    return list(floor.state().of(RouteTable).view.closures.values())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('controller', ['pure_pursuit', 'mppi'])
+def test_a_box_costs_one_try_for_all_robots_and_its_floor_reopens_when_seen_free(controller):
+    floor = Floor(controller=controller)
+    goals = {A: (1.5, 4.15), B: (11.5, 4.0), C: (1.5, 6.5)}
+    floor.send(A, goals=goals)
+    floor.arrive(A)
+    floor.fleet.robots[A].routes.drive(floor.world.now_ns, (6.0, 4.0, 0), 0.0, lambda *_: None)
+    box = put_box(floor, (4.0, 4.15))
+    floor.run(50, lambda: not floor.fleet.robots[A].routes.has_goal)
+    assert floor.x(A) > 5.8 and floor.fleet.robots[A].routes.recoveries == 1
+    (closure,) = closures(floor)
+    assert closure.a < (4000, 4150) < closure.b and closure.by == A
+    floor.send(A, goals={A: (1.5, 1.5)})
+    floor.send(B, goals={B: goals[A]})
+    floor.arrive(A, B)
+    assert [floor.fleet.robots[x].routes.recoveries for x in (A, B)] == [0, 0]
+    floor.send(B, goals={B: (2.5, 4.15)})
+    floor.arrive(B)
+    assert closures(floor)
+    floor.fleet.floor.bodies.remove(box)
+    floor.run(3, lambda: not closures(floor))
+
+
+@pytest.mark.slow
+def test_a_trolley_in_the_only_door_is_waited_for_with_mppi():
     floor = Floor()
+    trolley = put_box(floor, (7.0, 4.0))
+    floor.send(A)
+    floor.run(150)
+    assert not floor.ended and floor.fleet.robots[A].routes.recoveries <= 3
+    assert 'does not move' not in str(floor.fleet.findings())
+    floor.fleet.floor.bodies.remove(trolley)
+    floor.arrive(A)
+
+
+@pytest.mark.slow
+def test_without_a_scan_an_obstacle_closes_its_edge_for_a_while(monkeypatch):
+    monkeypatch.setattr(KinematicBody, 'scan', lambda body: None)
+    floor = Floor(controller='pure_pursuit')
     floor.settle()
     floor.send(A, goals={A: (1.5, 1.5)})
     floor.run(30, lambda: len(floor.held(A).points) > 2)
-    # A body that has claimed no floor.
-    box = copy(floor.fleet.robots[A].body)
-    box.at = *floor.held(A).points[-1], 0.0
-    assert math.dist(box.at[:2], (1.5, 1.5)) > 1.0
-    floor.fleet.floor.bodies.append(box)
-    floor.run(30, lambda: floor.state().of(RouteTable).view.closures)
+    assert math.dist(put_box(floor, floor.held(A).points[-1]).at[:2], (1.5, 1.5)) > 1.0
+    floor.run(30, lambda: closures(floor))
+    assert not closures(floor)[0].area
     floor.arrive(A)
-    floor.run(40, lambda: not floor.state().of(RouteTable).view.closures)
+    floor.run(40, lambda: not closures(floor))
 
 
 @pytest.mark.slow

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from unittest.mock import Mock
 
+import numpy as np
 import pytest
 
 from swarm_consensus.core.base.units import SECOND
@@ -15,8 +16,10 @@ from swarm_consensus.features.driving.protocol.nav2_driver import DriveStatus, R
 from swarm_consensus.features.routes.checks import SCHEMA
 from swarm_consensus.features.routes.driver_node.goals import ClientGoals
 from swarm_consensus.features.routes.driving.driver import RouteDriver
+from swarm_consensus.features.routes.driving.scan import ObstacleFinder
 from swarm_consensus.features.routes.messages import HeldPath, RouteGoal
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
+from swarm_consensus.features.site.graph.grid import FloorGrid
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     ExecutionOutcome,
@@ -26,6 +29,7 @@ from swarm_consensus.features.tasks.protocol.execution.worker_core import Worker
 
 HERE, THERE = (1.0, 1.0), (3.0, 1.0)
 LINE = HERE, THERE
+OPEN = FloorGrid(np.zeros((4, 4), bool), 1.0)
 SITE = 'swarm: team\nsite: {map: map.yaml, right_of_way: true}\n'
 
 
@@ -35,7 +39,8 @@ class Robot:
     def __init__(self, stay_s=0.0, has_worker=False):
         self.now_ns, self.ends, self.port = 100 * SECOND, [], Mock()
         self.goal = RouteGoal(1, None, 0.0, 0.5)
-        self.goals = ClientGoals(RouteDriver(self.put, self.port, 0.5), stay_s, has_worker)
+        driver = RouteDriver(self.put, self.port, 0.5, ObstacleFinder(OPEN, 0.2, lambda: None))
+        self.goals = ClientGoals(driver, stay_s, has_worker)
 
     def put(self, request):
         if isinstance(request, RouteGoal):
@@ -96,12 +101,16 @@ def test_robot_stops_keeps_its_goal_and_continues(cause):
     goal = robot.goal
     for count in (1, 2):
         assert robot.run(1, RoutePhase.DRIVING, LINE) == ('', '')
-        assert robot.port.follow.call_count == count
+        assert robot.port.follow.call_count == 1
         robot.goals.gate_held = cause == 'gate'
         phase = None if cause == 'silence' else RoutePhase.DRIVING
+        # Until the silence is noticed, the goal of a robot that stands is sent again.
+        robot.run(2 if cause == 'silence' else 0, phase, LINE)
+        robot.port.follow.reset_mock()
         code, _ = robot.run(100, phase, LINE, stopped=cause == 'stop')
         assert code == ('no_right_of_way' if cause == 'silence' else 'stop')
         assert robot.port.cancel.call_count == count and robot.goal == goal and not robot.ends
+        assert not robot.port.follow.called
         robot.goals.gate_held = False
 
 

@@ -5,19 +5,27 @@ from __future__ import annotations
 from itertools import pairwise
 import math
 
+import numpy as np
 import pytest
+from swarm_testing.floor_scans import scan_of
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.routes.driving.driver import RouteDriver
-from swarm_consensus.features.routes.messages import HeldPath, RouteGoal
+from swarm_consensus.features.routes.driving.scan import ObstacleFinder
+from swarm_consensus.features.routes.messages import HeldPath, ObstacleReport, RouteGoal
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker, nearest
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
+from swarm_consensus.features.site.graph.grid import FloorGrid
+from swarm_consensus.features.stop.protocol.floor_limit import FloorLimit
 from swarm_consensus.simulation.nav2.course import advance
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model
+from swarm_consensus.simulation.nav2.mppi import Mppi
+from swarm_consensus.simulation.nav2.pursuit import PurePursuit
 
 LINE = [(0.9 * step, 0.0) for step in range(9)]
+OPEN = FloorGrid(np.zeros((300, 300), bool), 0.1, (-10.0, -10.0, 0.0))
 ENDS = {GoalEnd.SUCCEEDED: CallEnd.SUCCEEDED, GoalEnd.CANCELED: CallEnd.CANCELLED}
 
 
@@ -26,23 +34,47 @@ def mm(point):
 
 
 class Robot:
-    """The runtime, the chassis and the controller's port of one driver."""
+    """
+    The runtime, the chassis and the controller's port of one driver, on an open floor.
 
-    def __init__(self, route=LINE, yaw=0.0, heading=0.0, **tolerances):
+    :ivar box: the centre of a disc as wide as the robot.
+    :ivar limit_floor: if set, the robot drives behind this limit of a gate.
+    """
+
+    def __init__(self, route=LINE, yaw=0.0, heading=0.0, speed=0.5, **nav2):
         self.route, self.limit, self.ahead = route, len(route) - 1, 3
         self.tracker = PathTracker([mm(each) for each in route], 250, 0, 0)
         self.at, self.velocity, self.now_ns = (*route[0], yaw), (0.0, 0.0), SECOND
         self.box, self.wheels, self.controller_id = None, True, ''
         self.goal, self.blocked, self.off_m, self.ended, self.codes = None, 0, 0.0, [], []
-        self.nav2, self.driver = Nav2Model(self, **tolerances), RouteDriver(self.put, self, 0.5)
+        self.has_lidar, self.obstacles, self.reason, self.backwards = False, [], '', False
+        self.limit_floor, self.braked_s = None, 0.0
+        self.nav2 = Nav2Model(self, speed_mps=speed, **nav2)
+        self.driver = RouteDriver(self.put, self, speed, ObstacleFinder(OPEN, 0.2, self.scan))
         self.driver.drive(self.now_ns, (*route[-1], 0.0), heading, self.on_end)
+
+    def scan(self):
+        return (
+            scan_of(self.at[:2], OPEN, [self.box] if self.box else []) if self.has_lidar else None
+        )
+
+    def gated(self, command):
+        limit, now_ms = self.limit_floor, self.now_ns // 10**6
+        limit.set_floor(self.driver.held.floor, 0.25, now_ms)
+        limit.set_pose(*self.at, now_ms, 0.1)
+        passed = limit.apply((command[0], 0.0, command[1]), now_ms)[::2]
+        self.braked_s += 0.1 * (passed != command)
+        return passed
 
     def on_end(self, end, reason):
         self.ended.append(end)
+        self.reason = reason
 
     def put(self, request):
         if isinstance(request, RouteGoal):
             self.goal = request
+        elif isinstance(request, ObstacleReport):
+            self.obstacles.append(request)
         else:
             self.blocked += request.blocked
 
@@ -56,7 +88,7 @@ class Robot:
         return self.box is None or math.dist(place, self.box) > 0.4
 
     def follow(self, goal, poses):
-        assert all(math.dist(a[:2], b[:2]) <= 0.2 for a, b in pairwise(poses))
+        assert all(math.dist(a[:2], b[:2]) <= 0.0501 for a, b in pairwise(poses))
         assert math.dist(poses[0][:2], self.at[:2]) < 0.2
         if not self.nav2.follow(goal, poses, self.now_ns / SECOND, self.controller_id):
             self.driver.controller.ended(self.now_ns, goal, CallEnd.REJECTED)
@@ -79,9 +111,12 @@ class Robot:
                 return
             self.now_ns += SECOND // 10
             command = self.nav2.step(self.now_ns / SECOND)
+            if self.limit_floor:
+                command = self.gated(command or (0.0, 0.0))
             wanted = zip(self.velocity, self.wheels and command or (0, 0), (0.1, 0.32), strict=True)
             self.velocity = tuple(v + max(-most, min(most, to - v)) for v, to, most in wanted)
             self.at = advance(self.at, self.velocity, 0.1)
+            self.backwards |= self.velocity[0] < 0
             here = mm(self.at)
             self.off_m = max(self.off_m, math.dist(here, nearest(here, self.tracker.points)) / 1000)
             for each in self.nav2.take_results():
@@ -126,6 +161,46 @@ def test_it_keeps_to_the_line_and_ends_on_the_goal_with_its_heading(name, yaw, r
     robot.arrive(0.06)
     assert robot.off_m < 0.12 and not robot.codes and not robot.blocked
     assert abs(math.remainder(robot.at[2] + 2.0, math.tau)) <= 0.25
+
+
+@pytest.mark.parametrize('yaw', [0.0, 0.7, 3.0])
+@pytest.mark.parametrize('name', ROUTES)
+def test_mppi_keeps_to_the_line_and_never_drives_backwards(name, yaw):
+    robot = Robot(ROUTES[name], yaw, -2.0, controller=Mppi)
+    robot.arrive(0.1)
+    assert robot.off_m < 0.15 and not (robot.codes or robot.blocked or robot.backwards)
+
+
+@pytest.mark.parametrize('speed', [0.2, 0.5, 1.0])
+def test_poses_are_dense_enough_for_mppi_at_each_speed(speed):
+    robot = Robot(ROUTES['gentle bends'], speed=speed, controller=Mppi)
+    robot.ahead = 20
+    robot.arrive(0.15)
+    assert robot.off_m < 0.15
+
+
+def test_mppi_is_turned_back_at_once_when_the_gate_brakes_it():
+    robot = Robot(controller=Mppi)
+    robot.limit_floor = FloorLimit(1.0, 0.2)
+    robot.run(30, lambda: robot.at[0] > 2.0)
+    robot.at, robot.velocity = (robot.at[0], 0.125, 0.6), (0.0, 0.0)
+    robot.arrive(0.1)
+    assert 0.5 < robot.braked_s < 2.0 and not robot.blocked
+
+
+def test_a_controller_that_stands_before_the_end_without_a_result_costs_a_second_or_two():
+    def duration_s(behind_m):
+        def newest_pose():
+            """Lag while the robot drives to the first corner; the next update ends that."""
+            x, y, yaw = robot.at
+            return x - behind_m * (abs(yaw) < 0.3 and y < 0.5), y, yaw
+
+        robot = Robot(ROUTES['right angles'], newest_pose=newest_pose)
+        robot.arrive()
+        assert not (robot.codes or robot.blocked)
+        return robot.now_ns / SECOND
+
+    assert 0.0 < duration_s(0.08) - duration_s(0.0) < 2.5
 
 
 def test_a_controller_that_ignores_headings_still_arrives():
@@ -214,6 +289,26 @@ def test_an_obstacle_is_waited_for_and_then_reported():
         assert robot.now_ns - robot.driver.waited_ns <= 2 * SECOND
     robot.box = None
     robot.arrive()
+
+
+@pytest.mark.parametrize('controller', [PurePursuit, Mppi])
+def test_an_obstacle_in_the_scan_is_reported_with_its_floor_and_is_no_fault(controller):
+    robot = Robot(controller=controller)
+    robot.box, robot.has_lidar = (2.5, 0.0), True
+    robot.run(60)
+    assert len(robot.obstacles) >= 5 and not (robot.ended or robot.blocked)
+    assert robot.obstacles[0].corners == pytest.approx((2.3, -0.2, 2.65, 0.2), abs=0.07)
+    robot.box = None
+    robot.arrive(0.1)
+
+
+@pytest.mark.parametrize('has_lidar', [False, True])
+def test_only_a_free_scan_rules_an_obstacle_out(has_lidar):
+    robot = Robot(controller=Mppi)
+    robot.has_lidar = has_lidar
+    robot.wheels, robot.box = (False, None) if has_lidar else (True, (2.5, 0.0))
+    robot.run(60, lambda: robot.ended)
+    assert robot.ended == [CallEnd.ROBOT_FAULT] and ('obstacle' in robot.reason) != has_lidar
 
 
 def test_a_goal_beside_an_obstacle_is_reached_as_closely_as_the_controller_allows():
