@@ -58,6 +58,7 @@ MODULES = {
     'site': 'bench.features.site.site',
     'routes': 'bench.features.routes.routes',
     'door': 'bench.features.routes.door',
+    'localization': 'bench.features.routes.localization',
     'charging': 'bench.features.tasks.charging',
     'shift': 'bench.features.tasks.shift',
 }
