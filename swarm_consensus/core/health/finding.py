@@ -13,6 +13,9 @@ import json
 import re
 from typing import Any
 
+# A number that is not part of a name or address, a domain, or a setting as in `name = 0.5`.
+_MEASURED = re.compile(r'(?<![\w.])(?<!domain )(?<! = )\d+(?:\.\d+)?(?!\.?\d)')
+
 
 class Severity(StrEnum):
     """An ERROR keeps a robot or the swarm from working; a WARNING impairs or endangers it."""
@@ -49,10 +52,10 @@ class Finding:
 
     @property
     def identity(self) -> tuple[str, str]:
-        """The code, and the text without its measured values. Names and addresses stay."""
+        """The code, and the text without its measured values. Names and settings stay."""
         if self.shared:
             return self.code, ''
-        return self.code, re.sub(r'(?<![\w.])(?<!domain )\d+(?:\.\d+)?(?!\.?\d)', '', self.text)
+        return self.code, _MEASURED.sub('', self.text)
 
     def to_json(self) -> dict[str, Any]:
         """Return the fields as JSON data; `shared` and `event` only if they are set."""
