@@ -1,5 +1,5 @@
 # Nav2 for one robot of the simulation; nav2_sim.launch.py fills in the robot's name.
-# Other parameters have Nav2's defaults.
+# It agrees with fleet.yaml; other parameters have Nav2's defaults.
 /**:
   ros__parameters: {use_sim_time: true}
 /**/bt_navigator:
@@ -20,6 +20,10 @@
     FollowPath:
       plugin: nav2_regulated_pure_pursuit_controller::RegulatedPurePursuitController
       desired_linear_vel: 0.5
+      max_lookahead_dist: 0.6
+      stateful: false
+/**/velocity_smoother:
+  ros__parameters: {velocity_timeout: 0.3}
 /**/behavior_server:
   ros__parameters:
     local_frame: $(var robot)/odom
