@@ -13,7 +13,7 @@ def test_every_doctor_finding_code_has_a_test(repository: Path) -> None:
     manual = (repository / 'docs' / 'doctor.md').read_text()
     section = manual.partition('\n## Findings\n')[2].partition('\n## ')[0]
     cells = re.findall(r'^\| ([^|]+) \|', section, re.MULTILINE)
-    codes = set(re.findall(r'`([a-z-]+)`', ' '.join(cells)))
+    codes = set(re.findall(r'`([a-z0-9-]+)`', ' '.join(cells)))
     assert {'robot-absent', 'node-problem', *NOT_OF_THE_DOCTOR} <= codes
     # test_doctor_views.py checks each verdict of these modules.
     files = [
@@ -26,6 +26,7 @@ def test_every_doctor_finding_code_has_a_test(repository: Path) -> None:
         *('unit/**/test_work*.py', 'unit/**/test_route_findings.py', '**/test_transports.py'),
         *('unit/**/test_schedule_runtime.py', '**/test_route_driver.py'),
         *('simulation/features/search/test_*.py', 'unit/**/test_loss_repair.py'),
+        'unit/**/test_nav2_check.py',
     )
     work = [file for pattern in patterns for file in (repository / 'test').glob(pattern)]
     tests = ''.join(each.read_text() for each in (*files, *work))

@@ -13,6 +13,7 @@ from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.operations.doctor.causes import causes
 from swarm_consensus.operations.doctor.examination import Examination, absent_robots
 from swarm_consensus.operations.doctor.machines import examine_machines
+from swarm_consensus.operations.doctor.nav2 import examine_nav2
 from swarm_consensus.operations.doctor.network.examine import examine_network
 from swarm_consensus.operations.doctor.nodes import examine_nodes
 from swarm_consensus.operations.doctor.observation import Observation
@@ -84,6 +85,7 @@ def diagnose(swarm: Swarm | None, observation: Observation, shell: Mapping[str, 
         Examination(unexamined=(_NO_STATION,)) if deaf else examine_station(station, view, absent),
         examine_machines(swarm, view, statuses, observation.storage),
         examine_nodes(swarm, view, statuses),
+        examine_nav2(statuses),
         _examine_file(swarm, view, shell),
     )
     found = causes([x for each in results for x in each.findings], network, absent, view)

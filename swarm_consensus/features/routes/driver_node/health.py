@@ -6,7 +6,7 @@ from collections.abc import Callable
 import math
 import time
 
-from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus
+from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 from nav_msgs.msg import OccupancyGrid
 import numpy as np
 from rclpy.callback_groups import CallbackGroup
@@ -14,10 +14,19 @@ from rclpy.clock import Clock, ClockType
 from rclpy.node import Node
 
 from swarm_consensus.core.geometry.occupancy import FREE, OCCUPIED
-from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.health.finding import Finding, Severity, findings_to_text
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.ros.silent_topics import findings_value
+from swarm_consensus.features.routes.driver_node.parameter_reader import ParameterReader
 from swarm_consensus.features.routes.fitness import map_finding
+from swarm_consensus.features.routes.nav2_check.report import (
+    ADVICE,
+    SUBJECT,
+    UNEXAMINED,
+    Nav2Report,
+    check_nav2,
+)
+from swarm_consensus.features.routes.nav2_check.sections import NODES, DrivingSettings
 from swarm_consensus.features.site.graph.grid import FloorGrid
 
 # Nav2 needs up to 20 s to start.
@@ -28,9 +37,10 @@ REPORT_S = 1.0
 
 class DriverHealth:
     """
-    Compares the topic `map` with the site, and watches `follow_path`.
+    Compares the topic `map` with the site, watches `follow_path`, and checks Nav2's parameters.
 
     :param available: returns whether `follow_path` has an active server.
+    :param driver: the settings with which those parameters must agree.
     """
 
     def __init__(
@@ -40,11 +50,14 @@ class DriverHealth:
         robot: str,
         floor: FloorGrid,
         available: Callable[[], bool],
+        driver: DrivingSettings,
     ) -> None:
         self._node = node
         self._robot = robot
         self._floor = floor
         self._available = available
+        self._driver = driver
+        self._readers = {name: ParameterReader(node, group, name) for name in NODES}
         # When `follow_path` last had an active server, or this object was created.
         self._available_s = time.monotonic()
         self._map_finding: Finding | None = None
@@ -60,6 +73,8 @@ class DriverHealth:
         self._node.destroy_timer(self._timer)
         self._node.destroy_subscription(self._maps)
         self._node.destroy_publisher(self._publisher)
+        for reader in self._readers.values():
+            reader.destroy()
 
     def _on_map(self, message: OccupancyGrid) -> None:
         grid = _floor_grid(message)
@@ -82,8 +97,17 @@ class DriverHealth:
             found.append(self._map_finding)
         return found
 
+    def _check_parameters(self) -> Nav2Report:
+        now_s = time.monotonic()
+        for reader in self._readers.values():
+            reader.step(now_s)
+        readings = {name: reader.reading for name, reader in self._readers.items()}
+        return check_nav2(readings, self._driver)
+
     def _report(self) -> None:
-        found = self._findings()
+        parameters = self._check_parameters()
+        # A stock Nav2 works, so what only costs speed changes neither the level nor the message.
+        found = [*self._findings(), *parameters.problems]
         if any(each.severity is Severity.ERROR for each in found):
             level = DiagnosticStatus.ERROR
         elif found:
@@ -92,10 +116,14 @@ class DriverHealth:
             level = DiagnosticStatus.OK
         status = DiagnosticStatus(
             level=level,
-            name=f'{self._node.get_fully_qualified_name().lstrip("/")}: nav2',
+            name=f'{self._node.get_fully_qualified_name().lstrip("/")}: {SUBJECT}',
             message='; '.join(each.text for each in found) or 'no findings',
             hardware_id=self._robot,
-            values=[findings_value(found)],
+            values=[
+                findings_value(found),
+                KeyValue(key=ADVICE, value=findings_to_text(parameters.advice)),
+                KeyValue(key=UNEXAMINED, value='\n'.join(parameters.unexamined)),
+            ],
         )
         array = DiagnosticArray(status=[status])
         array.header.stamp = self._node.get_clock().now().to_msg()

@@ -48,6 +48,7 @@ from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder
 from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
 from swarm_consensus.features.routes.messages import DriverRequest, ObstacleReport, RouteGoal
+from swarm_consensus.features.routes.nav2_check.sections import DrivingSettings
 from swarm_consensus.features.site.settings import SiteSettings
 
 # The period of the driver's steps.
@@ -102,7 +103,12 @@ class RouteDriverNode(ManagedNode):
         self._entities.append(self._follower.destroy)
         nav2 = self._follower.driver
         health = DriverHealth(
-            self, group, values['robot'], floor=self._site.floor, available=lambda: nav2.available
+            self,
+            group,
+            values['robot'],
+            floor=self._site.floor,
+            available=lambda: nav2.available,
+            driver=DrivingSettings.from_values(values),
         )
         self._entities.append(health.destroy)
         # A random first number distinguishes this boot's goals from those that the runtime has.

@@ -86,4 +86,4 @@ def test_the_manual_explains_every_code():
     }
     cells = re.findall(r'^\| ([^|]+) \|', (ROOT / 'docs' / 'doctor.md').read_text(), re.MULTILINE)
     assert 'no-quorum' in codes
-    assert codes <= set(re.findall(r'`([a-z-]+)`', ' '.join(cells)))
+    assert codes <= set(re.findall(r'`([a-z0-9-]+)`', ' '.join(cells)))

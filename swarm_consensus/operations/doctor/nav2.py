@@ -1,0 +1,48 @@
+"""
+Takes from each route_driver what only the doctor shows of its check of Nav2's parameters.
+
+A parameter that only costs speed leaves the diagnostic status OK, so the views do not have it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from swarm_consensus.core.health.finding import Finding, findings_from_text
+from swarm_consensus.core.subjects.belief_health import listed
+from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
+from swarm_consensus.features.routes.nav2_check.report import ADVICE, SUBJECT, UNEXAMINED
+from swarm_consensus.operations.doctor.examination import Examination
+from swarm_consensus.operations.doctor.statuses import NodeStatus
+
+_NO_REPORT = "Nav2's parameters: route_driver does not report them; its release may be older"
+
+
+def examine_nav2(statuses: Mapping[str, Sequence[NodeStatus]]) -> Examination:
+    """
+    Return the parameters that cost speed, and those that could not be read.
+
+    :param statuses: the diagnostic statuses of each robot that is heard.
+    """
+    findings: list[Finding] = []
+    robots_by_gap: dict[str, list[str]] = defaultdict(list)
+    for robot, found in statuses.items():
+        for status in found:
+            if status.name.endswith(f'/{ROUTE_DRIVER}: {SUBJECT}'):
+                report = _report(status)
+                findings += [replace(each, robots=(robot,)) for each in report.findings]
+                for gap in report.unexamined:
+                    robots_by_gap[gap].append(robot)
+    unexamined = (f'on {listed(robots)}, {gap}' for gap, robots in robots_by_gap.items())
+    return Examination(tuple(findings), tuple(unexamined))
+
+
+def _report(status: NodeStatus) -> Examination:
+    try:
+        advice = findings_from_text(status.values[ADVICE])
+        gaps = status.values[UNEXAMINED].splitlines()
+    except (KeyError, ValueError):
+        return Examination(unexamined=(_NO_REPORT,))
+    return Examination(advice, tuple(gaps))
