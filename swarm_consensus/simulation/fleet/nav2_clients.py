@@ -74,6 +74,9 @@ class ModelControllerClient:
     def cancel(self, goal: int) -> None:
         self._nav2.cancel(goal)
 
+    def clear_costmap(self) -> None:
+        """Do nothing, since the model has no costmap that could be stale."""
+
     def poll(self, now_ns: int) -> None:
         """Pass the results and the state of Nav2 to the driver."""
         self._now_ns = now_ns

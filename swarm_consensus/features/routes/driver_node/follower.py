@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from nav2_msgs.action import FollowPath
+from nav2_msgs.srv import ClearEntireCostmap
 from nav_msgs.msg import Path
 from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
@@ -14,6 +15,7 @@ from swarm_consensus.core.geometry.types import Pose
 from swarm_consensus.features.driving.node.navigator import Navigator, stamped_pose
 
 _PLUGINS = ('controller_id', 'goal_checker_id', 'progress_checker_id')
+CLEAR_SERVICE = 'local_costmap/clear_entirely_local_costmap'
 
 
 class PathFollower(Navigator):
@@ -36,6 +38,22 @@ class PathFollower(Navigator):
         self._plugins = {name: values[name] for name in _PLUGINS}
         # True once the server was without a goal of another client, such as an earlier driver.
         self._cleared = False
+        self._may_clear_costmap = values['clear_costmap']
+        self._costmap = node.create_client(ClearEntireCostmap, CLEAR_SERVICE, callback_group=group)
+        # The newest request to that service.
+        self._clearing: Any = None
+
+    def destroy(self) -> None:
+        self._node.destroy_client(self._costmap)
+        super().destroy()
+
+    def clear_costmap(self) -> None:
+        if not (self._may_clear_costmap and self._costmap.service_is_ready()):
+            return
+        # The response is empty, so only the newest request is kept in case that none comes.
+        if self._clearing is not None:
+            self._costmap.remove_pending_request(self._clearing)
+        self._clearing = self._costmap.call_async(ClearEntireCostmap.Request())
 
     def ready(self) -> bool:
         """Return whether the server is active, and the goal of an earlier driver has ended."""

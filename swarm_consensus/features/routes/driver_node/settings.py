@@ -22,6 +22,9 @@ class RouteDriverSettings(SettingsGroup):
     """Whether the robot parks only after its `nav_worker` has reported that it is idle."""
     scan_topic: str = 'scan'
     """Topic of the laser scan that shows the floor that an obstacle takes."""
+    clear_costmap: bool = True
+    """Whether the local costmap is cleared when the robot stands and its scan shows no obstacle.
+    Set it to false if the costmap must remember obstacles that no sensor sees from close by."""
     controller_id: str = ''
     """Plugin of `controller_server` that follows the path. Empty: the only one."""
     goal_checker_id: str = ''

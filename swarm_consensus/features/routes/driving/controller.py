@@ -61,6 +61,9 @@ class ControllerPort(Protocol):
     def cancel(self, goal: int) -> None:
         """Cancel a goal; it may have ended."""
 
+    def clear_costmap(self) -> None:
+        """Make the controller forget the obstacles that it has seen."""
+
 
 @value
 class ControllerFailure:
@@ -204,6 +207,10 @@ class PathController:
     def approaches(self, point: Point) -> bool:
         """Return whether the last goal was for this point."""
         return self._goal is not None and self._goal.end == point
+
+    def clear_costmap(self) -> None:
+        """Make the controller forget the obstacles that it has seen."""
+        self._port.clear_costmap()
 
     def stop(self, now_ns: int) -> None:
         """Stand still."""

@@ -34,8 +34,8 @@ from swarm_consensus.features.routes.protocol.phase import RoutePhase
 LINGER_NS = 2 * SECOND
 # A robot that does not move for this long reports the passage as blocked.
 BLOCKED_NS = 8 * SECOND
-# After this time already, it tries to get past a wall.
-SIDESTEP_NS = 3 * SECOND // 2
+# After this time already, it tries what helps if nothing is really in its way.
+REMEDY_NS = 3 * SECOND // 2
 # After this many stalls, without an obstacle or a drive between them, the robot is at fault.
 STALLS_MAX = 3
 SAME_PLACE_M = 0.2
@@ -138,6 +138,8 @@ class RouteDriver:
         self._poses = PoseSender(put, pose_ns)
         self._lookout = Lookout(put, obstacles)
         self._stalls = _StallCounter()
+        # The controller's `moved_ns` at the last remedies.
+        self._remedied_ns: int | None = None
         # While a drive is active, the newest goal is its place.
         self._drive: _Drive | None = None
         # The next step ends the drive, unless a new drive begins first.
@@ -206,7 +208,7 @@ class RouteDriver:
             return
         lookout = self._lookout
         lookout.observe((at.x_m, at.y_m), uncertainty_m)
-        self._sidestep_if_stuck(now_ns)
+        self._try_remedies(now_ns)
         self.controller.offset = lookout.sidestep
         here = lookout.position
         self._stalls.observe((at.x_m, at.y_m))
@@ -308,10 +310,19 @@ class RouteDriver:
         goal = self._goals.goal.point
         return goal is not None and math.dist(line[-1], goal) < AT_GOAL_M
 
-    def _sidestep_if_stuck(self, now_ns: int) -> None:
+    def _try_remedies(self, now_ns: int) -> None:
+        """Help a robot that a wall or a stale costmap stops, once each time that it stands."""
+        line = self.held.points
         moved_ns = self.controller.moved_ns
-        if self.held.points and now_ns - moved_ns > SIDESTEP_NS:
-            self._lookout.try_sidestep(self.held.points, moved_ns, self._reports_obstacle())
+        if not line or now_ns - moved_ns <= REMEDY_NS or moved_ns == self._remedied_ns:
+            return
+        self._remedied_ns = moved_ns
+        seen = self._lookout.on_path(line)
+        if seen is None or not seen.is_blocked:
+            # A stock costmap keeps a robot that has passed, if the rays behind it have no return.
+            self.controller.clear_costmap()
+        if seen and seen.obstacle is None and (seen.is_blocked or self._reports_obstacle()):
+            self._lookout.choose_sidestep(line)
 
     def _reports_obstacle(self) -> bool:
         """Return whether the controller has failed because of something in its costmap."""

@@ -85,12 +85,16 @@ def point_at(line: Sequence[Point], way_m: float) -> Point:
     return line[-1]
 
 
+def spacing_m(speed_mps: float) -> float:
+    """Return the largest distance between two poses of a path for a robot's controller."""
+    return min(SPACING_MAX_M, max(SPACING_MIN_M, SPACING_S * speed_mps))
+
+
 def dense(line: Sequence[Point], yaw: float, speed_mps: float) -> list[Pose]:
     """Return poses along a path, of which the last has the direction `yaw`."""
-    spacing_m = min(SPACING_MAX_M, max(SPACING_MIN_M, SPACING_S * speed_mps))
     poses: list[Pose] = []
     for a, b in pairwise(line):
-        count = math.ceil(math.dist(a, b) / spacing_m)
+        count = math.ceil(math.dist(a, b) / spacing_m(speed_mps))
         along = bearing(a, b)
         poses += [(*_between(a, b, step / count), along) for step in range(count)]
     return [*poses, (*line[-1], yaw)]

@@ -43,7 +43,6 @@ class Lookout:
         self._deviation_m = 0.0
         # The position at which the sidestep was last set or reduced.
         self._faded_at = self._position
-        self._tried_ns: int | None = None
 
     @property
     def position(self) -> Point:
@@ -80,21 +79,11 @@ class Lookout:
         """Report a new obstacle that blocks the robot."""
         self._put(ObstacleReport('', corners))
 
-    def try_sidestep(self, line: Sequence[Point], since_ns: int, is_refused: bool) -> None:
-        """
-        Choose the sidestep anew if only a wall blocks a held path.
-
-        :param since_ns: since when the robot stands. There is one try for each such time.
-        :param is_refused: whether the controller reports an obstacle.
-        """
+    def choose_sidestep(self, line: Sequence[Point]) -> None:
+        """Set the sidestep that gives a held path the most room."""
         limit_m = min(SIDESTEP_MAX_M, error_m(self._deviation_m))
-        if since_ns == self._tried_ns or not limit_m:
-            return
-        self._tried_ns = since_ns
-        seen = self.on_path(line)
-        if seen is not None and seen.obstacle is None and (seen.is_blocked or is_refused):
-            self.sidestep = self._finder.sidestep(line, self._position, limit_m) or (0.0, 0.0)
-            self._faded_at = self._position
+        self.sidestep = self._finder.sidestep(line, self._position, limit_m) or (0.0, 0.0)
+        self._faded_at = self._position
 
     def _moved(self, line: Sequence[Point]) -> list[Point]:
         dx_m, dy_m = self.sidestep

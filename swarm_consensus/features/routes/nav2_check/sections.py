@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Any, TypeVar
 
+from swarm_consensus.features.routes.driving import legs
+
 AMCL = 'amcl'
 CONTROLLER_SERVER = 'controller_server'
 LOCAL_COSTMAP = 'local_costmap/local_costmap'
@@ -19,9 +21,6 @@ FIRST = '[0]'
 _NUMBER_MAX = 1e9
 # MPPI declares its defaults in single precision, so 0.05 arrives as 0.0500000007.
 _DIGITS = 6
-# The poses of a path are at most this far apart, in distance and in driving time.
-_SPACING_M = 0.05
-_SPACING_S = 0.1
 
 # The values of one node, by their full names.
 NodeValues = Mapping[str, object]
@@ -122,7 +121,7 @@ class DrivingSettings:
         ids = ('controller_id', 'goal_checker_id', 'progress_checker_id')
         return cls(
             speed_mps=values['speed'],
-            spacing_m=min(_SPACING_M, _SPACING_S * values['speed']),
+            spacing_m=legs.spacing_m(values['speed']),
             robot_radius_m=values['site_robot_radius'],
             plugin_ids={name: values[name] for name in ids},
         )

@@ -38,6 +38,7 @@ class Robot:
     The runtime, the chassis and the controller's port of one driver, on an open floor.
 
     :ivar box: the centre of a disc as wide as the robot.
+    :ivar ghost: such a disc that is only in the controller's costmap, until that is cleared.
     :ivar limit_floor: if set, the robot drives behind this limit of a gate.
     """
 
@@ -48,7 +49,7 @@ class Robot:
         self.box, self.wheels, self.controller_id = None, True, ''
         self.goal, self.blocked, self.off_m, self.ended, self.codes = None, 0, 0.0, [], []
         self.has_lidar, self.obstacles, self.reason, self.backwards = False, [], '', False
-        self.limit_floor, self.braked_s = None, 0.0
+        self.limit_floor, self.braked_s, self.ghost = None, 0.0, None
         self.nav2 = Nav2Model(self, speed_mps=speed, **nav2)
         self.driver = RouteDriver(self.put, self, speed, ObstacleFinder(OPEN, 0.2, self.scan))
         self.driver.drive(self.now_ns, (*route[-1], 0.0), heading, self.on_end)
@@ -85,7 +86,10 @@ class Robot:
         return True
 
     def is_free(self, place, now_s):
-        return self.box is None or math.dist(place, self.box) > 0.4
+        return all(math.dist(place, each) > 0.4 for each in (self.box, self.ghost) if each)
+
+    def clear_costmap(self):
+        self.ghost = None
 
     def follow(self, goal, poses):
         assert all(math.dist(a[:2], b[:2]) <= 0.0501 for a, b in pairwise(poses))
@@ -300,6 +304,17 @@ def test_an_obstacle_in_the_scan_is_reported_with_its_floor_and_is_no_fault(cont
     assert robot.obstacles[0].corners == pytest.approx((2.3, -0.2, 2.65, 0.2), abs=0.07)
     robot.box = None
     robot.arrive(0.1)
+
+
+@pytest.mark.parametrize('controller', [PurePursuit, Mppi])
+def test_a_stale_costmap_is_cleared_unless_the_scan_shows_an_obstacle(controller):
+    robot = Robot(controller=controller)
+    robot.has_lidar, robot.box, robot.ghost = True, (2.5, 0.0), (5.0, 0.0)
+    robot.run(10)
+    assert robot.at[0] < 2.1 and robot.ghost
+    robot.box = None
+    robot.arrive(0.1)
+    assert not (robot.ghost or robot.blocked or robot.obstacles)
 
 
 @pytest.mark.parametrize('has_lidar', [False, True])

@@ -61,13 +61,11 @@ def test_floor_is_free_only_if_the_rays_pass_over_it(at, discs, error, present):
     assert finder(at, discs, error).is_present(BOX, 0.25) is present
 
 
-@pytest.mark.parametrize(
-    ('deviation_m', 'moved_m'), [(0.3, 0.2), (0.2, 0.2), (0.05, 0.0), (0.0, 0.0)]
-)
+@pytest.mark.parametrize(('deviation_m', 'moved_m'), [(0.3, 0.2), (0.05, 0.1), (0.0, 0.0)])
 def test_a_sidestep_stays_within_the_error_is_reported_and_fades(deviation_m, moved_m):
     lookout = Lookout([].append, finder((2.0, 0.72), error=(0.0, 0.23)))
     lookout.observe(HERE, deviation_m)
-    lookout.try_sidestep(LANE, 0, is_refused=True)
+    lookout.choose_sidestep(LANE)
     assert lookout.position[1] == pytest.approx(0.95 - moved_m, abs=0.03)
     assert lookout.uncertainty_m == pytest.approx(deviation_m + moved_m, abs=0.01)
     lookout.observe((8.0, 0.95), deviation_m)
