@@ -41,6 +41,8 @@
     # Delete both if yours is larger: MPPI needs twice its horizon, which is over 3 m above 0.53 m/s.
     width: 3  # stock; the controller sees only the part of its path that lies in the costmap
     height: 3  # stock; as the width
+    # A robot that has passed otherwise stays in the costmap wherever no wall is in range behind it.
+    voxel_layer: {scan: {inf_is_valid: true}}  # rename it if yours is an obstacle_layer
 /**/velocity_smoother:
   ros__parameters:
     velocity_timeout: 0.3  # with the stock 1 s, a robot drives on for 0.55 m if its controller dies

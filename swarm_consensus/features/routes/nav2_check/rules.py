@@ -238,6 +238,15 @@ RULES = (
         "the costmap ends within MPPI's horizon, which limits the speed",
     ),
     Nav2Rule(
+        Nav2Part.COSTMAP,
+        ('voxel_layer.scan.inf_is_valid', 'obstacle_layer.scan.inf_is_valid'),
+        Exactly(True),
+        SLOW,
+        'robots that have passed can stay in the costmap, and the controller stops or swerves',
+        # A costmap has one of these layers, or others with ids of its own.
+        optional=True,
+    ),
+    Nav2Rule(
         Nav2Part.SMOOTHER,
         ('max_decel[0]',),
         # A goal ends at up to 0.3 m/s, and the robot must then stand within 0.045 m.

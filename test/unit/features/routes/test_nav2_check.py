@@ -42,7 +42,13 @@ STOCK = {
         'progress_checker.required_movement_radius': 0.5,
         'progress_checker.movement_time_allowance': 10.0,
     },
-    COSTMAP: {'width': 3, 'height': 3, 'robot_radius': 0.22, 'footprint': '[]'},
+    COSTMAP: {
+        'width': 3,
+        'height': 3,
+        'robot_radius': 0.22,
+        'footprint': '[]',
+        'voxel_layer.scan.inf_is_valid': False,
+    },
     SMOOTHER: {
         'max_velocity': [0.5, 0.0, 2.0],
         'max_decel': [-2.5, 0.0, -3.2],
@@ -137,6 +143,7 @@ def test_stock_nav2_only_costs_speed(controller):
     ]
     if controller == PURE_PURSUIT:
         expected.append((SLOW, 'set FollowPath.stateful to false'))
+    expected.append((SLOW, 'set voxel_layer.scan.inf_is_valid to true'))
     report = check(stock(controller))
     assert fixes(stock(controller)) == expected
     assert (report.problems, report.unexamined) == ((), ())
@@ -158,6 +165,8 @@ def test_shipped_file_selects_no_plugin_and_has_the_names_and_types_of_nav2(repo
 def test_simulation_agrees_with_the_shipped_file(repository):
     overlay = shipped(repository, 'fleet.yaml')
     for node, values in shipped(repository, 'simulation.yaml').items():
+        # The simulation has an obstacle layer in place of the voxel layer.
+        values = {name.replace('obstacle_layer', 'voxel_layer'): x for name, x in values.items()}
         simulated = stock(MPPI)[node] | stock(PURE_PURSUIT)[node] | values
         assert overlay[node].items() <= simulated.items()
 
@@ -193,6 +202,7 @@ CASES = [
     (MPPI, SERVER, 'general_goal_checker.yaw_goal_tolerance', 3.14, ASSUMPTION, 0.25),
     (MPPI, SERVER, 'progress_checker.movement_time_allowance', 3.0, ASSUMPTION, 10.0),
     (PURE_PURSUIT, COSTMAP, 'height', 2, ASSUMPTION, 3),
+    (MPPI, COSTMAP, 'voxel_layer.scan.inf_is_valid', False, SLOW, True),
     (MPPI, SMOOTHER, 'velocity_timeout', 2.0, ASSUMPTION, 0.3),
 ]
 
