@@ -20,6 +20,9 @@ OFFICIAL_HASHES = {
     'nav2_msgs/action/NavigateToPose': (
         'a56dba8a3234a1215e610180dc703ae25bbf406dded8b54887891c9732857eab'
     ),
+    'nav2_msgs/srv/ClearEntireCostmap': (
+        '553f54f9cadab44553fdf5627433fcb6701f71c1fc2eb55a7b4a004fdeeab952'
+    ),
     'tf2_msgs/msg/TFMessage': 'e369d0f05a23ae52508854b66f6aa0437f3449d652e8cbf22d5abe85d020f087',
     'vision_msgs/msg/Detection2DArray': (
         '214274120007f4a683866481336b70310268cfa107aebe9d594a6acf75bda968'

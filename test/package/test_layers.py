@@ -76,7 +76,7 @@ PROTOCOL = re.compile(r'core\.raft\b|inference\.parameters\b|.*\.protocol\b')
 # Values and pure functions that a protocol may import besides other protocols.
 PURE = re.compile(
     r'core\.(base|decisions|state\.replicated_type|runtime_types\.feature_values)\b'
-    r'|core\.(geometry\.types|settings\.size_limits)\b|features\.\w+\.settings'
+    r'|core\.(geometry\.(types|uncertainty)|settings\.size_limits)\b|features\.\w+\.settings'
     r'|features\.site\.(graph\.(roadmap|waypoints)|locations|site)\b'
     r'|core\.transport\.(budget|chunks|errors|frame|pieces)\b|features\.stations\.messages'
 )

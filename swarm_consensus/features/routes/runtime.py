@@ -24,7 +24,7 @@ from swarm_consensus.features.routes.manifest import FORMAT
 from swarm_consensus.features.routes.monitor import RouteMonitor, WaitCause
 from swarm_consensus.features.routes.obstacle_watch import ObstacleWatch
 from swarm_consensus.features.routes.protocol import operations as ops
-from swarm_consensus.features.routes.protocol.agent import CRAMPED, RouteAgent
+from swarm_consensus.features.routes.protocol.agent import RouteAgent
 from swarm_consensus.features.routes.protocol.agent_effects import AgentStatus, PlanWanted, Propose
 from swarm_consensus.features.routes.protocol.agent_leader import (
     BATCH_S,
@@ -32,6 +32,7 @@ from swarm_consensus.features.routes.protocol.agent_leader import (
     ProgressBatcher,
 )
 from swarm_consensus.features.routes.protocol.agent_position import DockLine
+from swarm_consensus.features.routes.protocol.agent_width import CRAMPED
 from swarm_consensus.features.routes.protocol.clearance import ClearanceRule
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.plans import NoRouteReason

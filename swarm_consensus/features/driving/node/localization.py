@@ -13,12 +13,8 @@ from rclpy.qos import QoSProfile
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.transforms import (
-    BASE_FRAMES,
-    NoTransformError,
-    Transform,
-    TransformBuffer,
-)
+from swarm_consensus.core.geometry.rigid import Transform
+from swarm_consensus.core.geometry.transforms import BASE_FRAMES, NoTransformError, TransformBuffer
 from swarm_consensus.core.geometry.types import Pose, Vector
 from swarm_consensus.core.ros.transform_topics import feed_transforms
 from swarm_consensus.features.driving.protocol.motion import RobotLocation

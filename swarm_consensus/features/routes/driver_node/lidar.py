@@ -13,7 +13,7 @@ from sensor_msgs.msg import LaserScan
 
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.transforms import Transform
+from swarm_consensus.core.geometry.rigid import Transform
 from swarm_consensus.features.routes.driving.scan import FloorScan
 
 # An older scan is not used.

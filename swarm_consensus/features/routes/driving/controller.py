@@ -23,6 +23,7 @@ from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.routes.driving import legs
 from swarm_consensus.features.routes.driving.legs import angle, bearing
+from swarm_consensus.features.routes.driving.progress import DriveProgress
 
 # A robot has reached a point within this distance.
 NEAR_M = 0.045
@@ -46,10 +47,6 @@ STAND_NS = SECOND
 STAND_TURNING_NS = 3 * SECOND
 # A robot that has stood turns on the spot first if it faces further off its path.
 RESTART_RAD = 0.3
-# A robot that turns by less still stands.
-SWAY_RAD = 0.25
-# At one place, this many turns count as progress: MPPI turns to and fro before an obstacle.
-TURNS_MAX = 2
 
 
 class ControllerPort(Protocol):
@@ -111,46 +108,6 @@ class _Leg:
     yaw: float
 
 
-class _Progress:
-    """
-    When a robot last moved.
-
-    :ivar stirred_ns: when it last drove or turned.
-    :ivar advanced_ns: when it last drove, turned as one of its first turns at a place asked, or was
-        not meant to move.
-    :ivar turns: the number of turns that were sent since it last drove.
-    """
-
-    def __init__(self) -> None:
-        self.stirred_ns = 0
-        self.advanced_ns = 0
-        self.turns = 0
-        # The position at the last drive, and the yaw at the last movement.
-        self._place: Point | None = None
-        self._yaw = 0.0
-
-    def reset(self, now_ns: int) -> None:
-        """Note that the robot is not meant to move."""
-        self.advanced_ns = now_ns
-        self.turns = 0
-
-    def observe(self, now_ns: int, pose: Pose, is_turning: bool) -> bool:
-        """Take a pose, and return whether the robot has advanced."""
-        x_m, y_m, yaw = pose
-        has_driven = self._place is None or math.dist((x_m, y_m), self._place) > NEAR_M
-        if not has_driven and angle(yaw, self._yaw) <= SWAY_RAD:
-            return False
-        self.stirred_ns = now_ns
-        self._yaw = yaw
-        if has_driven:
-            self._place = x_m, y_m
-            self.turns = 0
-        elif not is_turning or self.turns > TURNS_MAX:
-            return False
-        self.advanced_ns = now_ns
-        return True
-
-
 class PathController:
     """
     Drives one leg at a time, and turns on the spot between legs.
@@ -172,7 +129,7 @@ class PathController:
         self.failure: ControllerFailure | None = None
         self._port = port
         self._speed_mps = speed_mps
-        self._progress = _Progress()
+        self._progress = DriveProgress()
         # The newest goal since `stop`. No other goal is active.
         self._goal: _Goal | None = None
         self._goals_sent = 0
@@ -220,13 +177,16 @@ class PathController:
         self.failure = None
         self._progress.reset(now_ns)
 
+    def observe(self, now_ns: int, odometry: Pose) -> None:
+        """Take the pose in the frame of the odometry. Call this before `steer`."""
+        is_turning = self._goal is not None and self._goal.only_turns
+        if self._progress.observe(now_ns, odometry, is_turning):
+            self.failure = None
+
     def steer(self, now_ns: int, pose: Pose, line: Sequence[Point], heading: float | None) -> bool:
         """Follow a path, and return whether the robot is at its end, with `heading` if given."""
         x_m, y_m, _ = pose
         here = x_m, y_m
-        is_turning = self._goal is not None and self._goal.only_turns
-        if self._progress.observe(now_ns, self._for_controller(pose), is_turning):
-            self.failure = None
         leg = self._present_leg(line, here)
 
         active = self._goal_in(_GoalState.ACTIVE)
@@ -265,6 +225,7 @@ class PathController:
             self._extension_m = max(self._extension_m, min(CLOSE_M, self._extension_m + left_m))
             self._cancel(now_ns)
         else:
+            self._progress.ignore_turns()
             self._start(now_ns, pose, leg, off_max_rad=RESTART_RAD)
 
     def _present_leg(self, line: Sequence[Point], here: Point) -> _Leg:

@@ -20,6 +20,7 @@ from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
 from swarm_consensus.features.routes.driving.controller import ControllerPort, PathController
 from swarm_consensus.features.routes.driving.lookout import Lookout
+from swarm_consensus.features.routes.driving.progress import StallCounter
 from swarm_consensus.features.routes.driving.requests import GoalSender, PoseSender
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder, PathView
 from swarm_consensus.features.routes.messages import (
@@ -38,7 +39,6 @@ BLOCKED_NS = 8 * SECOND
 REMEDY_NS = 3 * SECOND // 2
 # After this many stalls, without an obstacle or a drive between them, the robot is at fault.
 STALLS_MAX = 3
-SAME_PLACE_M = 0.2
 # A held path ends at the goal if its last point is this near.
 AT_GOAL_M = 0.01
 # A blocked passage can cause these codes of `follow_path`. Any other is a fault of the robot.
@@ -71,29 +71,6 @@ class _Drive:
 
     yaw: float
     on_end: EndCallback
-
-
-class _StallCounter:
-    """Counts how often a robot has stalled since it last drove."""
-
-    def __init__(self) -> None:
-        self.count = 0
-        self._place: Point | None = None
-
-    def add(self, place: Point) -> None:
-        """Count a stall."""
-        self.count += 1
-        self._place = place
-
-    def observe(self, place: Point) -> None:
-        """Take a position. A robot that has left the place of its stall can drive."""
-        if self._place is not None and math.dist(place, self._place) >= SAME_PLACE_M:
-            self.reset()
-
-    def reset(self) -> None:
-        """Forget the stalls."""
-        self.count = 0
-        self._place = None
 
 
 class RouteDriver:
@@ -137,7 +114,7 @@ class RouteDriver:
         self._goals = GoalSender(put, speed, number)
         self._poses = PoseSender(put, pose_ns)
         self._lookout = Lookout(put, obstacles)
-        self._stalls = _StallCounter()
+        self._stalls = StallCounter()
         # The controller's `moved_ns` at the last remedies.
         self._remedied_ns: int | None = None
         # While a drive is active, the newest goal is its place.
@@ -206,15 +183,16 @@ class RouteDriver:
             self.controller.stop(now_ns)
             self.waiting = False
             return
+        self.controller.observe(now_ns, at.smooth)
+        self._stalls.observe(at.smooth)
         lookout = self._lookout
         lookout.observe((at.x_m, at.y_m), uncertainty_m)
         self._try_remedies(now_ns)
         self.controller.offset = lookout.sidestep
         here = lookout.position
-        self._stalls.observe((at.x_m, at.y_m))
         blocked = False
         if self._follow_held_path(now_ns, here, at.yaw):
-            blocked = self._judge_stall(now_ns, (at.x_m, at.y_m))
+            blocked = self._judge_stall(now_ns)
         if self.waiting:
             self.waited_ns = now_ns
         pose = RoutePose(
@@ -339,7 +317,7 @@ class RouteDriver:
             return False
         return now_ns - self.controller.moved_ns > BLOCKED_NS
 
-    def _judge_stall(self, now_ns: int, here: Point) -> bool:
+    def _judge_stall(self, now_ns: int) -> bool:
         """
         Stop a stalled robot. End its drive if it is at fault, or report the obstacle in its way.
 
@@ -361,7 +339,7 @@ class RouteDriver:
             self.waiting = True
             self._stalls.reset()
         else:
-            self._stalls.add(here)
+            self._stalls.add()
         if self._stalls.count >= STALLS_MAX:
             code = code or Nav2Code.FOLLOW_FAILED_TO_MAKE_PROGRESS
             self._end(CallEnd.ROBOT_FAULT, _fault_text(seen), code)

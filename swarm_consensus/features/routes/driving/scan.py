@@ -153,7 +153,7 @@ class ObstacleFinder:
         """Return the points that no wall of the map explains."""
         wall_m = max(WALL_MIN_M, error_m(deviation_m))
         is_apart = [self._walls.clearance((x, y), wall_m) >= wall_m for x, y in points.tolist()]
-        return points[np.array(is_apart, bool)]
+        return points.compress(is_apart, axis=0)
 
 
 def _samples(line: Sequence[Point]) -> _Points:

@@ -22,8 +22,8 @@ driver may follow `path`, and nothing else. `path` has the points of the route f
 4. A step is left: reached < offered.
 5. The robot is not docked, that is, holding the line of the charger that is its goal. On that
    line, the docking server moves it.
-6. The route's clearance is as wide as the robot's uncertainty needs (clearance.py), or the route
-   is a claim or leads to room; see below.
+6. The route's clearance is as wide as the robot's uncertainty needs, or the route is a claim or
+   leads to room (agent_width.py).
 
 In each step with an active route and a position, `offered` grows to `held`, with two exceptions:
 
@@ -44,11 +44,6 @@ The agent leaves its route, and needs a new claim before the robot drives again,
 
 A claim waits until the robot is at rest, unless it is driven by hand. Until it is committed, the
 table does not know where a robot is that has left its route.
-
-Only a claim changes the clearance. So a robot whose uncertainty outgrows its route stops, and
-claims as wide as the held floor of the others allows. If that is still too narrow, it is *cramped*:
-it waits for the others to pass, and then drives to the nearest place with room, without coming
-nearer to them. If it has no such way, it asks them to move off. With room, it claims again.
 
 A missing position empties the path, and the route stays active. But the robot reports progress only
 with a position and an active route, and the leader marks a silent robot as lost. A lost robot keeps
@@ -96,9 +91,10 @@ from swarm_consensus.features.routes.protocol.agent_state import (
     SeenTable,
 )
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker, nearest
-from swarm_consensus.features.routes.protocol.clearance import ClearanceRule, RobotClearance
+from swarm_consensus.features.routes.protocol.agent_width import CRAMPED, CRAMPED_S, FloorWidth
+from swarm_consensus.features.routes.protocol.clearance import ClearanceRule
 from swarm_consensus.features.routes.protocol.geometry import Segment
-from swarm_consensus.features.routes.protocol.parking import can_claim, gaps_mm, in_the_way
+from swarm_consensus.features.routes.protocol.parking import can_claim, in_the_way
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.plans import (
     FoundRoute,
@@ -133,9 +129,6 @@ HORIZON_MIN_M = 1.4
 MANUAL_MM = 1000
 # A goal that is nearer than this to a charger's location is that charger.
 SAME_POINT_MM = 10
-# A cramped robot waits this long for the others to pass, before it drives away from them.
-CRAMPED_S = 2.0
-CRAMPED = 'its uncertain pose needs wider floor, and other robots are too near'
 # The tolerance of a narrow route is its leeway, but at least this.
 TOLERANCE_MIN_MM = 100
 
@@ -174,7 +167,7 @@ class RouteAgent:
         self.due_s = 0.0
 
         self._planner = planner
-        self._clearance = RobotClearance(rule)
+        self._width = FloorWidth(robot, rule)
         self._graph = graph
 
         self._now_s = 0.0
@@ -195,7 +188,7 @@ class RouteAgent:
         """Take the robot's position, or None if it is unknown, and its standard deviation."""
         self._position.set(point)
         if at := self._position.point:
-            self._clearance.observe(at, deviation_m)
+            self._width.clearance.observe(at, deviation_m)
 
     def go_to(self, point: Point | None, work_s: float = 0.0) -> None:
         """Go to a point, where work of `work_s` is expected, and stay until the next call."""
@@ -306,7 +299,7 @@ class RouteAgent:
         if floor != self.floor:
             self.floor = floor
         is_docked = self._docks.stage is DockStage.DOCKED
-        must_stop = self._must_stop_to_widen()
+        must_stop = self._width.must_stop(self._route, self._goal)
         if must_stop and self.path:
             # A slow robot counts as at rest, but the next claim must be where it ends up.
             self._position.restart_rest()
@@ -338,21 +331,19 @@ class RouteAgent:
             return AgentStatus(RoutePhase.ARRIVED)
         if self._docks.stage is DockStage.WAITING:
             return AgentStatus(RoutePhase.WAITING)
-        if self._is_too_narrow() and not self.path and not self._route.is_at(self._goal):
-            if self._must_stop_to_widen():
+        stands = not self.path and not self._route.is_at(self._goal)
+        if stands and self._width.is_too_narrow(self._route):
+            if self._width.must_stop(self._route, self._goal):
                 return AgentStatus(RoutePhase.CLAIMING)
-            return AgentStatus(RoutePhase.WAITING, self._too_near(view), CRAMPED)
+            return AgentStatus(RoutePhase.WAITING, self._width.too_near(view), CRAMPED)
         if self._goal.point:
             return self._status_with_goal(view, self._route)
         return self._status_without_goal(view, self._route)
 
     @property
     def leeway_m(self) -> float:
-        """How far the true centre may be from `floor`. A cramped robot needs more than it holds."""
-        clearance_mm = self._clearance.needed_mm
-        if self._route and (self._must_stop_to_widen() or not self._is_too_narrow()):
-            clearance_mm = self._route.clearance_mm
-        return self._clearance.rule.leeway_m(clearance_mm)
+        """How far the robot's true centre may be from `floor`."""
+        return self._width.leeway_m(self._route, self._goal)
 
     @property
     def remaining_m(self) -> float:
@@ -425,7 +416,7 @@ class RouteAgent:
             offered = self._route.tracker.offered - proposal.start
         else:
             return None
-        leeway_mm = self._clearance.rule.leeway_m(row.clearance) * MM_PER_M
+        leeway_mm = self._width.clearance.rule.leeway_m(row.clearance) * MM_PER_M
         tolerance_mm = min(self._position.tolerance_mm, max(TOLERANCE_MIN_MM, leeway_mm))
         return ActiveRoute(
             PathTracker(row.points, tolerance_mm, reached, offered),
@@ -447,7 +438,7 @@ class RouteAgent:
             return free_line.points if free_line else (self._claim_point(row, at),)
 
         def fitting_mm() -> int:
-            return self._fitting_mm(view, claim_points())
+            return self._width.fitting_mm(view, claim_points())
 
         if self._route and row:
             # A docked robot makes no progress along its line, since that would release it.
@@ -470,45 +461,12 @@ class RouteAgent:
         :param fitting_mm: returns the clearance that the claim would have, which takes time.
         """
         row = view.routes[self.robot]
-        clearance = self._clearance
         if row.conflicts:
             # A conflict may be on floor ahead or aside, which a new claim gives up.
             return len(row.points) > 1 or fitting_mm() < row.clearance
         if self.path or self._docks.stage is not DockStage.AWAY:
             return False
-        if self._is_too_narrow():
-            return self._must_stop_to_widen() or (
-                route.kind is not RouteKind.TO_ROOM and fitting_mm() >= clearance.needed_mm
-            )
-        # The change is optional. It must not cost a way to the goal, or others their order.
-        if clearance.wanted_mm == row.clearance or route.leads_to(self._goal):
-            return False
-        return not view.is_awaited(self.robot) and fitting_mm() == clearance.wanted_mm
-
-    def _is_too_narrow(self) -> bool:
-        return self._route is not None and self._route.clearance_mm < self._clearance.needed_mm
-
-    def _must_stop_to_widen(self) -> bool:
-        """Return whether the robot has outgrown a route on which it would go on."""
-        route = self._route
-        if route is None or not self._is_too_narrow():
-            return False
-        if route.kind is RouteKind.TO_ROOM:
-            return route.has_ended
-        return route.kind is RouteKind.ORDINARY and not route.is_at(self._goal)
-
-    def _fitting_mm(self, view: RouteView, points: tuple[PointMm, ...]) -> int:
-        """Return the clearance of a claim of some points."""
-        clearance = self._clearance
-        if clearance.wanted_mm == clearance.least_mm:
-            return clearance.wanted_mm
-        gaps = gaps_mm(view, self.robot, points).values()
-        return clearance.fitting_mm(min(gaps, default=clearance.wanted_mm))
-
-    def _too_near(self, view: RouteView) -> tuple[str, ...]:
-        """Return the robots whose held floor keeps this one from widening its own."""
-        gaps = gaps_mm(view, self.robot, view.routes[self.robot].held_points)
-        return tuple(sorted(name for name, gap in gaps.items() if gap < self._clearance.needed_mm))
+        return self._width.should_change(view, route, self._goal, fitting_mm)
 
     def _follow_person(self, view: RouteView, row: RobotRoute | None) -> None:
         """Keep the claim under a robot that is driven by hand, or report it as lost."""
@@ -519,7 +477,7 @@ class RouteAgent:
             if row and not row.lost and self._is_heartbeat_due():
                 self._effects.append(Propose(ops.LoseRobot(self.robot)))
             return
-        wide_mm = min(self._clearance.wanted_mm + MANUAL_MM, ops.CLEARANCE_MAX_MM)
+        wide_mm = min(self._width.clearance.wanted_mm + MANUAL_MM, ops.CLEARANCE_MAX_MM)
         claim = row if row and row.clearance == wide_mm and not row.unconfirmed else None
         is_current = claim is not None and self._position.is_near(claim.points[0])
         if not is_current and self._may_request(view):
@@ -537,7 +495,7 @@ class RouteAgent:
         if line is None:
             return None
         # The dock guides the robot along the line, so the least clearance is enough there.
-        least_mm = self._clearance.least_mm
+        least_mm = self._width.clearance.least_mm
         is_free = can_claim(view, self.robot, Segment.between(*line.points), least_mm)
         if row and self._route and self._is_goal(line.charger):
             if self._holds_line(row, self._route, line):
@@ -576,7 +534,7 @@ class RouteAgent:
         Lanes and parking spots have no slack, so a localization error would cause a conflict.
         """
         roadmap = self._planner.roadmap
-        clearance = self._clearance
+        clearance = self._width.clearance
         # The true centre must stay within the leeway of the point.
         leeway_mm = clearance.needed_mm / 2 - roadmap.radius * MM_PER_M
         error_mm = error_m(clearance.deviation_m) * MM_PER_M
@@ -614,7 +572,7 @@ class RouteAgent:
             self._retries.set_askers(in_the_way(view, self.robot))
         may_plan = not (row.conflicts or row.lost) and self._docks.stage is DockStage.AWAY
         if may_plan and self._may_request(view):
-            if self._is_too_narrow():
+            if self._width.is_too_narrow(route):
                 self._look_for_room(route)
             else:
                 self._plan_if_needed(row, route)
@@ -653,7 +611,7 @@ class RouteAgent:
                 keep=tracker.offered - tracker.reached,
                 tag=self._pending.new_ticket(),
                 age_s=self._now_s - self._table.since_s,
-                room_mm=self._clearance.needed_mm,
+                room_mm=self._width.clearance.needed_mm,
             )
             self._pending.await_search(query)
             self._effects.append(PlanWanted(query.tag, query))

@@ -65,9 +65,9 @@ class ObstacleMemory:
             if name not in view.closures and not 0 <= ended_ms < REMEMBERED_MS:
                 del self._stays[name]
         for closure in obstacles_in(view):
-            stay = self._stays.get(closure.name)
-            if stay is not None and view.time_ms < stay.closure.until_ms:
-                stay.closure = closure
+            known = self._stays.get(closure.name)
+            if known is not None and view.time_ms < known.closure.until_ms:
+                known.closure = closure
             else:
                 since_ms = self._since_ms(closure, view)
                 self._stays[closure.name] = _Stay(closure, since_ms, closed_ms=view.time_ms)

@@ -86,7 +86,7 @@ class RoutePlanner:
 
     def roomy_spots(self, clearance_mm: int) -> NDArray[np.int64]:
         """Return the spots on which a robot with wide floor blocks no location and no aisle."""
-        return self.spots[self._rooms_mm[self.spots] >= clearance_mm]
+        return self.spots.compress(self._rooms_mm[self.spots] >= clearance_mm)
 
     def is_parking_spot(self, point: PointMm) -> bool:
         """Return whether a point is a parking spot."""

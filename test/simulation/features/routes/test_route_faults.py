@@ -12,10 +12,9 @@ from swarm_testing.route_runtimes import RuntimeRouteRobots
 
 from swarm_consensus.features.routes.protocol import holding
 from swarm_consensus.features.routes.protocol import operations as ops
-from swarm_consensus.features.routes.protocol.agent import RouteAgent
 from swarm_consensus.features.routes.protocol.agent_leader import ProgressBatcher
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker
-from swarm_consensus.features.routes.protocol.planner_floor import QueryFloor
+from swarm_consensus.features.routes.protocol.agent_width import FloorWidth
 from swarm_consensus.features.routes.protocol.table import RouteTable
 
 
@@ -113,11 +112,13 @@ def test_checker_finds_a_lost_robot_that_never_continues(monkeypatch):
 
 
 def test_checker_finds_a_robot_that_outgrows_its_floor_and_drives_on(monkeypatch):
-    monkeypatch.setattr(RouteAgent, '_must_stop_to_widen', lambda agent: False)
+    monkeypatch.setattr(FloorWidth, 'must_stop', lambda *_: False)
     assert is_found(monkeypatch, 'to its goal on too narrow floor', blurs=True)
 
 
-@pytest.mark.slow
-def test_checker_finds_a_cramped_robot_that_approaches_another(monkeypatch):
-    monkeypatch.setattr(QueryFloor, '_close_ways_towards_robots', lambda floor: None)
-    assert is_found(monkeypatch, 'approaches', blurs=True)
+def test_checker_finds_a_cramped_robot_that_approaches_another():
+    checker, narrow = RouteChecker(0.2, 0.5), {'a': (1.0, False)}
+    for x in (0.0, -0.1, 0.1):
+        checker.check_narrow({'a': (x, 0.0), 'b': (0.8, 0.0)}, narrow)
+    with pytest.raises(AssertionError, match='a approaches b'):
+        checker.check_narrow({'a': (0.2, 0.0), 'b': (0.8, 0.0)}, narrow)

@@ -278,7 +278,7 @@ def closures(floor):
 @pytest.mark.parametrize('controller', ['pure_pursuit', 'mppi'])
 def test_a_box_costs_one_try_for_all_robots_and_its_floor_reopens_when_seen_free(controller):
     floor = Floor(controller=controller)
-    goals = {A: (1.5, 4.15), B: (11.5, 4.0), C: (1.5, 6.5)}
+    goals = {A: (1.5, 4.15)}
     floor.send(A, goals=goals)
     floor.arrive(A)
     floor.fleet.robots[A].routes.drive(floor.world.now_ns, (6.0, 4.0, 0), 0.0, lambda *_: None)
@@ -287,15 +287,30 @@ def test_a_box_costs_one_try_for_all_robots_and_its_floor_reopens_when_seen_free
     assert floor.x(A) > 5.8 and floor.fleet.robots[A].routes.recoveries == 1
     (closure,) = closures(floor)
     assert closure.a < (4000, 4150) < closure.b and closure.by == A
-    floor.send(A, goals={A: (1.5, 1.5)})
-    floor.send(B, goals={B: goals[A]})
+    # A stays in sight of the box, while B drives past it.
+    driver = floor.fleet.robots[A].routes
+    driver.occupy(True, 100.0)
+    driver.occupy = lambda *_: None
+    floor.send(A, B, goals={A: (4.0, 6.0), B: goals[A]})
     floor.arrive(A, B)
     assert [floor.fleet.robots[x].routes.recoveries for x in (A, B)] == [0, 0]
-    floor.send(B, goals={B: (2.5, 4.15)})
-    floor.arrive(B)
     assert closures(floor)
     floor.fleet.floor.bodies.remove(box)
     floor.run(3, lambda: not closures(floor))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('seed', range(3))
+def test_the_jumps_of_a_stock_amcl_do_not_hide_that_mppi_sways_before_a_box(seed):
+    floor = Floor(amcl_deviation=0.6, seed=seed)
+    floor.send(A, goals={A: (1.5, 4.0)})
+    floor.arrive(A)
+    floor.send(A, goals={A: (6.0, 4.0)})
+    floor.run(30, lambda: len(floor.held(A).points) > 2)
+    box = put_box(floor, floor.held(A).points[-1])
+    body = floor.fleet.robots[A].body
+    floor.run(15, lambda: math.dist(body.at[:2], box.at[:2]) < 1.1)
+    floor.run(15, lambda: closures(floor) or A in floor.ended)
 
 
 @pytest.mark.slow

@@ -2,6 +2,7 @@
 
 from functools import cache, partial
 import math
+from random import Random
 
 import numpy as np
 import pytest
@@ -10,12 +11,15 @@ from swarm_testing.route_world import LogModel, RouteWorld
 
 from swarm_consensus.features.routes.protocol import agent_state, clearance
 from swarm_consensus.features.routes.protocol import operations as ops
-from swarm_consensus.features.routes.protocol.agent import CRAMPED, RouteAgent
+from swarm_consensus.features.routes.protocol.agent import RouteAgent
 from swarm_consensus.features.routes.protocol.agent_effects import Propose
 from swarm_consensus.features.routes.protocol.agent_position import DockLine
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker
+from swarm_consensus.features.routes.protocol.agent_width import CRAMPED
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.planner import RoutePlanner
+from swarm_consensus.features.routes.protocol.plans import FoundRoute, RoomQuery
+from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid
 
@@ -456,3 +460,21 @@ def test_robot_beside_a_small_closed_area_leaves_around_it():
     world.send(0, (3.15, 2.6))
     run_until(world, lambda: world.done)
     assert min(gap(step, ((2.3, 2.6), (2.4, 2.6))) for step in passed) > 0.25
+
+
+def test_route_to_room_comes_no_nearer_to_any_robot_within_the_clearance():
+    random, planner, found = Random(1), RoutePlanner(roadmap()), 0
+    room = [each for each in planner.graph.points if each[0] < 4200]
+    for _ in range(60):
+        table = RouteTable()
+        for index, at in enumerate(random.sample(room, 4)):
+            claim = ops.ClaimFloor(f'r{index}', table.view.version, 0, at, planner.graph.clearance)
+            table.execute(claim, 0)
+        plan = planner.plan(table.view, RoomQuery('r0', room_mm=1500))
+        if isinstance(plan, FoundRoute):
+            found += 1
+            for other in ('r1', 'r2', 'r3'):
+                (at,) = table.view.routes[other].points
+                assert math.dist(plan.points[-1], at) >= 1500
+                assert gap(plan.points, (at,)) > min(1500, math.dist(plan.points[0], at)) - 35
+    assert found > 20
