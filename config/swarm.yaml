@@ -185,6 +185,10 @@ topics:
   #route_goal_pose: route_goal_pose
   # Topic. The pose uncertainty.
   #amcl_pose: amcl_pose
+  # Topic. The pose uncertainty of slam_toolbox.
+  #pose: pose
+  # Topic. Shows the floor that an obstacle takes.
+  #scan: scan
   # Topic. Nav2's map, to compare with the site.
   #map: map
   # Topic. Whether the worker keeps the robot in place.
@@ -197,6 +201,10 @@ topics:
   #route_goal: route_goal
   # Topic. Where this robot may drive.
   #held_path: held_path
+  # Topic. An obstacle to look for.
+  #obstacle_query: obstacle_query
+  # Topic. What the driver sees.
+  #obstacle_report: obstacle_report
   # Service. Propose a value.
   #propose: propose
   # Service. Read a subject or the log.
@@ -863,8 +871,16 @@ site:
   # Radius of a circle that contains the largest robot. Between 0.01 and 10 m.
   #robot_radius: 0.25
   # Gap between robots on neighbouring waypoints, for errors of tracking and localization. Each
-  # robot has half of it. Between 0 and 10 m.
+  # robot has half of it, and more while its localization is uncertain. Between 0 and 10 m.
   #margin: 0.5
+  # With right of way: a robot whose covariance allows it holds floor for this smaller margin, but
+  # at least 0.2 m. 0: never less than `margin`. Between 0 and 10 m.
+  #margin_min: 0.0
+  # With right of way: how far a robot's controller leaves its path. Between 0 and 5 m.
+  #tracking_error: 0.1
+  # With right of way: a robot whose position has a larger standard deviation is lost, and stands.
+  # Between 0.01 and 4 m.
+  #uncertainty_max: 1.5
   # Named poses. In swarm.yaml, a mapping of names to `[x, y]` or `{at: [x, y], heading: 90 deg,
   # charger: true}`. As a node parameter, each is `<name> <x> <y> [heading <rad>] [charger]`.
   #locations: []
@@ -950,6 +966,11 @@ route_driver:
   # How long the robot stays after a goal of a script, a mission or RViz before it parks. 0: until
   # its next goal or task, or a call of `park`. Between 0 and 86400 s.
   #stay: 0.0
+  # Topic of the laser scan that shows the floor that an obstacle takes.
+  #scan_topic: scan
+  # Whether the local costmap is cleared when the robot stands and its scan shows no obstacle. Set
+  # it to false if the costmap must remember obstacles that no sensor sees from close by.
+  #clear_costmap: true
   # Plugin of `controller_server` that follows the path. Empty: the only one.
   #controller_id: ""
   # Its goal checker. Empty: the only one.

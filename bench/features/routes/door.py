@@ -31,9 +31,9 @@ FILE = Path(__file__).parents[3] / 'worlds/two_rooms/swarm.yaml'
 # A robot has crossed once it is this far beyond the wall.
 DOOR_X_M, BEYOND_M = 7.0, 0.5
 SECONDS, CROSSINGS = 1800, 180
-# The robots have a gate, and a stock AMCL and MPPI in rooms of this size.
+# The robots have a gate, MPPI, and AMCL with the shipped parameters.
 GATE = 'velocity_gate: {enabled: true}'
-STOCK = 'localization: amcl, amcl_deviation: 0.25, controller: mppi'
+NAV2 = 'localization: amcl, amcl_deviation: 0.05, controller: mppi'
 
 
 class PhysicalBody(KinematicBody):
@@ -70,7 +70,7 @@ class DoorShift(TransportShift):
 
     def __init__(self, right_of_way: bool, seed: int = 0) -> None:
         text = FILE.read_text().replace('right_of_way: true', f'right_of_way: {right_of_way}')
-        text = text.replace('simulation: {', f'{GATE}\nsimulation: {{seed: {seed}, {STOCK}, ')
+        text = text.replace('simulation: {', f'{GATE}\nsimulation: {{seed: {seed}, {NAV2}, ')
         file = parse_swarm(text, FILE)
         site = site_settings(file).load()
         assert site is not None
