@@ -131,7 +131,7 @@ class FleetRobot:
         self._stepped_ns = now_ns
         command = self._command(now_ns)
         if self.gate and self.routes:
-            command = self.gate.limit(command, self.routes.held, now_ns)
+            command = self.gate.limit(command, self.routes, now_ns)
         self.body.move(command, STEP_NS / SECOND)
         self._client.poll(now_ns)
         located = RobotLocation(now_ns, *self.body.estimate, smooth=self.body.at)
