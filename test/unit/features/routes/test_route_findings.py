@@ -248,7 +248,10 @@ def test_pose_that_does_not_fit_the_site_is_a_finding(settings, point, uncertain
         report(pose, seconds)
     assert not fleet.seen
     report(bad, 8)
-    assert text in fleet.only(code).text and fleet.only(code).robots == ('r1',)
+    found = {each.code: each for each in fleet.findings()}
+    # A robot that is too uncertain stops reporting, so the others see it as lost.
+    assert found.keys() == fleet.seen == ({code, 'robot-lost'} if uncertainty else {code})
+    assert text in found[code].text and found[code].robots == ('r1',)
     report(good, 4)
     assert not fleet.findings()
 
