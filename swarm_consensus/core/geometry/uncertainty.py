@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-# The error of a middling deviation is this much more than the deviation.
+# For a medium deviation, the assumed error is the deviation plus this.
 _EXCESS_M = 0.05
-# The error of a large deviation is this much more than half of it.
+# For a large deviation, the assumed error is half the deviation plus this.
 _HALF_EXCESS_M = 0.2
 
 

@@ -25,11 +25,11 @@ UPDATE_M = 0.25
 UPDATE_RAD = 0.2
 # AMCL stamps its transform this far ahead, so a lookup at the present time is this much behind.
 AHEAD_S = 1.0
-# The share of the distance to its settled value that the variance covers in one update.
+# Each update moves the variance by this fraction towards its steady-state value.
 _VARIANCE_RATE = 0.22
-# The settled deviation varies by this standard deviation of its logarithm.
+# The steady-state deviation is log-normal, with this sigma.
 _DEVIATION_SPREAD = 0.3
-# The share of that variation, and of the error, that remains after one update.
+# The correlations between two updates, of the steady-state deviation and of the error.
 _DEVIATION_KEPT = 0.93
 _ERROR_KEPT = 0.97
 # The standard deviation of the error on each axis, at these reported deviations.
@@ -163,7 +163,7 @@ class AmclModel:
 
 
 def transferred(place: Point, source: Pose, target: Pose) -> Point:
-    """Return the place that lies relative to `target` as `place` lies relative to `source`."""
+    """Apply to a point the rigid transform that takes the pose `source` to `target`."""
     x_m, y_m = place
     source_x_m, source_y_m, source_yaw = source
     target_x_m, target_y_m, target_yaw = target
@@ -175,5 +175,5 @@ def transferred(place: Point, source: Pose, target: Pose) -> Point:
 
 
 def _wander(present: float, kept: float, deviation: float, random: Random) -> float:
-    """Return the next value of a random process that keeps its standard deviation."""
+    """Return the next value of an AR(1) process with correlation `kept`."""
     return random.gauss(kept * present, deviation * math.sqrt(1.0 - kept**2))

@@ -19,7 +19,7 @@ from swarm_consensus.simulation.nav2.given_path import GivenPath
 # It follows the shape of a path only if it can reach this many poses within its horizon.
 ALIGN_POSES = 20
 HORIZON_S = 2.8
-# The lookaheads that give the measured distances from the path, with and without that.
+# The lookaheads that reproduce the measured tracking errors on dense and on sparse paths.
 ALIGNED_LOOKAHEAD_M = 0.65
 LOOSE_LOOKAHEAD_M = 1.7
 # The time constants with which its velocities approach their targets.
@@ -27,7 +27,7 @@ SPEED_LAG_S = 0.55
 TURN_LAG_S = 0.15
 # It slows down over the last horizon of the path, to this share of its top speed.
 END_SHARE = 0.52
-# On a path that it follows, it nearly halts while the path turns this much before its aim.
+# On a dense path, MPPI nearly halts while the path turns this much within the lookahead.
 CORNER_RAD = 1.0
 CORNER_SHARE = 0.15
 # The direction of the path is measured over this length.
@@ -54,7 +54,7 @@ BRAKED_M = 0.01
 BRAKED_S = 0.5
 BRAKED_MPS = 0.15
 BRAKED_RADPS = 0.05
-# The time that it assumes for its first cycle.
+# The controller's period, used in the first cycle, when no earlier time is known.
 CYCLE_S = 0.05
 
 

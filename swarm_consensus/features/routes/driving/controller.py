@@ -43,9 +43,9 @@ RETRY_NS = SECOND
 # A goal under which the robot stands for this long is sent again. No result comes from a controller
 # that was restarted, that sways before the end of its path, or that the gate brakes.
 STAND_NS = SECOND
-# The same for a turn, which may be slow.
+# That timeout for a turn on the spot, which may be slow.
 STAND_TURNING_NS = 3 * SECOND
-# A robot that has stood turns on the spot first if it faces further off its path.
+# Before a goal is sent again, the robot turns on the spot if its heading error exceeds this.
 RESTART_RAD = 0.3
 
 

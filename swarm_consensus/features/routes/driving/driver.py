@@ -35,7 +35,7 @@ from swarm_consensus.features.routes.protocol.phase import RoutePhase
 LINGER_NS = 2 * SECOND
 # A robot that does not move for this long reports the passage as blocked.
 BLOCKED_NS = 8 * SECOND
-# After this time already, it tries what helps if nothing is really in its way.
+# After this time without progress, the driver clears the costmap or sidesteps a wall.
 REMEDY_NS = 3 * SECOND // 2
 # After this many stalls, without an obstacle or a drive between them, the robot is at fault.
 STALLS_MAX = 3

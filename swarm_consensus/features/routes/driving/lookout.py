@@ -17,11 +17,11 @@ from swarm_consensus.core.geometry.uncertainty import error_m
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder, PathView
 from swarm_consensus.features.routes.messages import Corners, ObstacleQuery, ObstacleReport
 
-# A sidestep is at most as long as the localization error may be, and at most this.
+# The maximum length of a sidestep. The assumed localization error limits it too.
 SIDESTEP_MAX_M = 0.3
 # It shrinks by this much for each metre that the robot drives.
 FADE = 0.04
-# Shorter moves are the noise of the pose.
+# A shorter change of position is noise, and does not shrink the sidestep.
 DRIVEN_M = 0.1
 
 

@@ -12,10 +12,10 @@ import math
 from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.features.routes.driving.legs import angle
 
-# A robot that moves and turns by less stands still.
+# A robot counts as standing while it moves and turns less than these thresholds.
 STIR_M = 0.045
 STIR_RAD = 0.25
-# A robot that creeps by less makes no progress.
+# The minimum distance that counts as progress.
 ADVANCE_M = 0.1
 # At one place, only this many turns are progress: MPPI turns to and fro before an obstacle.
 TURNS_MAX = 2

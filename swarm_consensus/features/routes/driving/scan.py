@@ -24,7 +24,8 @@ AHEAD_M = 1.2
 STEP_M = 0.05
 # A controller's costmap makes the robot this much wider on each side.
 PADDING_M = 0.08
-# A point of the scan belongs to a wall of the map within the localization error, or within this.
+# A scan point counts as a mapped wall if it is within the localization error of one.
+# This is the minimum of that tolerance.
 WALL_MIN_M = 0.12
 # Points that are this near to each other belong to one obstacle.
 LINK_M = 0.25
@@ -36,7 +37,7 @@ DEPTH_MAX_M = 0.5
 SIDESTEP_M = 0.05
 WALL_GAP_M = 0.2
 _DIRECTIONS = np.array([(math.cos(yaw), math.sin(yaw)) for yaw in np.arange(12) * math.tau / 12])
-# Floor is free if the rays that pass this near to its centre reach beyond it. This many must.
+# An area is free if at least RAYS_MIN rays pass within CENTRE_M of its centre, and end beyond it.
 CENTRE_M = 0.1
 RAYS_MIN = 2
 

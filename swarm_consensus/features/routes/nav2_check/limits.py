@@ -38,7 +38,7 @@ class Within:
 
 @dataclass(frozen=True, slots=True)
 class Exactly:
-    """One value."""
+    """The parameter must have the value `advised`."""
 
     advised: bool | str
 
@@ -49,7 +49,7 @@ class Exactly:
 
 @dataclass(frozen=True, slots=True)
 class AnyBut:
-    """Any text except one."""
+    """The parameter may be any string except `refused`."""
 
     refused: str
     advised: str
@@ -61,7 +61,7 @@ class AnyBut:
 
 @dataclass(frozen=True, slots=True)
 class Including:
-    """A list that has an element."""
+    """The parameter must be a list that contains `element`."""
 
     element: str
 

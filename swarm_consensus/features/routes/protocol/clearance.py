@@ -92,7 +92,7 @@ class RobotClearance:
         self.needed_mm = rule.for_deviation(deviation_m)
         wanted_mm = rule.for_deviation(HEADROOM * self._peak_m)
         if rule.for_deviation(self._peak_m) <= rule.site_mm:
-            # Headroom is not worth the neighbouring lane.
+            # Headroom above the site's clearance would block the neighbouring lane.
             wanted_mm = min(wanted_mm, rule.site_mm)
         self.wanted_mm = max(self.needed_mm, wanted_mm)
 
