@@ -8,6 +8,7 @@ only once. The relay has its own of each, and restarts alone when the host gets 
 
 from __future__ import annotations
 
+from collections import deque
 from collections.abc import Sequence
 from contextlib import suppress
 import os
@@ -65,6 +66,8 @@ class DdsLink:
         self._alarm_lock = threading.Lock()
         self._full_since_s: float | None = None
         self._problem = 'the DDS link has not started yet'
+        # The reason of the last restart, until `problems` has returned it.
+        self._unreported: deque[str] = deque(maxlen=1)
         self._started, self._closed = threading.Event(), threading.Event()
         self._relay: subprocess.Popen[bytes] | None = None
         self._keeper = threading.Thread(target=self._keep, name='link', daemon=True)
@@ -124,8 +127,8 @@ class DdsLink:
                     queue.recv(1)
 
     def problems(self) -> tuple[str, ...]:
-        """Return why the relay is not running, if so."""
-        problem = self._problem
+        """Return why the relay is not running, or why it has restarted since the last call."""
+        problem = self._unreported.popleft() if self._unreported else self._problem
         return (problem,) if problem else ()
 
     def destroy(self) -> None:
@@ -151,6 +154,8 @@ class DdsLink:
             except OSError as error:
                 code, reason = 1, str(error)
             self._problem = f'the DDS link is down and restarts: {reason}'
+            # A restart may be over before the next status, and must be reported all the same.
+            self._unreported.append(self._problem)
             self._started.set()
             if code == EXIT_NEW_ADDRESS or time.monotonic() - began_s > RETRY_S_MAX:
                 retry_s = RETRY_S_MIN

@@ -116,16 +116,17 @@ def test_a_relay_that_dies_or_hangs_is_reported_and_replaced(join, monkeypatch):
     deliver(a, frame('b', b'first'), b)
 
     b._relay.kill()
-    until(b.problems)
+    b._relay.wait()
+    deliver(a, frame('b', b'second'), b)
+    # The restart is over, and is still reported.
     assert b.problems() == (
         'the DDS link is down and restarts: its process was terminated by signal 9',
     )
-    deliver(a, frame('b', b'second'), b)
 
     a._relay.send_signal(signal.SIGSTOP)
     until(lambda: a.send([frame('b', bytes(1000))] * 100) or a.problems())
     deliver(a, frame('b', b'third'), b)
-    assert a.problems() == b.problems() == ()
+    until(lambda: a.problems() == b.problems() == ())
 
 
 def test_urgent_frames_come_first_and_a_simulated_radio_applies(join):
