@@ -137,7 +137,7 @@ class RecordedRuntime:
     def flush(self) -> None:
         """See RobotRuntime."""
         self._runtime.flush()
-        # Most flushes have nothing to record.
+        # Most flushes send nothing. A replay infers them from the sleep that follows.
         if self._tape.sent or self._tape.times:
             self._write(RecordedCall.FLUSH)
 

@@ -299,6 +299,7 @@ def replay(
         runtime = make_runtime(world, world, world, Random(calls.begun.seed))
         world.stand_in = runtime.stand_in
         _compare(world, calls.first)
+        previous = RecordedCall.BEGIN
         for call, recorded in calls:
             with calls.naming():
                 _, times, full, _, *more = recorded
@@ -313,9 +314,14 @@ def replay(
             elif call is RecordedCall.FLUSH:
                 runtime.flush()
             elif call is RecordedCall.SLEEP:
+                if previous is RecordedCall.STEP:
+                    # A flush always came between the two. It is not recorded if it sent no frame,
+                    # but it may have queued one.
+                    runtime.flush()
                 runtime.sleep_ns()
             elif call is RecordedCall.FAREWELL:
                 runtime.farewell()
+            previous = call
             frames += len(world.sent)
             if call is RecordedCall.STEP:
                 _compare_outputs(more[1], outputs)

@@ -65,6 +65,7 @@ from swarm_consensus.core.transport.dealing import deal
 from swarm_consensus.core.transport.frame import FORMAT_MARK, VERSION, FrameHeader
 from swarm_consensus.core.transport.hashes import swarm_hash
 from swarm_consensus.core.transport.keys import Keys
+from swarm_consensus.features.keyvalue.messages import KeyValueRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Put
 from swarm_consensus.features.missions.node.recording import CODES, code_of, registry_from
 from swarm_consensus.features.missions.protocol.events import MissionStatus
@@ -210,6 +211,33 @@ def studio(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Studio:
     swarm.run(3.0)
     swarm.world.leave(other)
     return found
+
+
+def test_flush_that_only_queues_a_commit_notice_is_replayed(tmp_path, monkeypatch) -> None:
+    """On a lossy link the notice waits in its lane, so the flush leaves nothing to record."""
+    silent_flushes = []
+    flush = RobotRuntime.flush
+
+    def watched_flush(runtime: RobotRuntime) -> None:
+        sender = runtime._sender
+        notice, sent = sender.notice, len(sender._transport._tape.sent)
+        flush(runtime)
+        if notice and not sender.notice and len(sender._transport._tape.sent) == sent:
+            silent_flushes.append(notice)
+
+    faults = Faults(loss=0.4, delay_max_ns=30 * SECOND // 1000)
+    studio = Studio(tmp_path, monkeypatch, robots=2, seed=2, faults=faults)
+    leader = studio.swarm.elect()
+    with monkeypatch.context() as patch:
+        patch.setattr(RobotRuntime, 'flush', watched_flush)
+        while len(silent_flushes) < 5:
+            assert studio.swarm.now_s < 300.0
+            studio.swarm.request(leader, KeyValueRequest, Put('k', b'1'), '', SECOND)
+            studio.swarm.run(0.1)
+    studio.swarm.run(1.0)
+    for robot in studio.swarm.robots:
+        studio.swarm.world.leave(robot)
+    assert [studio.replay(path).divergence for path in studio.configs] == [None, None]
 
 
 @pytest.mark.slow
