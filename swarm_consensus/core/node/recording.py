@@ -32,6 +32,8 @@ if TYPE_CHECKING:
 KNOWN_FORMAT = 'known_format'
 # Recordings of release 0.2 lack it.
 _FORMAT_OF_0_2 = 12
+# See `RobotRuntime`. Format 24 exists with and without this behaviour, so it has its own key.
+LINK_OUTAGES = 'link_outages'
 
 
 def record_folder_from(values: Mapping[str, Value]) -> Path | None:
@@ -52,7 +54,7 @@ def record_folder_from(values: Mapping[str, Value]) -> Path | None:
 
 def settings_of(values: Mapping[str, Value]) -> dict[str, Any]:
     """Return the parameters as plain data."""
-    return {KNOWN_FORMAT: NEWEST_FORMAT} | {
+    return {KNOWN_FORMAT: NEWEST_FORMAT, LINK_OUTAGES: True} | {
         name: list(value) if isinstance(value, (list, tuple)) else value
         for name, value in values.items()
     }
@@ -132,6 +134,7 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
             before=begun.before,
             keys=keys,
             release_format=known,
+            link_outages=bool(values.get(LINK_OUTAGES)),
             **arguments,
         )
 

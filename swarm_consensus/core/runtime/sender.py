@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Collection, Sequence
+import sys
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.units import MS_PER_S
@@ -97,6 +98,8 @@ class Sender:
     :param dropped: counter of messages that could not be sent.
     :param formats: tracks the format that all robots support.
     :param applied: returns the applied log index.
+    :param link_outages: whether the link statistics tell an outage from loss, and slow timers from
+        congestion.
     :ivar now_ns: current time, used by the byte budget.
     :ivar budgeted: whether there is a byte budget, so that messages may have to wait.
     :ivar notice: commit notice that is waiting to be piggybacked.
@@ -114,6 +117,8 @@ class Sender:
         formats: Formats,
         applied: Callable[[], int],
         now_ns: int,
+        *,
+        link_outages: bool = True,
     ) -> None:
         self.now_ns = now_ns
         self._outbox = outbox
@@ -128,8 +133,8 @@ class Sender:
             MESSAGES,
             frame_bytes_max=config.frame_bytes_max,
             name_bytes=config.name_bytes,
-            tick_ns=config.tick_ns,
-            outage_ns=outage_ns(config.peer_timeout_ns),
+            tick_ns=config.tick_ns if link_outages else 0,
+            outage_ns=outage_ns(config.peer_timeout_ns) if link_outages else sys.maxsize,
             applied=applied,
             dropped=dropped,
         )

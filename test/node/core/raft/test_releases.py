@@ -23,8 +23,10 @@ from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.client import SwarmClient
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.client import calls as client_calls
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
+from swarm_consensus.core.transport.link_meter import OUTAGE_NS_MIN
 
 # A program of any release since the third. Its arguments are a robot and the number of its run.
 CLIENT = """
@@ -195,6 +197,14 @@ def test_a_released_robot_acknowledges_repairs_at_all_levels_and_is_replayed(
                 for robot in swarm.names:
                     probe.keep_believing(robot, 'cat', repeats=2, subject=subject)
                 probe.wait_for_decision(subject)
+        # The releases count the frames of an outage as lost, and a replay must do the same.
+        new.suspend()
+        time.sleep(OUTAGE_NS_MIN / SECOND + 0.5)
+        new.resume()
+        for subject in ('animal/late', 'prey/late', 'animal/last'):
+            for robot in swarm.names:
+                probe.keep_believing(robot, 'cat', repeats=2, subject=subject)
+            probe.wait_for_decision(subject)
     assert swarm['robot_2'].interrupt() == 0
     (recording,) = (tmp_path / 'records').rglob('robot_2*.mcap')
     assert main(['replay', str(recording)]) == 0
