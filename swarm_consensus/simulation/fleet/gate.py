@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import math
-
 from swarm_consensus.core.base.units import MS_PER_S, SECOND
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
@@ -35,11 +33,9 @@ class FloorGate:
         held = driver.held
         now_ms = now_ns * MS_PER_S // SECOND
         limit.set_floor(held.floor, held.leeway, now_ms, manual=held.phase is RoutePhase.MANUAL)
-        # The gate gets its pose from the driver, which corrects it by its sidestep.
         x_m, y_m, yaw = body.estimate
-        dx_m, dy_m = driver.controller.offset
-        uncertainty_m = body.localization.deviation_m + math.hypot(dx_m, dy_m)
-        limit.set_pose(x_m - dx_m, y_m - dy_m, yaw, now_ms, uncertainty_m=uncertainty_m)
+        pose = driver.corrected((x_m, y_m), body.localization.deviation_m)
+        limit.set_pose(*pose.position, yaw, now_ms, uncertainty_m=pose.uncertainty_m)
         speed_mps, turn_radps = body.velocity
         limit.set_velocity((speed_mps, 0.0, turn_radps), now_ms)
         speed_mps, turn_radps = command

@@ -19,7 +19,7 @@ from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
 from swarm_consensus.features.routes.driving.controller import ControllerPort, PathController
-from swarm_consensus.features.routes.driving.lookout import Lookout
+from swarm_consensus.features.routes.driving.lookout import CorrectedPosition, Lookout
 from swarm_consensus.features.routes.driving.progress import StallCounter
 from swarm_consensus.features.routes.driving.requests import GoalSender, PoseSender
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder, PathView
@@ -169,6 +169,10 @@ class RouteDriver:
         """Answer a query of the runtime at the next step."""
         self._lookout.ask(query)
 
+    def corrected(self, position: Point, deviation_m: float) -> CorrectedPosition:
+        """Return what the runtime and the gate get for a position of the localization."""
+        return self._lookout.corrected(position, deviation_m)
+
     def step(
         self, now_ns: int, at: RobotLocation | str, uncertainty_m: float = 0.0, age_s: float = 0.0
     ) -> None:
@@ -189,15 +193,13 @@ class RouteDriver:
         lookout.observe((at.x_m, at.y_m), uncertainty_m)
         self._try_remedies(now_ns)
         self.controller.offset = lookout.sidestep
-        here = lookout.position
+        here, uncertainty_m = self.corrected((at.x_m, at.y_m), uncertainty_m)
         blocked = False
         if self._follow_held_path(now_ns, here, at.yaw):
             blocked = self._judge_stall(now_ns)
         if self.waiting:
             self.waited_ns = now_ns
-        pose = RoutePose(
-            here, blocked=blocked, yaw=at.yaw, uncertainty=lookout.uncertainty_m, age=age_s
-        )
+        pose = RoutePose(here, blocked=blocked, yaw=at.yaw, uncertainty=uncertainty_m, age=age_s)
         self._poses.update(now_ns, pose)
 
     # -- the goal ----------------------------------------------------------------------------------
@@ -261,7 +263,8 @@ class RouteDriver:
             heading = drive.yaw
         if self.controller.steer(now_ns, (*here, yaw), line, heading):
             self.controller.stop(now_ns)
-            if heading is not None:
+            # At a charger, the robot waits until it also holds the line to the dock.
+            if heading is not None and held.phase is not RoutePhase.WAITING:
                 self._end(CallEnd.SUCCEEDED)
             return False
         return self._has_stalled(now_ns)

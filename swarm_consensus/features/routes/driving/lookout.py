@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 import math
+from typing import NamedTuple
 
 from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.core.geometry.uncertainty import error_m
@@ -23,6 +24,13 @@ SIDESTEP_MAX_M = 0.3
 FADE = 0.04
 # A shorter change of position is noise, and does not shrink the sidestep.
 DRIVEN_M = 0.1
+
+
+class CorrectedPosition(NamedTuple):
+    """A position that the sidestep has corrected, and the standard deviation to report with it."""
+
+    position: Point
+    uncertainty_m: float
 
 
 class Lookout:
@@ -44,17 +52,11 @@ class Lookout:
         # The position at which the sidestep was last set or reduced.
         self._faded_at = self._position
 
-    @property
-    def position(self) -> Point:
-        """The robot's position, corrected by the sidestep."""
-        x_m, y_m = self._position
+    def corrected(self, position: Point, deviation_m: float) -> CorrectedPosition:
+        """Apply the sidestep to a position of the localization."""
+        x_m, y_m = position
         dx_m, dy_m = self.sidestep
-        return x_m - dx_m, y_m - dy_m
-
-    @property
-    def uncertainty_m(self) -> float:
-        """The standard deviation to report with that position."""
-        return self._deviation_m + math.hypot(*self.sidestep)
+        return CorrectedPosition((x_m - dx_m, y_m - dy_m), deviation_m + math.hypot(dx_m, dy_m))
 
     def ask(self, query: ObstacleQuery) -> None:
         """Queue a query, for the next `observe`."""

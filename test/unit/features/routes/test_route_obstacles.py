@@ -66,10 +66,11 @@ def test_a_sidestep_stays_within_the_error_is_reported_and_fades(deviation_m, mo
     lookout = Lookout([].append, finder((2.0, 0.72), error=(0.0, 0.23)))
     lookout.observe(HERE, deviation_m)
     lookout.choose_sidestep(LANE)
-    assert lookout.position[1] == pytest.approx(0.95 - moved_m, abs=0.03)
-    assert lookout.uncertainty_m == pytest.approx(deviation_m + moved_m, abs=0.01)
+    corrected = lookout.corrected(HERE, deviation_m)
+    assert corrected.position[1] == pytest.approx(0.95 - moved_m, abs=0.03)
+    assert corrected.uncertainty_m == pytest.approx(deviation_m + moved_m, abs=0.01)
     lookout.observe((8.0, 0.95), deviation_m)
-    assert (lookout.position, lookout.uncertainty_m) == ((8.0, 0.95), deviation_m)
+    assert lookout.corrected((8.0, 0.95), deviation_m) == ((8.0, 0.95), deviation_m)
 
 
 def test_invalid_rays_say_nothing_and_a_lidar_may_hang_upside_down():
