@@ -59,7 +59,8 @@ MODULES = {
     'routes': 'bench.features.routes.routes',
     'door': 'bench.features.routes.door',
     'localization': 'bench.features.routes.localization',
-    'charging': 'bench.features.tasks.charging',
+    'charging': 'bench.features.charging.charging',
+    'batteries': 'bench.features.charging.batteries',
     'shift': 'bench.features.tasks.shift',
 }
 OUTPUT = Path('build/bench.json')

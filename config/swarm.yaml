@@ -932,13 +932,32 @@ worker:
   #battery_reserve: 0.2
   # Charge, as a fraction, at which the robot takes tasks again. Between 0 and 1.
   #battery_charged: 0.5
+  # Charge, as a fraction, at which the robot leaves its charger; at least `battery_charged` is
+  # used. Between 0.1 and 1.
+  #battery_full: 0.95
+  # Charge, as a fraction, below which a robot queues for a charger although it has work. Raise it
+  # if the chargers limit the fleet. At least the midpoint of `battery_reserve` and
+  # `battery_charged` is used. Between 0 and 1.
+  #battery_early: 0.0
   # Unit of `percentage` in `battery_state`: `fraction` (0 to 1), `percent` (0 to 100), or `auto`,
   # which infers it from the readings. One of auto, fraction, percent.
   #battery_unit: auto
   # Range on a full battery. The robot bids only for tasks in range. 0: unknown. Between 0 and
   # 1000000000 m.
   #battery_range: 0.0
-  # A charger counts as faulty if the battery level does not rise on it for this long. Between 1 and
+  # Time on a charger from empty to full. The level is estimated with it while the battery reads too
+  # high, unless `battery_state` has a current and a capacity. Between 1 and 10000000 s.
+  #battery_charge_time: 7200.0
+  # How long a level that comes from the voltage needs to recover after a drive. Between 0 and 3600
+  # s.
+  #battery_rest_time: 30.0
+  # How long a level that read too high on the charger goes on doing so afterwards. Between 0 and
+  # 86400 s.
+  #battery_surface_time: 120.0
+  # While robots queue for the chargers and another robot works, charge to `battery_full`. That
+  # saves drives, and keeps the chargers in use.
+  #charge_fully: true
+  # An attempt to charge has failed if the battery level does not rise for this long. Between 1 and
   # 86400 s.
   #charge_timeout: 300.0
   # How the robot docks at a charger's location. `none`: it charges there. `nav2`: with Nav2's
@@ -947,6 +966,18 @@ worker:
   #docking: none
   # Dock plugin for `undock_robot`; a restarted docking server with several plugins needs it.
   #dock_type: ""
+  # A charger counts as faulty after this many attempts in a row to dock and get power. Between 1
+  # and 100.
+  #dock_attempts: 5
+  # Timeout of a call that docks or undocks. Nav2's stock server needs up to 235 s for its four
+  # tries. Between 1 and 86400 s.
+  #dock_timeout: 300.0
+  # After docking, a battery that reports its status must report power within this time. Between 1
+  # and 3600 s.
+  #dock_power_timeout: 20.0
+  # How far from a charger's location towards its dock the robot can still turn. Between 0.05 and 10
+  # m.
+  #dock_turn_distance: 0.25
 
 # The node that drives each robot with Nav2 if `site.right_of_way` is set.
 route_driver:
@@ -1054,6 +1085,10 @@ simulation:
   #image_width: 64
   # Height of the camera images. Between 16 and 960 pixels.
   #image_height: 48
+  # With a site: what the batteries report. `counter`: whole per cent. `voltage`: lower under load,
+  # higher on a charger. `lead_acid`: the same, but full on a charger. `limited`: whole per cent
+  # without a status, and never more than 79 %. One of exact, counter, voltage, lead_acid, limited.
+  #battery: exact
   # With a site: the distance that alone empties a full battery. 0: driving costs nothing. Between 0
   # and 10000000 m.
   #battery_range: 5000.0
@@ -1065,6 +1100,12 @@ simulation:
   #battery_charge_time: 1800.0
   # With a site: the charge of each battery at the start, from 0 to 1. Between 0 and 1.
   #battery_start: 1.0
+  # In the fast world: the docks, which are `site.dock_distance` from the chargers' locations, and
+  # the server that they answer like. `none`: robots charge at the locations. One of none, nav2,
+  # create3.
+  #dock: none
+  # The share of the attempts to dock that miss. Between 0 and 1.
+  #dock_misses: 0.0
 
 # What robots decide on, and how. The policy of 'sign' also applies to 'sign/object_17'.
 subjects:

@@ -23,6 +23,7 @@ FEATURES = (
     'search',
     'driving',
     'shift',
+    'charging',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

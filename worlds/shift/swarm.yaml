@@ -1,7 +1,8 @@
 # A shift without an operator: docs/shift.md explains this file, and `make demo-shift` runs it.
 swarm: depot
 robots: 10
-worker: nav2
+# The chargers limit this fleet, so robots use them from the start.
+worker: {type: nav2, battery_early: 0.65}
 site:
   map: ../warehouse/map.yaml
   robot_radius: 0.2
@@ -41,5 +42,12 @@ consensus:
   tasks_renew_period: 4
   tasks_duty: 15
   tasks_compare_period: 5
-# Small batteries, so that the chargers limit the fleet.
-simulation: {battery_range: 1500 m, battery_charge_time: 40 min, battery_start: 0.7}
+simulation:
+  # Small batteries, so that the chargers limit the fleet.
+  battery_range: 1500 m
+  battery_charge_time: 40 min
+  battery_start: 0.7
+  # Nav2's default controller, and AMCL with config/nav2/fleet.yaml.
+  controller: mppi
+  localization: amcl
+  amcl_deviation: 0.05

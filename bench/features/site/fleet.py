@@ -18,6 +18,8 @@ FILE = Path(__file__).parents[3] / 'worlds/warehouse/swarm.yaml'
 def rows(seconds: float = 300.0) -> list[dict[str, Any]]:
     """Measure and return the rows."""
     file = load_swarm(FILE)
+    nav2 = {'localization': 'amcl', 'amcl_deviation': 0.05, 'controller': 'mppi'}
+    file = file.with_sections(simulation={**file.simulation, **nav2})
     site = site_settings(file).load()
     assert site is not None
     shift = TransportShift(file, site)

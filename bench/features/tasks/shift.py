@@ -57,12 +57,14 @@ class Shift:
     One measured shift.
 
     :param bound: the tasks for which the energy suffices.
+    :param losses: where the rest of that energy went, as shares of it.
     :param wrong: the occurrences that a robot lacks, or should not have.
     :param sizes: for each hour, the most items that a robot has in each attribute.
     """
 
     result: ShiftResult
     bound: float
+    losses: dict[str, float]
     wrong: set[str]
     sizes: list[Counter[str]]
     factor: float
@@ -139,14 +141,21 @@ def measure(seed: int, hours: int) -> Shift:
             print(f'seed {seed}: {shift.result()}', file=sys.stderr, flush=True)
     result, simulation = shift.result(), SimulationSettings.from_values(file.simulation)
     chargers, robots = len(shift.fleet.chargers), len(file.robots)
-    reserve = NavWorkerSettings.from_values(file.robots[0].worker or {}).battery_reserve
+    reserve = NavWorkerSettings.from_values(file.robots[0].worker or {}).charging.battery_reserve
     # In full batteries: all chargers always work, and every robot ends on its reserve.
     energy = chargers * seconds / simulation.battery_charge_time
     energy += robots * (simulation.battery_start - reserve)
     energy -= (robots - chargers) * seconds / simulation.battery_idle_time
     bound = energy * simulation.battery_range / (shift.task_m / result.done)
+    bodies = [each.body for each in shift.fleet.robots.values()]
+    other_m = sum(each.driven_m for each in bodies) - shift.task_m
+    losses = {
+        'drives without a task': other_m / simulation.battery_range / energy,
+        'charge left at the end': sum(each.battery.level - reserve for each in bodies) / energy,
+    }
+    losses['unused chargers'] = 1.0 - result.done / bound - sum(losses.values())
     wrong = set(_wrong_occurrences(shift, seconds))
-    return Shift(result, bound, wrong, hourly, seconds / (time.process_time() - begun))
+    return Shift(result, bound, losses, wrong, hourly, seconds / (time.process_time() - begun))
 
 
 def rows_of(shifts: list[Shift]) -> list[dict[str, Any]]:
@@ -168,6 +177,10 @@ def rows_of(shifts: list[Shift]) -> list[dict[str, Any]]:
     return [
         row('shift: tasks done', min(each.done for each in results), 'tasks', 'higher'),
         row('shift: tasks done, of the bound', share, 'share', 'higher', goal=0.9),
+        *(
+            row(f'shift: lost by {name}', max(each.losses[name] for each in shifts), 'share')
+            for name in shifts[0].losses
+        ),
         row('shift: lowest battery', min(each.lowest for each in results), 'share', 'higher'),
         *(row(f'shift: {name}', count, 'count', goal=0) for name, count in never.items()),
         row('shift: speed', min(each.factor for each in shifts), 'times real time', 'higher'),

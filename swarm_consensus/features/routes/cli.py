@@ -11,8 +11,8 @@ from swarm_consensus.core.cli.arguments import metres
 from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.features.charging.protocol.board import HOLDERS
 from swarm_consensus.features.routes.listing import ClosedArea, RouteState
-from swarm_consensus.features.tasks.protocol.execution.charger_board import HOLDERS
 
 if TYPE_CHECKING:
     from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods

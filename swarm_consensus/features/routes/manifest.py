@@ -78,7 +78,7 @@ def _needed(core: Any) -> bool:
 
 MANIFEST = Manifest(
     name='routes',
-    requires=('driving', 'keyvalue', 'site', 'tasks'),
+    requires=('charging', 'driving', 'keyvalue', 'site', 'tasks'),
     messages=(
         MessageKind(128, 'protocol.operations:RouteProgress', format=FORMAT, coalescing=('robot',)),
     ),

@@ -27,7 +27,6 @@ NAV_WORKER = 'nav_worker'
 
 _READ = Right('read_tasks', Use.PUBLIC, 'See tasks and workers.')
 _WORK = Right('publish_worker', Use.CHANGE, 'Report the state of the worker of a robot.')
-_CHARGE = Right('manage_chargers', Use.CHANGE, 'Free a charger, or change its queue or its fault.')
 _ADD = Right(
     'add_task',
     Use.CHANGE,
@@ -47,7 +46,7 @@ _RESOLVE = Right(
 
 MANIFEST = Manifest(
     name='tasks',
-    requires=('driving', 'keyvalue', 'shift', 'site'),
+    requires=('charging', 'driving', 'keyvalue', 'shift', 'site'),
     consensus_settings=NodeSettings('settings:TaskSettings', rank=9),
     runtime=(
         RuntimePart(
@@ -104,7 +103,7 @@ MANIFEST = Manifest(
                 'tf_static',
             ),
             services=(
-                *('range', 'key_value', 'explain_work', 'report_task'),
+                *('range', 'key_value', 'explain_work', 'list_routes', 'report_task'),
                 *('navigate_to_pose', 'navigate_on_route', 'dock_robot', 'undock_robot'),
             ),
         ),
@@ -112,10 +111,6 @@ MANIFEST = Manifest(
     reserved=(
         ReservedName(NameSpace.KEY, 'swarm_consensus/tasks/...', None),
         ReservedName(NameSpace.KEY, 'swarm_consensus/task_objects/...', None),
-        *(
-            ReservedName(NameSpace.KEY, f'charging/{each}/...', _CHARGE)
-            for each in ('chargers', 'faults', 'robots')
-        ),
     ),
     names=(
         topic(

@@ -5,22 +5,25 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from functools import partial
+from random import Random
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.core.health.finding import Finding, merged
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.keyvalue.messages import RangeResponse
+from swarm_consensus.features.routes.listing import RouteListResponse
 from swarm_consensus.features.routes.messages import HeldPath, ObstacleQuery, RouteSearch
 from swarm_consensus.features.routes.searches import search
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.stop.settings import VelocityGateSettings
-from swarm_consensus.features.tasks.messages import TaskRenewal, TaskStop
+from swarm_consensus.features.tasks.messages import ExplainResponse, TaskRenewal, TaskStop
 from swarm_consensus.features.tasks.settings import TaskSettings
 from swarm_consensus.features.tasks.worker.findings import worker_findings
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
+from swarm_consensus.simulation.fleet.dock import DOCK_SERVERS, ChargingDock, DockServer
 from swarm_consensus.simulation.fleet.floor import SharedFloor
 from swarm_consensus.simulation.fleet.robot import STEP_NS, FleetRobot
 from swarm_consensus.simulation.in_process import InProcessSwarm
@@ -42,7 +45,7 @@ class KinematicFleet:
     Robots that execute the tasks of a swarm whenever its virtual time advances.
 
     :param starts: the start pose of each robot that gets a body.
-    :param settings: the seed, the batteries, the localization and the controller.
+    :param settings: the seed, the batteries, the docks, the localization and the controller.
     :param workers: the settings of the workers that differ from the defaults.
     :param gates: the settings of the robots that have a gate.
     :param noise_m: standard deviation on each axis of the error of the `simple` localization.
@@ -50,6 +53,7 @@ class KinematicFleet:
     :param body_class: a subclass can add physics.
     :raises ValueError: a robot is not in the swarm, or does not fit at its start.
     :ivar chargers: the places that supply power; change them to inject a fault.
+    :ivar docks: by charger; empty if robots charge at the locations.
     :ivar driving_s: the time that all robots had a goal.
     :ivar blocked_s: the part of it in which a robot stood within BLOCKED_GAP_M of another.
     """
@@ -78,6 +82,8 @@ class KinematicFleet:
         self._workers = workers or {}
         self._gates = gates or {}
         self._powered_off: set[str] = set()
+        self.docks = self._place_docks()
+        self._random = Random(settings.seed)
         for name, start in starts.items():
             if name not in swarm.robots:
                 raise ValueError(f"the swarm has no robot '{name}'")
@@ -86,7 +92,7 @@ class KinematicFleet:
             if not self.floor.walls.contains((x_m, y_m)):
                 raise ValueError(f'{where}, outside the map')
             localization = settings.new_localization(name, start, noise_m)
-            body = body_class(self.floor, start, settings.battery(), localization)
+            body = body_class(self.floor, start, settings.new_battery(), localization)
             if not self._fits(body):
                 raise ValueError(f'{where}, where it touches a wall or another robot')
             if solid:
@@ -118,6 +124,33 @@ class KinematicFleet:
             found += [each if each.shared else replace(each, robots=(name,)) for each in own]
         return merged(found)
 
+    def _place_docks(self) -> dict[str, ChargingDock]:
+        if self._settings.dock == 'none':
+            return {}
+        site = self._swarm.world.config(self._swarm.robots[0]).of(SiteSettings)
+        docks = {
+            each.name: ChargingDock(each, site.dock_distance, self.floor.radius_m)
+            for each in site.named()
+            if each.charger
+        }
+        self.floor.bodies += docks.values()
+        return docks
+
+    def _dock_server(self, body: KinematicBody) -> DockServer | None:
+        if not self.docks:
+            return None
+        server_class = DOCK_SERVERS[self._settings.dock]
+        server = server_class(body, self.docks, self._settings.dock_misses, self._random)
+        server.restart(self._swarm.now_s)
+        return server
+
+    def _power_places(self, body: KinematicBody) -> Sequence[Point]:
+        """Return the places at which a body can charge now."""
+        if not self.docks:
+            return self.chargers
+        touched = [each for each in self.docks.values() if each.touches(body)]
+        return [each.point for each in touched if each.charger.point in self.chargers]
+
     def _fits(self, body: KinematicBody) -> bool:
         radius_m = self.floor.radius_m
         if self.floor.walls.clearance(body.position, radius_m) < radius_m - START_TOLERANCE_M:
@@ -136,6 +169,7 @@ class KinematicFleet:
             stop_ns=world.config(name).of(TaskSettings).stop_ns,
             controller=self._settings.controller_class(),
             gate=self._gates.get(name),
+            dock=self._dock_server(body),
         )
 
     def _on_output(self, now_ns: int, name: str, output: Output) -> None:
@@ -149,7 +183,7 @@ class KinematicFleet:
             robot.routes.held = output
         elif isinstance(output, ObstacleQuery) and robot.routes:
             robot.routes.look_for(output)
-        elif isinstance(output, RangeResponse):
+        elif isinstance(output, RangeResponse | ExplainResponse | RouteListResponse):
             robot.store.answer(output)
 
     def _search_route(self, now_ns: int, name: str, request: RouteSearch) -> None:
@@ -163,7 +197,9 @@ class KinematicFleet:
         step_s = STEP_NS / SECOND
         for name, robot in self.robots.items():
             body = robot.body
-            body.battery.update(body.position, now_ns / SECOND, self.chargers)
+            for dock in self.docks.values():
+                dock.observe(body)
+            body.battery.update(body.position, now_ns / SECOND, self._power_places(body))
             if name in self._powered_off:
                 body.move(REST, step_s)
                 continue

@@ -62,8 +62,10 @@ class ModelControllerClient:
         put: Callable[[Input], None],
         speed_mps: float,
         obstacles: ObstacleFinder,
+        clear_costmap: Callable[[], None],
     ) -> None:
         self.driver = RouteDriver(put, self, speed_mps, obstacles, pose_ns=SECOND)
+        self._clear_costmap = clear_costmap
         self._nav2 = nav2
         self._now_ns = 0
 
@@ -75,7 +77,7 @@ class ModelControllerClient:
         self._nav2.cancel(goal)
 
     def clear_costmap(self) -> None:
-        """Do nothing, since the model has no costmap that could be stale."""
+        self._clear_costmap()
 
     def poll(self, now_ns: int) -> None:
         """Pass the results and the state of Nav2 to the driver."""

@@ -55,9 +55,15 @@ class LidarPath(Polyline):
 
 
 class RoadmapChassis:
-    """Plans on the site's graph; implements `Chassis`."""
+    """
+    Plans on the site's graph; implements `Chassis`.
+
+    :ivar ghosts: the places of robots that have left, but that the costmap keeps until it is
+        cleared, as the stock one does if the rays behind them have no return. Add one as a fault.
+    """
 
     def __init__(self, body: KinematicBody, speed_mps: float) -> None:
+        self.ghosts: list[Point] = []
         self._body = body
         self._speed_mps = speed_mps
 
@@ -76,7 +82,7 @@ class RoadmapChassis:
         # The lidar measures from the true pose.
         true_place = transferred(place, body.estimate, body.at)
         near = body.floor.near(body, math.dist(true_place, body.position) + 2 * radius_m)
-        if not _is_apart(true_place, map(position_of, near), 2 * radius_m):
+        if not _is_apart(true_place, [*map(position_of, near), *self.ghosts], 2 * radius_m):
             return False
         return body.floor.wall_m(true_place) >= radius_m + COSTMAP_PADDING_M
 

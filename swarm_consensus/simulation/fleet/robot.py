@@ -1,8 +1,9 @@
 """
 One robot of a fleet: the production core of nav_worker between a runtime and a model of Nav2.
 
-Only the ROS side of the worker is replaced: its action clients (`nav2_clients.py`), its key-value
-client (`store.py`) and its topics for orders and reports (`orders.py`).
+Only the ROS side of the worker is replaced: its action clients (`nav2_clients.py`), its service
+clients (`store.py`), its docking server (`dock.py`), and its topics for orders and reports
+(`orders.py`).
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ import math
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.features.charging.protocol.charging import Charging
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder
@@ -20,12 +22,12 @@ from swarm_consensus.features.shift.protocol.log import ShiftLog
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.stop.settings import VelocityGateSettings
 from swarm_consensus.features.tasks.messages import TaskRenewal, TaskStop
-from swarm_consensus.features.tasks.protocol.execution.charging import Charging
-from swarm_consensus.features.tasks.protocol.execution.duty import Duty
+from swarm_consensus.features.tasks.protocol.execution.survey import WorkerSurvey
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
-from swarm_consensus.features.tasks.worker.plans import duty_settings
+from swarm_consensus.features.tasks.worker.plans import new_duty
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
+from swarm_consensus.simulation.fleet.dock import DockServer
 from swarm_consensus.simulation.fleet.gate import FloorGate
 from swarm_consensus.simulation.fleet.nav2_clients import ModelActionClient, ModelControllerClient
 from swarm_consensus.simulation.fleet.navigation import RoadmapChassis
@@ -47,12 +49,13 @@ BACK_UP_CLEAR_M = 0.1
 
 class FleetRobot:
     """
-    A worker, its Nav2 and its body. Inject faults through `nav2` and `body`.
+    A worker, its Nav2 and its body. Inject faults through `nav2`, `chassis`, `dock` and `body`.
 
     :param put: passes a request to the robot's runtime.
     :param stop_ns: the runtime's `tasks_stop_time`.
     :param controller: the controller of `follow_path`.
     :param gate: with right of way, these settings limit the robot to the floor that it holds.
+    :param dock: the docking server; None if the robot charges where it stands.
     :ivar routes: the driver that uses `follow_path` if the site has right of way, or None.
     """
 
@@ -68,11 +71,14 @@ class FleetRobot:
         stop_ns: int,
         controller: type[GivenPath],
         gate: VelocityGateSettings | None,
+        dock: DockServer | None = None,
     ) -> None:
         self.body = body
+        self.dock = dock
+        self.chassis = RoadmapChassis(body, settings.speed)
         self.store = RuntimeStore(put)
         self.nav2 = Nav2Model(
-            RoadmapChassis(body, settings.speed),
+            self.chassis,
             speed_mps=settings.speed,
             controller=controller,
             newest_pose=lambda: body.localization.newest_pose(body.at),
@@ -82,25 +88,50 @@ class FleetRobot:
         self._client: ModelActionClient | ModelControllerClient
         if site.right_of_way:
             obstacles = ObstacleFinder(body.floor.walls, body.floor.radius_m, body.scan)
-            self._client = ModelControllerClient(self.nav2, put, settings.speed, obstacles)
+            self._client = ModelControllerClient(
+                self.nav2, put, settings.speed, obstacles, self.chassis.ghosts.clear
+            )
             self.routes = self._client.driver
         else:
             self._client = ModelActionClient(self.nav2)
+        self._name = name
+        self._put = put
         # The simulated battery reports a fraction, whatever the real one does.
-        duty = Duty(replace(duty_settings(settings), unit='fraction'))
-        charging = Charging.of(
-            name,
-            site.site,
-            duty,
-            store=self.store,
-            parks=site.right_of_way,
-            timeout_s=settings.charge_timeout,
+        charging = replace(settings.charging, battery_unit='fraction')
+        self._settings = replace(settings, charging=charging)
+        self._site = site
+        self._stop_ns = stop_ns
+        self.start_worker(now_ns)
+
+    def start_worker(self, now_ns: int) -> None:
+        """Start the worker, or kill it and start it again. The other parts keep running."""
+        name = self._name
+        site = self._site.site
+        has_routes = self._site.right_of_way
+        driver = self._client.driver
+        # Like route_driver, the driver keeps the robot in place until the worker has spoken.
+        driver.occupy(True, 0.0)
+        driver.cancel()
+        duty = new_duty(self._settings)
+        charging = None
+        survey = None
+        if site is not None and Charging.applies(site, duty.battery):
+            charging = Charging(
+                name,
+                site,
+                duty.battery,
+                store=self.store,
+                wall_s=self._wall_s,
+                dock=self.dock,
+                dock_m=self._site.dock_distance,
+                parks=has_routes,
+            )
+            survey = WorkerSurvey(name, self.store, has_routes=has_routes)
+        self.worker = WorkerCore(now_ns, duty, driver, self.body.floor.roadmap, charging, survey)
+        self._orders = RuntimeOrders(
+            name, self.worker, put=self._put, settings=self._settings, stop_ns=self._stop_ns
         )
-        self.worker = WorkerCore(
-            now_ns, duty, self._client.driver, roadmap=body.floor.roadmap, charging=charging
-        )
-        self._orders = RuntimeOrders(name, self.worker, put=put, settings=settings, stop_ns=stop_ns)
-        self._shift_log = None if site.site is None else ShiftLog(name, self.store, self._wall_s)
+        self._shift_log = None if site is None else ShiftLog(name, self.store, self._wall_s)
         # The times of the last step and of the last report; the first of each is due at once.
         self._stepped_ns = now_ns - IDLE_STEP_NS
         self._reported_ns = now_ns - REPORT_NS
@@ -141,7 +172,7 @@ class FleetRobot:
         self._orders.step(now_ns)
         if now_ns - self._reported_ns >= REPORT_NS:
             self._reported_ns = now_ns
-            self.worker.duty.battery(now_ns, self.body.battery.level, math.nan, math.nan)
+            self.worker.duty.battery.read(now_ns, self.body.battery.reading())
             self._orders.report(now_ns)
             if self._shift_log is not None:
                 self._shift_log.step(now_ns, self.worker.take_sample)
@@ -149,11 +180,16 @@ class FleetRobot:
     def _is_idle(self) -> bool:
         if self.worker.busy or self._orders.has_orders or any(self.body.velocity):
             return False
+        if self.dock is not None and self.dock.has_goal:
+            return False
         return self.nav2.goal is None and not (self.routes and self.routes.held.points)
 
     def _command(self, now_ns: int) -> Velocity:
         """Step Nav2, and return the velocity that reaches the base."""
         velocity = self.nav2.step(now_ns / SECOND)
+        docking = None if self.dock is None else self.dock.step(now_ns / SECOND)
+        if docking is not None and not self.worker.gate_hold:
+            return docking
         # As behind a gate, the robot stands when Nav2 is silent or the worker holds it.
         if velocity is None or self.worker.gate_hold:
             return REST

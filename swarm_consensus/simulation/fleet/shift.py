@@ -27,7 +27,7 @@ from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatu
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
-from swarm_consensus.simulation.in_process import InProcessSwarm
+from swarm_consensus.simulation.in_process import SLOT_NS, InProcessSwarm
 from swarm_consensus.simulation.node.parameters import SimulationSettings
 from swarm_consensus.simulation.robot_settings import settings_of
 
@@ -133,15 +133,20 @@ class TransportShift:
     :param file: the robots; its `simulation` section has the seed, the batteries and the starts.
     :param loss: fraction of IP packets that the radio loses.
     :param solid: see `KinematicFleet`.
+    :param slow: each frame takes one tick, which saves CPU time.
     :raises ValueError: the site has too few parking spots, or a start is invalid.
     :ivar records: the newest record of each transport.
     """
 
     body_class = KinematicBody
 
-    def __init__(self, file: Swarm, site: Site, loss: float = 0.0, solid: bool = True) -> None:
+    def __init__(
+        self, file: Swarm, site: Site, loss: float = 0.0, solid: bool = True, slow: bool = False
+    ) -> None:
         seed = SimulationSettings.from_values(file.simulation).seed
-        self.swarm = InProcessSwarm(settings_of(file), seed, loss=loss)
+        robots = settings_of(file)
+        slot_ns = robots[0].config.tick_ns if slow else SLOT_NS
+        self.swarm = InProcessSwarm(robots, seed, loss=loss, slot_ns=slot_ns)
         self._random = Random(f'{seed}/shift')
         self.fleet = fleet_of(
             self.swarm, file, site, self._random, solid=solid, body_class=self.body_class

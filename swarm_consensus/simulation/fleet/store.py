@@ -1,4 +1,4 @@
-"""Connects the worker of a simulated robot to the key-value store of its runtime."""
+"""Connects the worker of a simulated robot to the services of its runtime."""
 
 from __future__ import annotations
 
@@ -8,9 +8,12 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.events import Input
+from swarm_consensus.features.charging.protocol.board import PREFIX
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest, RangeRequest, RangeResponse
 from swarm_consensus.features.keyvalue.protocol.operations import Delete, Item, Put, prefix_end
-from swarm_consensus.features.tasks.protocol.execution.charger_board import PREFIX
+from swarm_consensus.features.routes.listing import RouteListRequest, RouteListResponse
+from swarm_consensus.features.tasks.messages import ExplainRequest, ExplainResponse
+from swarm_consensus.features.tasks.protocol.execution.survey import RoutesCallback, WorkCallback
 
 # Request keys start here, apart from those of other callers.
 FIRST_KEY = 1 << 40
@@ -28,12 +31,15 @@ class _Read:
 
 
 class RuntimeStore:
-    """Implements `ChargerStore`; only the newest read of each prefix is answered."""
+    """Implements `ChargerStore` and `SurveyPort`; only the newest request of a kind is answered."""
 
     def __init__(self, put: Callable[[Input], None]) -> None:
         self._put = put
         self._last_key = FIRST_KEY
         self._reads: dict[str, _Read] = {}
+        # The callbacks of the newest requests, by their keys.
+        self._explained: dict[int, WorkCallback] = {}
+        self._listed: dict[int, RoutesCallback] = {}
 
     def read(self, done: Callable[[Sequence[Item]], None], prefix: str = PREFIX) -> None:
         self._last_key += 1
@@ -51,9 +57,28 @@ class RuntimeStore:
     def write(self, change: Put | Delete) -> None:
         self._put(KeyValueRequest(FIRST_KEY, change, '', TIMEOUT_NS))
 
-    def answer(self, response: RangeResponse) -> None:
+    def explain_work(self, task: str, done: WorkCallback) -> None:
+        self._last_key += 1
+        self._explained = {self._last_key: done}
+        self._put(ExplainRequest(self._last_key, task, count_max=int(bool(task))))
+
+    def list_routes(self, done: RoutesCallback) -> None:
+        self._last_key += 1
+        self._listed = {self._last_key: done}
+        self._put(RouteListRequest(self._last_key))
+
+    def answer(self, response: RangeResponse | ExplainResponse | RouteListResponse) -> None:
         """Take a response of the runtime."""
-        # A callback may start another read.
-        for read in list(self._reads.values()):
-            if response.key == read.key and response.status is Status.DECIDED:
-                read.done(response.items)
+        if isinstance(response, ExplainResponse):
+            if response.key in self._explained:
+                self._explained[response.key](response.workers, response.itineraries)
+        elif response.status is not Status.DECIDED:
+            return
+        elif isinstance(response, RouteListResponse):
+            if response.key in self._listed:
+                self._listed[response.key](response.areas, response.routes)
+        else:
+            # A callback may start another read.
+            for read in list(self._reads.values()):
+                if response.key == read.key:
+                    read.done(response.items)

@@ -17,7 +17,7 @@ from swarm_consensus.simulation.node.world import Timer
 
 UPDATE_HZ = 10.0
 PUBLISH_HZ = 1.0
-_UNMEASURED = ('voltage', 'temperature', 'current', 'charge', 'capacity', 'design_capacity')
+_UNMEASURED = ('voltage', 'temperature', 'design_capacity')
 
 
 class SimulatedBatteries:
@@ -38,7 +38,7 @@ class SimulatedBatteries:
     ) -> None:
         self._chargers = chargers
         self._power = power
-        self._batteries = {robot: settings.battery() for robot in namespaces}
+        self._batteries = {robot: settings.new_battery() for robot in namespaces}
         self._publishers = {
             robot: publisher(BatteryState, f'{namespace}/battery_state', 1)
             for robot, namespace in namespaces.items()
@@ -61,13 +61,12 @@ class SimulatedBatteries:
 
 
 def _state_message(battery: Battery, now_s: float) -> BatteryState:
+    reading = battery.reading()
     state = BatteryState(present=True, **dict.fromkeys(_UNMEASURED, math.nan))
     state.header.stamp = messages.stamp(now_s)
-    state.percentage = battery.level
-    if not battery.charging:
-        state.power_supply_status = BatteryState.POWER_SUPPLY_STATUS_DISCHARGING
-    elif battery.level < 1.0:
-        state.power_supply_status = BatteryState.POWER_SUPPLY_STATUS_CHARGING
-    else:
-        state.power_supply_status = BatteryState.POWER_SUPPLY_STATUS_FULL
+    state.percentage = reading.percentage
+    state.charge = reading.charge
+    state.capacity = reading.capacity
+    state.current = reading.current
+    state.power_supply_status = int(reading.power_supply_status)
     return state

@@ -7,7 +7,7 @@ from typing import Annotated, Literal
 
 from swarm_consensus.core.base.parameter import Option, SettingsGroup
 from swarm_consensus.core.geometry.types import Pose
-from swarm_consensus.simulation.embedded.battery import Battery, BatteryRates
+from swarm_consensus.simulation.embedded.battery import BATTERY_KINDS, Battery, BatteryRates
 from swarm_consensus.simulation.nav2.given_path import GivenPath
 from swarm_consensus.simulation.nav2.localization import AmclModel, Localization, NoisyLocalization
 from swarm_consensus.simulation.nav2.mppi import Mppi
@@ -69,6 +69,10 @@ class SimulationSettings(SettingsGroup):
     """Width of the camera images."""
     image_height: Annotated[int, Option(16, 960, 'pixels')] = 48
     """Height of the camera images."""
+    battery: Literal['exact', 'counter', 'voltage', 'lead_acid', 'limited'] = 'exact'
+    """With a site: what the batteries report. `counter`: whole per cent. `voltage`: lower under
+    load, higher on a charger. `lead_acid`: the same, but full on a charger. `limited`: whole per
+    cent without a status, and never more than 79 %."""
     battery_range: Annotated[float, Option(0.0, 1e7, 'm')] = _RATES.range_m
     """With a site: the distance that alone empties a full battery. 0: driving costs nothing."""
     battery_idle_time: Annotated[float, Option(0.0, 1e7, 's')] = _RATES.idle_s
@@ -77,11 +81,16 @@ class SimulationSettings(SettingsGroup):
     """With a site: the time on a charger from empty to full. 0: chargers do not charge."""
     battery_start: Annotated[float, Option(0.0, 1.0)] = 1.0
     """With a site: the charge of each battery at the start, from 0 to 1."""
+    dock: Literal['none', 'nav2', 'create3'] = 'none'
+    """In the fast world: the docks, which are `site.dock_distance` from the chargers' locations,
+    and the server that they answer like. `none`: robots charge at the locations."""
+    dock_misses: Annotated[float, Option(0.0, 1.0)] = 0.0
+    """The share of the attempts to dock that miss."""
 
-    def battery(self) -> Battery:
+    def new_battery(self) -> Battery:
         """Return a new battery for one robot."""
         rates = BatteryRates(self.battery_range, self.battery_idle_time, self.battery_charge_time)
-        return Battery(rates, self.battery_start)
+        return Battery(rates, self.battery_start, BATTERY_KINDS[self.battery])
 
     def controller_class(self) -> type[GivenPath]:
         """Return the controller for the model of Nav2."""

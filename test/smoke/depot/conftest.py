@@ -8,6 +8,7 @@ import threading
 
 import pytest
 from rclpy.parameter import Parameter
+from sensor_msgs.msg import BatteryState
 from swarm_testing.monitoring import free_ports
 from swarm_testing.nav_robot import Body, FaultyNavigator
 from swarm_testing.node_probe import NodeProbe
@@ -16,6 +17,7 @@ from swarm_testing.smoke_swarms import ready_swarm
 from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.features.shift.protocol import log
+from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.tasks.worker.nav_worker import NavWorker
 
 
@@ -49,7 +51,15 @@ def probe(swarm: RobotProcesses) -> Iterator[SwarmProbe]:
 
 
 @pytest.fixture
-def body(repository: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Body]:
+def battery_level() -> float | None:
+    """The level of the battery of robot_3; None if it has neither a battery nor a charger."""
+    return None
+
+
+@pytest.fixture
+def body(
+    repository: Path, monkeypatch: pytest.MonkeyPatch, battery_level: float | None
+) -> Iterator[Body]:
     """The body of robot_3, which nav_worker drives through a model of Nav2."""
     monkeypatch.setattr(log, 'PERIOD_S', 1)
     parameters = {
@@ -64,6 +74,11 @@ def body(repository: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Body]:
         body.x_m = 2.5
         body.y_m = 2.0
         FaultyNavigator(probe.node, body)
+        if battery_level is not None:
+            parameters['site_locations'] = [Location('charger', 2.5, 3.5, charger=True).text()]
+            battery = probe.publisher(BatteryState, 'battery_state')
+            state = BatteryState(percentage=battery_level)
+            probe.node.create_timer(0.5, lambda: battery.publish(state))
         worker = NavWorker(
             namespace='/robot_3',
             context=probe.context,

@@ -9,7 +9,10 @@ import pytest
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
+from swarm_consensus.features.charging.protocol.battery import BatteryGauge
+from swarm_consensus.features.charging.protocol.readings import BatteryReading
+from swarm_consensus.features.charging.settings import ChargingSettings
+from swarm_consensus.features.tasks.protocol.execution.duty import Duty
 from swarm_consensus.views.activities import ActivityKind, RobotActivity, activities
 from swarm_consensus.views.detectors import ERROR, OK, SILENT_S, WARN
 from swarm_consensus.views.picture import Picture
@@ -81,17 +84,17 @@ def test_each_activity_state_has_a_text_and_a_reason(
 
 
 def test_nav_worker_refusals_and_battery_state_are_parsed() -> None:
-    duty = Duty(DutySettings())
+    duty = Duty(BatteryGauge(ChargingSettings()))
 
     def seen(now_ns: int = 0) -> tuple[str, float | None]:
         text = refusal.text if (refusal := duty.refusal(now_ns)) else ''
-        return activity(replace(ON, refusal=text)).text, duty.level(now_ns)
+        return activity(replace(ON, refusal=text)).text, duty.battery.level(now_ns)
 
     assert seen() == ('idle', None)
-    duty.battery(0, 0.1, math.nan, math.nan)
+    duty.battery.read(0, BatteryReading(0.1))
     assert seen() == ('battery low', 0.1)
     assert seen(100 * SECOND) == ('battery unknown', None)
-    duty.battery(0, 0.0, math.nan, math.nan)
+    duty.battery.read(0, BatteryReading(math.nan))
     assert seen() == ('battery unknown', None)
     duty.went_wrong(0, 'the navigator has given up')
     assert seen()[0] == 'pausing after a failure'

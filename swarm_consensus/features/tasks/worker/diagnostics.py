@@ -72,7 +72,7 @@ class WorkerDiagnostics:
             values.append(KeyValue(key='waits', value=self._waits))
             if level == DiagnosticStatus.OK:
                 text = self._waits
-        if (battery := core.duty.level(now_ns)) is not None:
+        if (battery := core.duty.battery.level(now_ns)) is not None:
             values.append(KeyValue(key='battery', value=f'{battery:.2f}'))
         if level == DiagnosticStatus.WARN and refusal and refusal.code == 'not_localized':
             values.append(findings_value([missing_transform(text)]))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import dataclass
 import math
 from typing import Any
 
@@ -16,23 +17,54 @@ from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.site.settings import MARGIN_MIN_M
 from swarm_consensus.features.tasks.worker.validation import DOCK, NO_TASK, UNDOCK, dock_works
 from swarm_consensus.features.tasks.worker.work_clients import WorkClients
+from swarm_consensus.features.tasks.worker.works import Work
 
 # Localization noise that is tolerated for a robot that starts beyond its leeway.
 NOISE_M = 0.05
+# The line to the dock is sampled at this many steps.
+LINE_STEPS = 20
+# Nav2's server drives a loop if it passes its dock. So docking is cancelled if the robot is this
+# near the dock, and this far off the line's direction.
+LAST_STRETCH_M = 0.25
+CROOKED_RAD = 0.5
+NOT_DOCKED = 'the docking server takes the robot for not docked'
+
+
+@dataclass
+class _SupervisedCall:
+    """A call to dock or undock. The robot may be `limit_m` from the line to the dock."""
+
+    work: Work
+    charger: Location
+    limit_m: float
+    told: EndCallback
+    call: WorkCall | None = None
+    # Why it was cancelled, or ''.
+    fault: str = ''
+
+    def ended(self, end: CallEnd, reason: str) -> None:
+        result = self.call.result if self.call and self.work.type == 'UndockRobot' else None
+        if self.fault:
+            self.told(CallEnd.ABORTED, self.fault)
+        elif end is CallEnd.ABORTED and result is not None and result.success:
+            # Nav2 then aborts with the default result, which has no text.
+            self.told(end, NOT_DOCKED)
+        else:
+            self.told(end, reason)
 
 
 class WorkDock:
-    """One robot's docking calls. With right of way, it cancels one that leaves the held floor."""
+    """One robot's docking calls. It cancels one that leaves the held floor or turns in the dock."""
 
     def __init__(self, node: ManagedNode, group: CallbackGroup, values: Mapping[str, Any]) -> None:
         self._works = {work.capability: work for work in dock_works(values)}
         self._clients = WorkClients(node, self._works.values(), group)
+        self.undocks = UNDOCK in self._works
         margin_m = max(values['site_margin'], MARGIN_MIN_M)
         self._leeway_m = margin_m / 2 if values['site_right_of_way'] else math.inf
         self._dock_m = values['site_dock_distance']
-        self._call: WorkCall | None = None
-        self._here: tuple[float, float] | None = None
-        self._line, self._limit_m, self._fault = [(0.0, 0.0)], math.inf, ''
+        self._at: RobotLocation | str = 'it is starting'
+        self._call: _SupervisedCall | None = None
 
     def dock(self, charger: Location, told: EndCallback) -> Callable[[], object]:
         return self._begin(DOCK, charger, told)
@@ -42,42 +74,56 @@ class WorkDock:
 
     def step(self, at: RobotLocation | str) -> None:
         """Supervise the call; `at` is the robot's pose, or why it is unknown."""
-        self._here = None if isinstance(at, str) else (at.x_m, at.y_m)
-        if (call := self._call) is None or call.over:
+        self._at = at
+        supervised = self._call
+        if supervised is None or supervised.call is None or supervised.call.over:
             return
-        if not self._fault and self._distance_m() > self._limit_m:
-            left = f'the robot has left the floor that it holds ({self._leeway_m:g} m)'
-            self._fault = at if isinstance(at, str) else left
-            call.cancel()
-        call.look()
+        if not supervised.fault and (fault := self._fault_of(supervised)):
+            supervised.fault = fault
+            supervised.call.cancel()
+        supervised.call.look()
 
     def destroy(self) -> None:
         """Cancel the call and destroy the clients."""
-        if self._call is not None and not self._call.over:
-            self._call.cancel()
+        call = None if self._call is None else self._call.call
+        if call is not None and not call.over:
+            call.cancel()
         self._clients.destroy()
 
-    def _distance_m(self) -> float:
-        return math.inf if self._here is None else min(math.dist(self._here, x) for x in self._line)
+    def _off_line_m(self, charger: Location) -> float:
+        """Return the robot's distance from the line to the dock; infinite without a pose."""
+        if isinstance(self._at, str):
+            return math.inf
+        line = (charger.ahead(self._dock_m * n / LINE_STEPS) for n in range(LINE_STEPS + 1))
+        return min(math.dist((self._at.x_m, self._at.y_m), point) for point in line)
+
+    def _fault_of(self, supervised: _SupervisedCall) -> str:
+        """Return why a call must not go on, or ''."""
+        at = self._at
+        charger = supervised.charger
+        if self._off_line_m(charger) > supervised.limit_m:
+            left = f'the robot has left the floor that it holds ({self._leeway_m:g} m)'
+            return at if isinstance(at, str) else f'{left}; check site.dock_distance'
+        if isinstance(at, str) or charger.heading is None or supervised.work.type != 'DockRobot':
+            return ''
+        to_dock_m = math.dist((at.x_m, at.y_m), charger.ahead(self._dock_m))
+        is_in_dock = to_dock_m < LAST_STRETCH_M < abs(self._dock_m)
+        # A robot may dock forwards or backwards.
+        is_crooked = abs(math.remainder(at.yaw - charger.heading, math.pi)) > CROOKED_RAD
+        return 'the robot stands crooked in its dock' if is_in_dock and is_crooked else ''
 
     def _begin(self, name: str, charger: Location, told: EndCallback) -> Callable[[], object]:
-        work, call = self._works.get(name), None
+        work = self._works.get(name)
         if work is None:
             told(CallEnd.SUCCEEDED, '')
             return lambda: None
-        self._line, self._fault = [charger.ahead(self._dock_m * n / 20) for n in range(21)], ''
-        self._limit_m = max(self._leeway_m, self._distance_m() + NOISE_M if self._here else 0.0)
-
-        def ended(end: CallEnd, reason: str) -> None:
-            result = call.result if call and work.type == 'UndockRobot' else None
-            if call is self._call and self._fault:
-                end, reason = CallEnd.ABORTED, self._fault
-            elif end is CallEnd.ABORTED and result is not None and result.success:
-                # Nav2 aborts with the default result if the robot is not docked.
-                end, reason = CallEnd.SUCCEEDED, ''
-            told(end, reason)
-
+        start_m = 0.0 if isinstance(self._at, str) else self._off_line_m(charger) + NOISE_M
+        supervised = _SupervisedCall(work, charger, max(self._leeway_m, start_m), told)
+        self._call = supervised
+        if fault := self._fault_of(supervised):
+            told(CallEnd.ABORTED, fault)
+            return lambda: None
         place = {'x': charger.x, 'y': charger.y, 'heading': charger.heading or 0.0}
         arguments = NO_TASK | place | {'location': charger.name}
-        call = self._call = self._clients.begin(name, arguments, ended)
-        return (lambda: None) if call is None else call.cancel
+        supervised.call = self._clients.begin(name, arguments, supervised.ended)
+        return (lambda: None) if supervised.call is None else supervised.call.cancel

@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
-from swarm_consensus.core.health.finding import Finding, Severity
-from swarm_consensus.features.tasks.protocol.execution.charger_board import HOLDERS
-from swarm_consensus.features.tasks.protocol.execution.charging import Charging
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.features.charging.findings import charging_findings
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 
 # A wait on a route is reported after this long.
@@ -27,17 +24,5 @@ def worker_findings(
         fix = 'check its lidar, its motors and its surroundings'
         found.append(Finding('robot-stuck', text, fix))
     if core.charging:
-        found += _charging(core.charging)
+        found += charging_findings(core.charging)
     return found
-
-
-def _charging(charging: Charging) -> Iterator[Finding]:
-    if charging.stranded:
-        text = f'the robot needs help: {charging.stranded}'
-        yield Finding('robot-stranded', text, 'charge it, or free a charger', Severity.ERROR)
-    for name, holder in charging.lost.items():
-        fix = f'once the charger is clear, run `swarm kv delete {HOLDERS}{name}`'
-        yield Finding('charger-held', f'{name} is held by {holder[:64]}, which is silent', fix)
-    for name, reason in charging.board.faults.items():
-        fix = 'check the charger and that robot; the next successful charge clears this'
-        yield Finding('charger-faulty', f'{name} did not charge {reason[:200]}', fix)

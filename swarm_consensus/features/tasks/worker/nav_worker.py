@@ -26,8 +26,11 @@ from swarm_consensus.core.client.base_client import BaseClient
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
+from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.ros.simulated_time import SimulatedClock
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
+from swarm_consensus.features.charging.protocol.charging import Charging
+from swarm_consensus.features.charging.protocol.readings import BatteryReading
 from swarm_consensus.features.driving.node.localization import RobotLocator
 from swarm_consensus.features.driving.node.navigator import Navigator, RouteNavigator
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
@@ -37,16 +40,15 @@ from swarm_consensus.features.site.site import Site
 from swarm_consensus.features.tasks.client.duty import DutyReason
 from swarm_consensus.features.tasks.client.methods import Tasks
 from swarm_consensus.features.tasks.node.departure import DepartureDeadline
-from swarm_consensus.features.tasks.protocol.execution.charging import Charging
-from swarm_consensus.features.tasks.protocol.execution.duty import Duty
+from swarm_consensus.features.tasks.protocol.execution.survey import WorkerSurvey
 from swarm_consensus.features.tasks.protocol.execution.worker_core import (
     WorkerAvailability,
     WorkerCore,
 )
-from swarm_consensus.features.tasks.worker.charger_keys import ChargerKeys
 from swarm_consensus.features.tasks.worker.diagnostics import WorkerDiagnostics
 from swarm_consensus.features.tasks.worker.docking import WorkDock
-from swarm_consensus.features.tasks.worker.plans import duty_settings
+from swarm_consensus.features.tasks.worker.plans import new_duty
+from swarm_consensus.features.tasks.worker.runtime_clients import RuntimeClients
 from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS, NavWorkerSettings
 from swarm_consensus.features.tasks.worker.task_handler import NavTaskHandler
 from swarm_consensus.features.tasks.worker.validation import validate_worker
@@ -117,15 +119,7 @@ class NavWorker(ManagedNode):
         self._navigator = navigator(self, group, self._now_ns, settings.map_frame)
         self._entities.append(self._navigator.destroy)
 
-        duty = Duty(duty_settings(settings))
-        charging = self._set_up_charging(site, duty, group)
-        self._core = WorkerCore(
-            self._now_ns(),
-            duty,
-            self._navigator.driver,
-            roadmap=None if site is None else site.roadmap,
-            charging=charging,
-        )
+        self._core = self._create_core(self._navigator, settings, site, group)
         self._core.suspend(self._now_ns(), True)
         self._create_topics(group)
         self._create_timers(group)
@@ -139,25 +133,39 @@ class NavWorker(ManagedNode):
             on_start=self._step_timer.reset,
         )
 
-    def _set_up_charging(
-        self, site: Site | None, duty: Duty, group: MutuallyExclusiveCallbackGroup
-    ) -> Charging | None:
+    def _create_core(
+        self,
+        navigator: Navigator,
+        settings: NavWorkerSettings,
+        site: Site | None,
+        group: MutuallyExclusiveCallbackGroup,
+    ) -> WorkerCore:
         values: Mapping[str, Any] = self._settings.values
-        robot = values['robot'] or self.get_namespace().rpartition('/')[2]
-        self._keys = ChargerKeys(self, group, robot)
-        self._entities.append(self._keys.destroy)
         self._dock = WorkDock(self, group, values)
         self._entities.append(self._dock.destroy)
-        self._shift_log = None if site is None else ShiftLog(robot, self._keys, time.time)
-        return Charging.of(
-            robot,
-            site,
-            duty,
-            store=self._keys,
-            dock=None if values['docking'] == 'none' else self._dock,
-            parks=values['site_right_of_way'],
-            timeout_s=values['charge_timeout'],
-        )
+        self._shift_log: ShiftLog | None = None
+        duty = new_duty(settings)
+        if site is None:
+            return WorkerCore(self._now_ns(), duty, navigator.driver)
+        robot = settings.robot or self.get_namespace().rpartition('/')[2]
+        clients = RuntimeClients(self, group)
+        self._entities.append(clients.destroy)
+        self._shift_log = ShiftLog(robot, clients, time.time)
+        has_routes = values['site_right_of_way']
+        charging = None
+        if Charging.applies(site, duty.battery):
+            charging = Charging(
+                robot,
+                site,
+                duty.battery,
+                store=clients,
+                wall_s=time.time,
+                dock=None if settings.charging.docking == 'none' else self._dock,
+                dock_m=values['site_dock_distance'],
+                parks=has_routes,
+            )
+        survey = WorkerSurvey(robot, clients, has_routes=has_routes and charging is not None)
+        return WorkerCore(self._now_ns(), duty, navigator.driver, site.roadmap, charging, survey)
 
     def _create_topics(self, group: MutuallyExclusiveCallbackGroup) -> None:
         self._gate = self.create_publisher(String, 'hold_motion', 1)
@@ -220,9 +228,7 @@ class NavWorker(ManagedNode):
     # -- subscriptions and timers ------------------------------------------------------------------
 
     def _on_battery(self, message: BatteryState) -> None:
-        self._core.duty.battery(
-            self._now_ns(), message.percentage, message.charge, message.capacity
-        )
+        self._core.duty.battery.read(self._now_ns(), from_message(BatteryReading, message))
 
     def _on_stop(self, message: StopState) -> None:
         self._core.hold(self._now_ns(), message.reason if message.held else None)
@@ -252,11 +258,9 @@ class NavWorker(ManagedNode):
         self._diagnostics.record_wait(self._now_ns(), self._navigator.tick())
         self._locate()
         self._dock.step(core.located)
-        if core.charging is not None:
-            core.charging.lent = self._keys.lent
         result = core.step(self._now_ns())
         if self._shift_log is not None:
-            self._shift_log.step(time.monotonic_ns(), lambda: core.take_sample(self._keys.lent))
+            self._shift_log.step(time.monotonic_ns(), core.take_sample)
         if not core.busy:
             self._step_timer.cancel()
         elif self._step_timer.is_canceled():

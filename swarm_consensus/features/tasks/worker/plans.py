@@ -5,22 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.features.charging.protocol.battery import BatteryGauge
 from swarm_consensus.features.tasks.protocol.execution.assignment import AssignedTask
-from swarm_consensus.features.tasks.protocol.execution.duty import DutySettings
+from swarm_consensus.features.tasks.protocol.execution.duty import Duty
 from swarm_consensus.features.tasks.protocol.execution.execution import ExecutionPlan
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.features.tasks.worker.works import CallKind, Work
 
 
-def duty_settings(settings: NavWorkerSettings) -> DutySettings:
-    """Return the settings that decide when the robot takes tasks."""
-    return DutySettings(
-        reserve=settings.battery_reserve,
-        charged=settings.battery_charged,
-        range_m=settings.battery_range,
-        pause_ns=round(settings.failure_pause * SECOND),
-        unit=settings.battery_unit,
-    )
+def new_duty(settings: NavWorkerSettings) -> Duty:
+    """Return the object that decides when the robot takes tasks."""
+    return Duty(BatteryGauge(settings.charging), round(settings.failure_pause * SECOND))
 
 
 def offered_capabilities(settings: NavWorkerSettings, with_works: Iterable[str] = ()) -> list[str]:
@@ -44,4 +39,5 @@ def execution_plan(
         work_ns=round(settings.work_timeout * SECOND),
         step=task.step,
         heading=task.heading,
+        task=task.task,
     )

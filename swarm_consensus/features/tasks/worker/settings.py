@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
-from typing import Annotated, Literal
+from collections.abc import Mapping
+from typing import Annotated, Any, Self
 
-from swarm_consensus.core.base.parameter import Option, Parameter, SettingsGroup
+from swarm_consensus.core.base.parameter import DERIVED, Option, Parameter, SettingsGroup
+from swarm_consensus.features.charging.settings import ChargingSettings
 from swarm_consensus.features.site.settings import SITE_PARAMETERS
 
 # In swarm.yaml, this parameter also selects the worker program.
@@ -53,23 +55,16 @@ class NavWorkerSettings(SettingsGroup):
     failure_pause: Annotated[float, Option(0.0, 60.0, 's')] = 5.0
     """How long the robot takes no tasks after a failed one. It doubles with each further failure,
     up to 60 s."""
-    battery_reserve: Annotated[float, Option(0.0, 1.0)] = 0.2
-    """Charge, as a fraction, below which the robot takes no tasks and hands back its tasks. 0: the
-    battery is ignored."""
-    battery_charged: Annotated[float, Option(0.0, 1.0)] = 0.5
-    """Charge, as a fraction, at which the robot takes tasks again."""
-    battery_unit: Literal['auto', 'fraction', 'percent'] = 'auto'
-    """Unit of `percentage` in `battery_state`: `fraction` (0 to 1), `percent` (0 to 100), or
-    `auto`, which infers it from the readings."""
-    battery_range: Annotated[float, Option(0.0, 1e9, 'm')] = 0.0
-    """Range on a full battery. The robot bids only for tasks in range. 0: unknown."""
-    charge_timeout: Annotated[float, Option(1.0, 86_400.0, 's')] = 300.0
-    """A charger counts as faulty if the battery level does not rise on it for this long."""
-    docking: Literal['none', 'nav2', 'works'] = 'none'
-    """How the robot docks at a charger's location. `none`: it charges there. `nav2`: with Nav2's
-    `dock_robot` and `undock_robot`. `works`: with the entries `dock` and `undock` of `works`."""
-    dock_type: str = ''
-    """Dock plugin for `undock_robot`; a restarted docking server with several plugins needs it."""
+    charging: Annotated[ChargingSettings, DERIVED] = ChargingSettings()
+
+    @classmethod
+    def from_values(cls, values: Mapping[str, Any], prefix: str = '', /, **derived: Any) -> Self:
+        charging = ChargingSettings.from_values(values, prefix)
+        return super().from_values(values, prefix, charging=charging, **derived)
 
 
-NAV_WORKER_PARAMETERS = (*NavWorkerSettings.parameters(), *SITE_PARAMETERS)
+NAV_WORKER_PARAMETERS = (
+    *NavWorkerSettings.parameters(),
+    *ChargingSettings.parameters(),
+    *SITE_PARAMETERS,
+)

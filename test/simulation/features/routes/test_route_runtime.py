@@ -248,6 +248,15 @@ def test_a_door_frame_in_the_way_of_a_badly_localized_robot_is_sidestepped():
     assert not floor.fleet.robots[A].routes.recoveries
 
 
+def test_a_robot_that_the_costmap_keeps_after_it_has_left_does_not_jam_the_door():
+    floor = Floor()
+    ghosts = floor.fleet.robots[A].chassis.ghosts
+    ghosts.append((7.0, 4.0))
+    floor.send(A)
+    floor.arrive(A)
+    assert not ghosts and not closures(floor)
+
+
 class Misplaced:
     """A localization that is 0.27 m off across the door, and never improves."""
 

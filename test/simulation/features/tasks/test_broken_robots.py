@@ -18,6 +18,7 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.operations import AddTask
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
+from swarm_consensus.simulation.node.parameters import SimulationSettings
 from swarm_consensus.simulation.robot_settings import settings_of
 
 # Two rooms with a door. A closed pen stands in the left one, so its robot is near many tasks.
@@ -46,7 +47,8 @@ class Shift:
         starts = {name: (*self.place(), 0.0) for name in self.swarm.robots}
         if broken:
             starts[WALLED] = (*IN_PEN, 0.0)
-        self.fleet = KinematicFleet(self.swarm.simulation, FLOOR, starts, solid=False)
+        settings = SimulationSettings(localization='amcl', amcl_deviation=0.05, controller='mppi')
+        self.fleet = KinematicFleet(self.swarm.simulation, FLOOR, starts, settings, solid=False)
         self.records, self.found = {}, {}
         self.swarm.listen(self.on_output)
         self.swarm.run(5.0)

@@ -24,6 +24,7 @@ site:
   map: {ROOT}/worlds/two_rooms/map.yaml
   locations: {{a: [2.0, 2.0], b: [4.0, 6.0]}}
 """
+STOCK_NAV2 = {'localization': 'amcl', 'amcl_deviation': 0.25, 'controller': 'mppi'}
 
 
 @pytest.fixture(autouse=True)
@@ -34,6 +35,7 @@ def _own_directory(tmp_path, monkeypatch):
 
 def shift_of(more=''):
     file = parse_swarm(FILE + more, 'swarm.yaml')
+    file = file.with_sections(simulation=STOCK_NAV2 | dict(file.simulation))
     return TransportShift(file, site_settings(file).load())
 
 

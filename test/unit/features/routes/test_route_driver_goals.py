@@ -10,6 +10,8 @@ import pytest
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.features.charging.protocol.battery import BatteryGauge
+from swarm_consensus.features.charging.settings import ChargingSettings
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.nav2_driver import DriveStatus, RouteActionDriver
@@ -20,7 +22,7 @@ from swarm_consensus.features.routes.driving.scan import ObstacleFinder
 from swarm_consensus.features.routes.messages import HeldPath, RouteGoal
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.site.graph.grid import FloorGrid
-from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
+from swarm_consensus.features.tasks.protocol.execution.duty import Duty
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     ExecutionOutcome,
     ExecutionPlan,
@@ -135,7 +137,10 @@ def test_worker_uses_no_attempt_for_a_wait_or_a_fault_of_its_robot(status, code,
     driver = RouteActionDriver(Mock())
     driver.observe(0, True, True)
     driver.cleared()
-    core, results = WorkerCore(0, Duty(DutySettings(reserve=0.0)), driver), []
+    core, results = (
+        WorkerCore(0, Duty(BatteryGauge(ChargingSettings(battery_reserve=0.0))), driver),
+        [],
+    )
     core.locate(0, RobotLocation(0, *HERE, 0.0, (*HERE, 0.0)))
     driver.status = DriveStatus('no_right_of_way', 'it is driven by hand')
     assert core.refusal(0).code == 'no_right_of_way'

@@ -92,6 +92,7 @@ class ExecutionPlan:
     :param step: the step of a transport; an approach has no work, and a pickup drives only if the
         robot is not there.
     :param heading: direction to face at the location, in rad; None for any.
+    :param task: the name of the task; '' for an errand.
     """
 
     works: tuple[str, ...] = ()
@@ -103,6 +104,7 @@ class ExecutionPlan:
     work_ns: int = 600 * SECOND
     step: str = ''
     heading: float | None = None
+    task: str = ''
 
 
 @value

@@ -3,20 +3,23 @@
 from __future__ import annotations
 
 from collections import deque
+from collections.abc import Callable
 from dataclasses import replace
-import functools
+import math
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point, Point3
+from swarm_consensus.features.charging.protocol.charging import Charging, RobotSituation
+from swarm_consensus.features.charging.protocol.errand import Errand, ErrandKind
+from swarm_consensus.features.driving.protocol.calls import EndCallback
 from swarm_consensus.features.driving.protocol.motion import MotionHistory, RobotLocation
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
 from swarm_consensus.features.shift.protocol import figures as shift
 from swarm_consensus.features.shift.protocol.log import ShiftSample
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
 from swarm_consensus.features.tasks.protocol.execution.arrival import standing_place
-from swarm_consensus.features.tasks.protocol.execution.charging import Charging, Errand
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     ROLL_OUT_NS,
@@ -30,6 +33,7 @@ from swarm_consensus.features.tasks.protocol.execution.run import (
     StartWork,
 )
 from swarm_consensus.features.tasks.protocol.execution.stall import StallTimer
+from swarm_consensus.features.tasks.protocol.execution.survey import WorkerSurvey
 from swarm_consensus.features.tasks.protocol.itinerary import PICKUP
 
 if TYPE_CHECKING:
@@ -37,6 +41,9 @@ if TYPE_CHECKING:
 
 TAKEN_OVER = 'another client has sent the robot a navigation goal'
 RUNAWAY = 'the robot moved on after its navigation goal was cancelled or lost'
+IN_DOCK = 'the robot is docked, and another client has sent it a navigation goal'
+# A robot has reached a charger's location within this distance.
+AT_CHARGER_M = 0.45
 # The expected stay on a charger, by which other robots plan their routes.
 CHARGE_S = 600.0
 # A robot with a goal waits if it has neither moved nor turned for this long.
@@ -84,6 +91,7 @@ class WorkerCore:
     :param roadmap: the site, if there is one. The robot then stands next to a place that is in an
         obstacle, and has not arrived while a wall is in between.
     :param charging: decides about charging, if the site has chargers.
+    :param survey: what the swarm knows, if there is a site.
     :ivar located: the robot's pose, or the reason why it is unknown.
     :ivar gate_hold: why the gate must block the robot's velocities, or ''.
     """
@@ -95,6 +103,7 @@ class WorkerCore:
         driver: RobotDriver,
         roadmap: Roadmap | None = None,
         charging: Charging | None = None,
+        survey: WorkerSurvey | None = None,
     ) -> None:
         self.duty = duty
         self.charging = charging
@@ -102,6 +111,9 @@ class WorkerCore:
         self.gate_hold = ''
         self._driver = driver
         self._roadmap = roadmap
+        self._survey = survey
+        # The transport whose load the robot carries, or ''.
+        self._load = ''
         self._motion = MotionHistory(now_ns)
         self._stall = StallTimer()
         # If there are both, only the errand is executed, and the task waits for its end.
@@ -160,13 +172,18 @@ class WorkerCore:
         """Return how long the robot has had goals without moving; 0 unless that is a problem."""
         return self._stall.reported_s(now_ns)
 
-    def take_sample(self, lent: bool = False) -> ShiftSample:
-        """Return a sample for the shift log; `lent` says that a mission has the robot."""
+    def take_sample(self) -> ShiftSample:
+        """Return a sample for the shift log."""
         outcomes = tuple(self._outcomes)
         self._outcomes.clear()
-        return ShiftSample(self._activity(lent), self.position, outcomes)
+        return ShiftSample(self._activity(), self.position, outcomes)
 
-    def _activity(self, lent: bool) -> str:
+    @property
+    def _is_lent(self) -> bool:
+        """Whether a mission has the robot."""
+        return self._survey is not None and self._survey.lent
+
+    def _activity(self) -> str:
         """Return what the robot did in the last step."""
         now_ns = self._stepped_ns
         charging_code = self._charging_code()
@@ -180,24 +197,23 @@ class WorkerCore:
             return shift.WORKING
         if charging_code:
             return shift.QUEUEING if charging_code == 'charger_queue' else shift.CHARGING
-        if lent or self._driver.taken_over or (self.charging and self.charging.loaded):
+        if self._is_lent or self._driver.taken_over or self._load:
             return shift.WORKING
         return shift.UNAVAILABLE if self.duty.refusal(now_ns) else shift.IDLE
 
     def _charging_code(self) -> str:
         if self.charging is None or (status := self.charging.status) is None:
             return ''
-        code, _ = status
-        return code
+        return status.code
 
     # -- whether the robot takes tasks -------------------------------------------------------------
 
     def availability(self, now_ns: int) -> WorkerAvailability:
         """Return what to report to the swarm; a robot that takes tasks has a `position`."""
         refusal = self.refusal(now_ns)
-        battery = self.duty.level(now_ns)
+        battery = self.duty.battery.level(now_ns)
         if refusal is None:
-            return WorkerAvailability(battery=battery, range_m=self.range_m(NUMBER_MAX))
+            return WorkerAvailability(battery=battery, range_m=self.range_m(now_ns, NUMBER_MAX))
         if self.off_duty:
             return WorkerAvailability(off_duty=refusal, battery=battery)
         return WorkerAvailability(pause=refusal, battery=battery)
@@ -214,11 +230,13 @@ class WorkerCore:
     def off_duty(self) -> bool:
         """Whether a refusal is more than a pause: the battery is low, and the robot has stopped."""
         charges = self.charging is not None and self.charging.off_duty
-        return self._task is None and (charges or self.duty.needs_charge)
+        return self._task is None and (charges or self.duty.battery.is_low)
 
-    def range_m(self, unlimited_m: float) -> float:
+    def range_m(self, now_ns: int, unlimited_m: float) -> float:
         """Return how far the robot may drive for tasks, or `unlimited_m` if that is unknown."""
-        return (self.charging or self.duty).range_m(unlimited_m)
+        if self.charging is not None:
+            return self.charging.range_m(unlimited_m)
+        return self.duty.range_m(now_ns, unlimited_m)
 
     def _hindrance(self, now_ns: int) -> TaskRefusal | None:
         """Return why the robot cannot drive at all, not even to a charger."""
@@ -263,6 +281,10 @@ class WorkerCore:
         if self._driver.available and not self._driver_was_available:
             self.duty.resume()
         self._driver_was_available = self._driver.available
+        at_charger = self.charging is not None and self.charging.at_charger
+        self.duty.battery.step(now_ns, moved_ns=self._moved_ns, at_charger=at_charger)
+        if self._survey is not None:
+            self._survey.step(now_ns, self._load, self._forget_load)
         run = self._select_run(now_ns)
         self._occupy_driver(run)
         self._observe_progress(now_ns, driving=run is not None and run.has_goal)
@@ -275,6 +297,15 @@ class WorkerCore:
             self._finish_errand(now_ns, self._errand, run.execution.result)
             return None
         return self._finish_task(now_ns, run, run.execution.result)
+
+    @property
+    def _moved_ns(self) -> int:
+        """When the robot last drove or turned."""
+        return max(self._motion.moved_ns, self._motion.turned_ns)
+
+    def _forget_load(self, task: str) -> None:
+        if self._load == task:
+            self._load = ''
 
     def _new_run(
         self, now_ns: int, place: Point3, plan: ExecutionPlan, work: StartWork
@@ -295,19 +326,33 @@ class WorkerCore:
         if charging is None:
             return task
         hindered = self._errands_suspended or self._driver.taken_over or self._hindrance(now_ns)
-        charging.step(now_ns, self.located, task is not None, not hindered)
-        if self._errand is None and (errand := charging.errand):
-            work = functools.partial(charging.start_work, errand)
-            run = self._new_run(now_ns, (*errand.to.point, 0.0), errand.plan, work)
-            self._errand = _ErrandRun(errand, run)
+        situation = RobotSituation(
+            self.located,
+            moved_ns=self._moved_ns,
+            has_task=task is not None,
+            can_drive=not hindered,
+            lent=self._is_lent,
+            loaded=bool(self._load),
+            closed=() if self._survey is None else self._survey.closed,
+        )
+        charging.step(now_ns, situation)
+        if self._errand is None and charging.errand is not None:
+            self._errand = self._start_errand(now_ns, charging, charging.errand)
         if self._errand is not None:
             if self._errand.errand != charging.errand:
                 self._errand.run.stop(now_ns)
             return self._errand.run
-        if charging.docked and task is not None and not task.stop_ordered:
+        if charging.visit.docked and task is not None and not task.stop_ordered:
             # The task waits until the robot has left its charger.
             return None
         return task
+
+    def _start_errand(self, now_ns: int, charging: Charging, errand: Errand) -> _ErrandRun:
+        def start_call(_: int, told: EndCallback) -> Callable[[], object]:
+            return charging.start_call(errand, told)
+
+        plan = _plan_of(errand, charging.gauge.settings.dock_timeout)
+        return _ErrandRun(errand, self._new_run(now_ns, (*errand.to.point, 0.0), plan, start_call))
 
     def _occupy_driver(self, run: ExecutionRun | None) -> None:
         """Keep the driver from parking the robot, and announce how long it stays at its goal."""
@@ -330,7 +375,11 @@ class WorkerCore:
         self._waits_in_traffic = driving and (yields or stands)
 
     def _update_gate_hold(self, now_ns: int, *, runaway: bool) -> None:
-        if runaway and not self._driver.taken_over:
+        dock = None if self.charging is None else self.charging.dock
+        if self._driver.taken_over and dock is not None and dock.is_certain:
+            self.gate_hold = IN_DOCK
+            self._runaway_ns = now_ns
+        elif runaway and not self._driver.taken_over:
             # Nav2's controller drives its whole path if bt_navigator dies.
             self.gate_hold = RUNAWAY
             self._runaway_ns = now_ns
@@ -361,8 +410,7 @@ class WorkerCore:
         if run.is_last_step:
             self.duty.went_well()
             self._outcomes.append(shift.DONE)
-        if self.charging:
-            self.charging.loaded = run.plan.step == PICKUP
+        self._load = run.plan.task if run.plan.step == PICKUP else ''
         self._stall.reset()
 
     def _assess_failure(
@@ -385,3 +433,14 @@ class WorkerCore:
             reason = f'{result.reason}; the robot was not seen to stop: {self.located}'
             return replace(result, reason=reason)
         return result
+
+
+def _plan_of(errand: Errand, timeout_s: float) -> ExecutionPlan:
+    """Return the plan of an errand; `timeout_s` is that of a call."""
+    if errand.kind is ErrandKind.PARK:
+        return ExecutionPlan()
+    if errand.kind is ErrandKind.DRIVE:
+        return ExecutionPlan(near_m=AT_CHARGER_M, heading=errand.to.heading)
+    name = 'docking' if errand.kind is ErrandKind.DOCK else 'undocking'
+    # A pickup does not drive if the robot is there, which with this tolerance it always is.
+    return ExecutionPlan((name,), near_m=math.inf, work_ns=round(timeout_s * SECOND), step=PICKUP)

@@ -7,11 +7,12 @@ import pytest
 from swarm_testing.docking_server import DockingServer
 from swarm_testing.node_probe import NodeProbe
 
+from swarm_consensus.features.charging.settings import ChargingSettings
 from swarm_consensus.features.driving.node import calls
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.site.locations import Location
-from swarm_consensus.features.tasks.worker.docking import WorkDock
+from swarm_consensus.features.tasks.worker.docking import NOT_DOCKED, WorkDock
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.features.tasks.worker.validation import validate_worker
 
@@ -23,11 +24,11 @@ GRIP = 'grip=service:grip:std_srvs/srv/Trigger'
 
 def values(**given):
     site = {'site_margin': 0.5, 'site_right_of_way': True, 'site_dock_distance': 0.0}
-    return {**asdict(NavWorkerSettings()), **site, **given}
+    return {**asdict(NavWorkerSettings()), **asdict(ChargingSettings()), **site, **given}
 
 
-def at(x_m):
-    return RobotLocation(0, x_m, 0.0, 0.0, (x_m, 0.0, 0.0))
+def at(x_m, yaw=0.0):
+    return RobotLocation(0, x_m, 0.0, yaw, (x_m, 0.0, yaw))
 
 
 class Rig:
@@ -59,9 +60,10 @@ def rig_of(ros_environment, monkeypatch):
         yield lambda **given: Rig(stack.enter_context(NodeProbe('/robot_1')), **given)
 
 
-def test_nav2_docks_without_staging_and_undocks_also_when_not_docked(rig_of):
+def test_nav2_docks_without_staging_and_its_refusal_to_undock_is_no_success(rig_of):
     rig = rig_of(docking='nav2', dock_type='plate')
-    for call in (rig.dock.undock, rig.dock.dock, rig.dock.undock):
+    assert rig.end(rig.dock.undock) == (CallEnd.ABORTED, NOT_DOCKED)
+    for call in (rig.dock.dock, rig.dock.undock):
         assert rig.end(call) == (CallEnd.SUCCEEDED, '')
     idle, dock, _ = rig.server.goals
     assert (dock.use_dock_id, dock.dock_id, idle.dock_type) == (True, 'charger_1', 'plate')
@@ -97,6 +99,18 @@ def test_docking_may_use_its_leeway_and_can_be_cancelled(rig_of, right_of_way, d
     rig.dock.step(at(x_m))
     cancel()
     assert rig.end()[0] is CallEnd.CANCELLED
+
+
+def test_docking_is_cancelled_and_not_repeated_if_the_server_turns_the_robot_in_its_dock(rig_of):
+    rig = rig_of(docking='nav2', site_dock_distance=0.7)
+    rig.server.hangs = True
+    rig.dock.step(at(2.0, yaw=1.0))
+    rig.begin(rig.dock.dock)
+    rig.probe.wait_for(lambda: rig.server.goals)
+    rig.dock.step(at(2.7, yaw=0.6))
+    crooked = CallEnd.ABORTED, 'the robot stands crooked in its dock'
+    assert rig.end() == crooked
+    assert rig.end(rig.dock.dock) == crooked and len(rig.server.goals) == 1
 
 
 def test_docking_by_works_does_not_require_an_undock_entry(rig_of):

@@ -3,11 +3,13 @@
 import pytest
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.features.charging.protocol.battery import BatteryGauge
+from swarm_consensus.features.charging.settings import ChargingSettings
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.nav2_driver import Nav2Driver
 from swarm_consensus.features.stop.protocol.gate import GateOrder, VelocityGate
-from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
+from swarm_consensus.features.tasks.protocol.execution.duty import Duty
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     ExecutionOutcome,
     ExecutionPlan,
@@ -30,7 +32,7 @@ class Robot:
 
     def start_worker(self):
         self.worker_runs, self.driver = True, Nav2Driver(self)
-        self.core = WorkerCore(self.now_ns, Duty(DutySettings()), self.driver)
+        self.core = WorkerCore(self.now_ns, Duty(BatteryGauge(ChargingSettings())), self.driver)
 
     @property
     def now_ns(self):

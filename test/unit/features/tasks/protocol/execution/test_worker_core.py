@@ -4,12 +4,14 @@ import numpy as np
 import pytest
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.features.charging.protocol.battery import BatteryGauge
+from swarm_consensus.features.charging.settings import ChargingSettings
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.nav2_driver import Nav2Driver
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid
-from swarm_consensus.features.tasks.protocol.execution.duty import Duty, DutySettings
+from swarm_consensus.features.tasks.protocol.execution.duty import Duty
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     ExecutionOutcome,
     ExecutionPlan,
@@ -27,7 +29,9 @@ class Robot:
         self.now_ns, self.x_m, self.present, self.active = SECOND, 0.0, True, active
         self.goals, self.result = [], None
         self.driver = Nav2Driver(self)
-        self.core = WorkerCore(self.now_ns, Duty(DutySettings()), self.driver, roadmap)
+        self.core = WorkerCore(
+            self.now_ns, Duty(BatteryGauge(ChargingSettings())), self.driver, roadmap
+        )
         self.run(1.0)
 
     def send(self, goal, place, yaw):

@@ -33,6 +33,9 @@ site:
     dock_2: {{at: [0.6, 1.0], heading: 180 deg, charger: {second}}}
 simulation:
   seed: {seed}
+  controller: mppi
+  localization: amcl
+  amcl_deviation: 0.05
   battery_range: 120 m
   battery_idle_time: 3000 s
   battery_charge_time: 40 s
@@ -66,8 +69,8 @@ class ChargingShift(TransportShift):
             self.on_power = now
             self.lowest = min(self.lowest, *[each.body.battery.level for each in robots.values()])
             assert self.lowest > 0.05
-            states = [self.charging(x).status for x in robots if self.swarm.world.up(x)]
-            used = [x[1].split()[-1] for x in states if x and x[0] in ('to_charger', 'charging')]
+            visits = [self.charging(x).visit for x in robots if self.swarm.world.up(x)]
+            used = [each.charger.name for each in visits if each.charger]
             assert len(used) == len(set(used))
             self.codes |= {each.code for each in self.fleet.findings()}
             if until and until():
@@ -98,7 +101,7 @@ def test_three_robots_share_one_charger_through_a_kill_a_split_and_a_restart(rig
     assert not shift.codes & {'robot-stranded', 'charger-held', 'charger-faulty', 'task-impossible'}
     assert not (shift.failed or (right_of_way and fleet.floor.robot_contacts))
     for name in swarm.robots:
-        assert shift.charging(name).consumption.range_m == pytest.approx(110, rel=0.2)
+        assert shift.charging(name).meter.measured_m == pytest.approx(110, rel=0.2)
 
 
 def test_charging_needs_no_newer_format():

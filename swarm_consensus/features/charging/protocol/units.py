@@ -7,7 +7,8 @@ from swarm_consensus.core.base.units import SECOND
 # A full battery may read slightly too high in either unit.
 FULL_MAX = 1.1
 # This many consecutive readings above PERCENT_MIN establish percent.
-PERCENT_READINGS, PERCENT_MIN = 3, 2.0
+PERCENT_READINGS = 3
+PERCENT_MIN = 2.0
 # Largest plausible change of the level between two readings.
 JUMP = 0.1
 # After a fraction, readings above FULL_MAX count as outliers for this long.

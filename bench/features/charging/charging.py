@@ -57,7 +57,8 @@ schedules:
   round: {{every: {EVERY_S} s, at: '4.5, 2.0', overlap: allow_all}}
 simulation:
   {{camera_rate: 0, scan_rate: 5, clock_rate: 25, battery_start: 0.6, battery_range: 150 m,
-    battery_idle_time: 40 min, battery_charge_time: 60 s}}
+    battery_idle_time: 40 min, battery_charge_time: 60 s, controller: mppi, localization: amcl,
+    amcl_deviation: 0.05}}
 """
 
 

@@ -1,0 +1,43 @@
+"""The findings of one robot's charging. This module needs no ROS."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.features.charging.protocol.board import HOLDERS
+from swarm_consensus.features.charging.protocol.charging import Charging
+
+# Texts from the keys are cut to these lengths, since any program may have written them.
+NAME_CHARACTERS_MAX = 64
+REASON_CHARACTERS_MAX = 200
+
+
+def charging_findings(charging: Charging) -> Iterator[Finding]:
+    """Yield the current findings."""
+    if charging.stranded:
+        fix = 'charge it, or free a charger'
+        if charging.visit.stuck:
+            fix = 'check its docking server, or move it straight out of its dock'
+        text = f'the robot needs help: {charging.stranded}'
+        yield Finding('robot-stranded', text, fix, Severity.ERROR)
+    for name, holder in charging.queue.lost.items():
+        text = f'{name} is held by {holder[:NAME_CHARACTERS_MAX]}, which is silent'
+        fix = f'once the charger is clear, run `swarm kv delete {HOLDERS}{name}`'
+        yield Finding('charger-held', text, fix)
+    for name, reason in charging.queue.board.faults.items():
+        text = f'{name} did not charge {reason[:REASON_CHARACTERS_MAX]}'
+        fix = 'check the charger and that robot; the next successful charge clears this'
+        yield Finding('charger-faulty', text, fix)
+    for name, reason in charging.unreached.items():
+        text = f'the robot did not reach {name}: {reason[:REASON_CHARACTERS_MAX]}'
+        fix = 'clear the way; this ends when the robot reaches a charger'
+        yield Finding('charger-blocked', text, fix)
+    meter = charging.meter
+    if meter.differs:
+        text = (
+            f'the robot has measured a range of {meter.measured_m:.0f} m, but plans with its '
+            f'battery_range of {meter.range_m:.0f} m'
+        )
+        fix = 'correct battery_range, or check the battery and its driver'
+        yield Finding('battery-range-differs', text, fix)

@@ -1,0 +1,1 @@
+"""The state machines of charging; they do no I/O."""

@@ -1,0 +1,112 @@
+"""The chargers of a site as one robot sees them: how far they are, and which ones are closed."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterable, Sequence
+import math
+from typing import TYPE_CHECKING, NamedTuple
+
+from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.features.site.locations import Location
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.site.site import Site
+
+# The distances are computed again after the robot has moved this far.
+UPDATE_M = 1.0
+# A robot blocks a charger within this many times the spacing of the waypoints.
+BLOCKS_SPACINGS = 1.1
+
+
+class ClosedFloor(NamedTuple):
+    """A rectangle through which no route leads, by two opposite corners."""
+
+    x_a: float
+    y_a: float
+    x_b: float
+    y_b: float
+
+    def distance_m(self, point: Point) -> float:
+        """Return the distance to a point; 0 if it is inside."""
+        x_m, y_m = point
+        dx_m = max(min(self.x_a, self.x_b) - x_m, 0.0, x_m - max(self.x_a, self.x_b))
+        dy_m = max(min(self.y_a, self.y_b) - y_m, 0.0, y_m - max(self.y_a, self.y_b))
+        return math.hypot(dx_m, dy_m)
+
+
+class ChargerWays:
+    """
+    The ways from the robot to the chargers.
+
+    :param dock_m: the setting `site.dock_distance`.
+    :ivar here: the robot's position; None while it is unknown.
+    :ivar ways_m: the way to each charger; empty before the first position.
+    :ivar closed: the chargers whose location or dock is on closed floor.
+    """
+
+    def __init__(self, site: Site, dock_m: float) -> None:
+        self.chargers = {each.name: each for each in site.locations if each.charger}
+        self.here: Point | None = None
+        self.ways_m: dict[str, float] = {}
+        self.closed: set[str] = set()
+        self._site = site
+        self._dock_m = dock_m
+        # The position for which `ways_m` was computed; None if that must be repeated.
+        self._ways_from: Point | None = None
+        self._farthest_m: dict[tuple[str, ...], float] = {}
+
+    def update(self) -> None:
+        """Compute the ways again, if the robot has moved."""
+        here = self.here
+        if here is None or (self._ways_from and math.dist(here, self._ways_from) <= UPDATE_M):
+            return
+        distance = self._site.roadmap.distance
+        self.ways_m = {name: distance(here, each.point) for name, each in self.chargers.items()}
+        # A pose in an obstacle has no path, and the next one may have.
+        self._ways_from = None if math.inf in self.ways_m.values() else here
+
+    def close(self, floors: Sequence[ClosedFloor]) -> None:
+        """Take the floor that is closed now."""
+        radius_m = self._site.roadmap.radius
+        self.closed = {
+            name
+            for name, charger in self.chargers.items()
+            for point in (charger.point, charger.ahead(self._dock_m))
+            if any(each.distance_m(point) < radius_m for each in floors)
+        }
+
+    def nearest(self, within_m: float) -> Location | None:
+        """Return the nearest charger, if it is within a straight distance."""
+        here = self.here
+        if here is None:
+            return None
+        nearest = min(self.chargers.values(), key=lambda each: math.dist(here, each.point))
+        return nearest if math.dist(here, nearest.point) <= within_m else None
+
+    def blocked(self) -> Location | None:
+        """Return the charger that is so near that no other robot can use it."""
+        return self.nearest(BLOCKS_SPACINGS * self._site.graph.spacing)
+
+    def reachable(self, reach_m: float) -> list[str]:
+        """Return the open chargers within a way, nearest first."""
+        names = [name for name, way_m in self.ways_m.items() if way_m <= reach_m]
+        return sorted(set(names) - self.closed, key=lambda name: (self.ways_m[name], name))
+
+    def sound(self, bad: Collection[str]) -> list[str]:
+        """Return the chargers without a known problem, or all if there are none."""
+        cut_off = [name for name, way_m in self.ways_m.items() if way_m == math.inf]
+        excluded = {*bad, *self.closed, *cut_off}
+        return [name for name in self.chargers if name not in excluded] or list(self.chargers)
+
+    def way_m(self, names: Iterable[str]) -> float:
+        """Return the way to the nearest of some chargers; 0 if there is no path."""
+        ways_m = [self.ways_m.get(name, math.inf) for name in names]
+        return min((each for each in ways_m if each < math.inf), default=0.0)
+
+    def farthest_m(self, names: Sequence[str]) -> float:
+        """Return the longest way from anywhere on the site to the nearest of some chargers."""
+        key = tuple(names)
+        if key not in self._farthest_m:
+            points = [self.chargers[name].point for name in names]
+            self._farthest_m = {key: self._site.roadmap.farthest(points)}
+        return self._farthest_m[key]
