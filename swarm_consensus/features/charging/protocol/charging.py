@@ -405,7 +405,7 @@ class Charging:
         visit.step(now_ns, self._ways.here)
         if not self.queue.board.connected(now_ns):
             visit.excuse_delay(now_ns)
-        has_choice = any(name != self.queue.charger for name in self._usable or ())
+        has_choice = any(name not in self.queue.board.holders for name in self._usable or ())
         visit.watch_way(now_ns, robot.moved_ns, has_choice=has_choice)
         self._conclude_visit(now_ns)
 

@@ -28,7 +28,7 @@ DRIVES_MAX = 3
 # The time allowed for the way to a charger: a fixed part, and one for each metre.
 WAY_S = 180.0
 WAY_S_PER_M = 6.0
-# A robot that has another charger to go to stands for at most this long on its way.
+# While another charger is free, a robot stands for at most this long on its way.
 STANDS_NS = 60 * SECOND
 # The pose may arrive this much later than the result of undocking.
 POSE_LAG_NS = SECOND
@@ -171,7 +171,7 @@ class ChargerVisit:
         self._arrival_due_ns = max(self._arrival_due_ns, now_ns + round(WAY_S * SECOND))
 
     def watch_way(self, now_ns: int, moved_ns: int, *, has_choice: bool) -> None:
-        """Give up a drive that takes too long; `has_choice` says that there is another charger."""
+        """Give up a drive that takes too long; `has_choice` says that another charger is free."""
         if self.stage is not VisitStage.DRIVING:
             return
         if now_ns > self._arrival_due_ns:

@@ -112,7 +112,7 @@ class WorkerCore:
         self._driver = driver
         self._roadmap = roadmap
         self._survey = survey
-        # The transport whose load the robot carries, or ''.
+        # The transport whose load the robot carries, or ''. Only the survey can tell its end.
         self._load = ''
         self._motion = MotionHistory(now_ns)
         self._stall = StallTimer()
@@ -410,7 +410,8 @@ class WorkerCore:
         if run.is_last_step:
             self.duty.went_well()
             self._outcomes.append(shift.DONE)
-        self._load = run.plan.task if run.plan.step == PICKUP else ''
+        if self._survey is not None:
+            self._load = run.plan.task if run.plan.step == PICKUP else ''
         self._stall.reset()
 
     def _assess_failure(
