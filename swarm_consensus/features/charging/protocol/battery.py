@@ -200,7 +200,7 @@ class BatteryGauge:
         is_rested = now_ns - moved_ns >= self.settings.battery_rest_time * SECOND
         # A reading of 0 is clamped, so adding the sag would overrate the battery.
         sag = 0.0 if is_rested or not readings.highest else self.sag
-        level = min(self._level, readings.highest + sag)
+        level = min(self._level, readings.ceiling + sag)
         may_charge = self.has_power or (at_charger and self.supply is not Supply.NO_POWER)
         if may_charge:
             self._loaded_reading = None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from enum import Enum, IntEnum, auto
+from itertools import pairwise
 import math
 
 from swarm_consensus.core.base.units import HOUR_S, SECOND
@@ -17,6 +18,8 @@ CONFIRM_NS = 3 * SECOND
 # Exactly 0 is the default of a field that a driver has not filled in. After a level up to this one,
 # it is an empty battery.
 EMPTY_FROM = 0.15
+# A fall is steady if its steps differ by at most this factor.
+STEADY_RATIO = 2.0
 # A smaller current is noise.
 CURRENT_MIN_A = 0.05
 
@@ -149,6 +152,13 @@ class RecentReadings:
     def highest(self) -> float:
         """The level that no recent reading exceeds."""
         return max(each.level for each in self._samples)
+
+    @property
+    def ceiling(self) -> float:
+        """Like `highest`, but the newest level if that continues a steady fall."""
+        falls = [a.level - b.level for a, b in pairwise(self._samples)]
+        is_steady = len(falls) > 1 and 0.0 < max(falls) <= STEADY_RATIO * min(falls)
+        return self.newest if is_steady else self.highest
 
     @property
     def supply(self) -> Supply | None:

@@ -53,6 +53,12 @@ def test_one_odd_reading_changes_nothing(odd, at_charger):
         assert not bench.gauge.is_low and not bench.gauge.has_power
 
 
+def test_steady_fall_counts_at_once_but_a_drop_in_it_does_not():
+    bench = Bench()
+    levels = [bench.hold(1, each, drives=True) for each in (0.5, 0.49, 0.48, 0.47, 0.1, 0.45)]
+    assert levels[2:] == [0.48, 0.47, 0.47, 0.47]
+
+
 def test_a_new_battery_counts_after_a_few_seconds():
     bench = Bench()
     bench.hold(5, 0.1)
