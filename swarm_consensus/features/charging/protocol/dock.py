@@ -44,7 +44,7 @@ class UndockAnswer(Enum):
 
     DONE = auto()
     REFUSED = auto()
-    # No active server has answered.
+    # No active server has answered, or the call was cancelled.
     MISSING = auto()
 
 

@@ -32,7 +32,7 @@ WAY_S_PER_M = 6.0
 STANDS_NS = 60 * SECOND
 # The pose may arrive this much later than the result of undocking.
 POSE_LAG_NS = SECOND
-# A robot is stranded if its tries to undock have failed for this long.
+# A robot is stranded if no server has answered for this long.
 STRANDED_NS = 60 * SECOND
 # A stranded robot tries again after this long.
 STRANDED_RETRY_NS = 15 * SECOND
@@ -74,8 +74,10 @@ class _Exit:
 
     # Why the last call has not undocked the robot, until that is judged.
     failure: str | None = None
-    # When the first one was judged.
-    since_ns: int | None = None
+    # Since when no server has answered.
+    missing_ns: int | None = None
+    # How often docking again has failed.
+    misses: int = 0
     # Whether the robot has docked in between, so that the server knows where it is.
     has_docked_again: bool = False
 
@@ -149,6 +151,9 @@ class ChargerVisit:
         if self.docked is None:
             self.stuck = ''
             self._exit = _Exit()
+        elif self._dock is not None and self._dock.answer is UndockAnswer.MISSING:
+            # After an interrupted undocking, the server no longer takes the robot for docked.
+            self._exit.has_docked_again = False
         match self.stage:
             case VisitStage.AWAY:
                 self._choose_stage(now_ns)
@@ -232,6 +237,7 @@ class ChargerVisit:
             # The robot has docked only to be able to undock.
             self._exit.has_docked_again = not failure
             if failure:
+                self._exit.misses += 1
                 self._due_ns = now_ns + RETRY_NS
             self._enter(now_ns, VisitStage.UNDOCKING)
         elif failure:
@@ -284,11 +290,16 @@ class ChargerVisit:
         if self.charger == self.docked:
             self._enter(now_ns, VisitStage.DOCKING)
             return
-        if attempt.since_ns is None:
-            attempt.since_ns = now_ns
         remedy = self._remedy()
-        is_refused_again = remedy is VisitStage.DOCKING and attempt.has_docked_again
-        if is_refused_again or now_ns - attempt.since_ns >= STRANDED_NS:
+        if remedy is VisitStage.DOCKING:
+            attempt.missing_ns = None
+            has_missed = attempt.misses >= self._gauge.settings.dock_attempts
+            is_stranded = attempt.has_docked_again or has_missed
+        else:
+            if attempt.missing_ns is None:
+                attempt.missing_ns = now_ns
+            is_stranded = now_ns - attempt.missing_ns >= STRANDED_NS
+        if is_stranded:
             self.stuck = f'it cannot undock: {failure}'
             self._due_ns = now_ns + STRANDED_RETRY_NS
             self._enter(now_ns, VisitStage.STRANDED)

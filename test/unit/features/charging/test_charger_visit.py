@@ -71,6 +71,15 @@ def test_robot_docks_again_if_a_restarted_server_takes_it_for_not_docked():
     assert not robot.docked_drives and not robot.findings
 
 
+@pytest.mark.parametrize(('misses', 'findings'), [(4, set()), (5, {'robot-stranded'})])
+def test_robot_that_docks_again_to_undock_has_all_its_attempts(misses, findings):
+    hall, robot = charging_robot(docking='nav2')
+    robot.ends = {'undock': [CallEnd.ABORTED] * (misses + 1), 'dock': [CallEnd.ABORTED] * misses}
+    robot.level = 0.96
+    seen = {code for _ in range(80) if hall.run(1) for code in robot.findings}
+    assert seen == findings and robot.calls[-1] == 'drive' and not robot.docked_drives
+
+
 def test_robot_that_cannot_undock_stays_says_why_and_keeps_its_charger():
     hall, robot = charging_robot()
     robot.ends = {'undock': CallEnd.ABORTED}
