@@ -21,6 +21,7 @@ from swarm_consensus.features.charging.protocol.readings import (
     RecentReadings,
     Supply,
 )
+from swarm_consensus.features.charging.protocol.sag import DRIVE_STEPS, SAG_MAX, SagMeter
 from swarm_consensus.features.charging.settings import ChargingSettings
 
 # No battery charges from empty to full in less time, unless its current or the settings say so.
@@ -31,14 +32,10 @@ RISE_TOLERANCE = 2.0
 AHEAD = 0.05
 # Some drivers derive the status FULL from the reading. It is news only if it comes this much later.
 FULL_DELAY_NS = 60 * SECOND
-# Movement in this many steps is a drive. A status that reports power during one is a constant.
-DRIVE_STEPS = 10
 # A battery that stops charging at this level or above is full; below it, something is wrong.
 FULL_MIN = 0.7
 # A battery that cannot reach `battery_charged` counts as charged this far below its top.
 TOP_MARGIN = 0.05
-# A larger change within seconds is no sag, but a new battery or a recalibration.
-SAG_MAX = 0.25
 # After this long at rest, a reading that has risen by less than STEADY is that of a rested battery.
 STANDS_NS = 2 * SECOND
 STEADY = 0.002
@@ -56,8 +53,6 @@ class BatteryGauge:
     """
     One robot's battery. Call `read` for each message, and `step` periodically.
 
-    :ivar sag: how much lower the battery reads while the robot drives.
-    :ivar may_sag: whether the level may be too low by a sag that is not measured yet.
     :ivar top: the level at which it last stopped charging; infinite if that is unknown.
     :ivar is_low: True from a level below the reserve until the battery is charged.
     """
@@ -65,8 +60,7 @@ class BatteryGauge:
     def __init__(self, settings: ChargingSettings) -> None:
         self.settings = settings
         self.mode = GaugeMode.MEASURED
-        self.sag = 0.0
-        self.may_sag = False
+        self.sag = SagMeter(round(settings.battery_rest_time * SECOND))
         self.top = math.inf
         self.is_low = False
         self._readings = RecentReadings(settings.battery_unit)
@@ -77,14 +71,8 @@ class BatteryGauge:
         self._recalled: float | None = None
         self._mode_ns = 0
         self._stepped_ns = 0
-        # When the robot last moved, and the level then.
-        self._moved_ns = 0
+        # The level when the robot last moved.
         self._arrival_level = 0.0
-        # The steps in which it has moved since it was last rested.
-        self._drive_steps = 0
-        self._has_measured_sag = False
-        # The reading at that time, until the sag is measured.
-        self._loaded_reading: float | None = None
 
     @property
     def has_driver(self) -> bool:
@@ -139,7 +127,7 @@ class BatteryGauge:
     def level_at_rest(self, now_ns: int) -> float | None:
         """Return the reading if the robot stands and the battery has recovered, else None."""
         readings = self._readings
-        if not readings.has_level(now_ns) or now_ns - self._moved_ns < STANDS_NS:
+        if not readings.has_level(now_ns) or now_ns - self.sag.moved_ns < STANDS_NS:
             return None
         return readings.lowest if readings.newest <= readings.lowest + STEADY else None
 
@@ -181,8 +169,6 @@ class BatteryGauge:
         """
         passed_s = (now_ns - self._stepped_ns) / SECOND
         self._stepped_ns = now_ns
-        has_moved = moved_ns > self._moved_ns
-        self._moved_ns = moved_ns
         readings = self._readings
         readings.expire(now_ns)
         if self._level is None or not readings.has_level(now_ns):
@@ -192,30 +178,25 @@ class BatteryGauge:
             self._enter(now_ns, GaugeMode.ESTIMATED)
             self._level = self._recalled
         self._recalled = None
-        self._status.update(now_ns, readings.supply, drives=has_moved and not at_charger)
+        has_moved = moved_ns > self.sag.moved_ns
         if has_moved:
-            self._loaded_reading = readings.lowest
             self._arrival_level = self._level
-            self._drive_steps += 1
-        is_rested = now_ns - moved_ns >= self.settings.battery_rest_time * SECOND
-        # A reading of 0 is clamped, so adding the sag would overrate the battery.
-        sag = 0.0 if is_rested or not readings.highest else self.sag
-        level = min(self._level, readings.ceiling + sag)
+        self._status.update(now_ns, readings.supply, drives=has_moved and not at_charger)
         may_charge = self.has_power or (at_charger and self.supply is not Supply.NO_POWER)
-        if may_charge:
-            self._loaded_reading = None
-        self._measure_sag(is_rested)
-        self.may_sag = not (is_rested or self._has_measured_sag)
+        self.sag.step(now_ns, moved_ns, readings.lowest, may_charge=may_charge)
+
+        is_rested = self.sag.is_rested
+        # A reading of 0 is clamped, so adding the sag would overrate the battery.
+        sag = 0.0 if is_rested or not readings.highest else self.sag.amount
+        level = min(self._level, readings.ceiling + sag)
         # Without a status, a small rise after a drive may be the recovery alone.
         recovers = not is_rested and readings.lowest <= self._arrival_level + SAG_MAX
         if may_charge and (self.has_power or not recovers):
-            self._step_on_charger(now_ns, level, passed_s, is_rested=is_rested)
+            self._step_on_charger(now_ns, level, passed_s)
         else:
             self._step_off_charger(now_ns, level)
 
-    def _step_on_charger(
-        self, now_ns: int, level: float, passed_s: float, *, is_rested: bool
-    ) -> None:
+    def _step_on_charger(self, now_ns: int, level: float, passed_s: float) -> None:
         lowest = self._readings.lowest
         if self.mode is GaugeMode.ESTIMATED and self._has_become_full():
             level = lowest
@@ -223,7 +204,7 @@ class BatteryGauge:
             self._enter(now_ns, GaugeMode.MEASURED)
         elif lowest > level + AHEAD and self.mode is not GaugeMode.ESTIMATED:
             self._enter(now_ns, GaugeMode.ESTIMATED)
-            if not is_rested:
+            if not self.sag.is_rested:
                 # The rise since the drive was no recovery.
                 level = min(level, self._arrival_level)
         self._set_level(max(level, min(lowest, level + self._rise_per_s() * passed_s)))
@@ -248,18 +229,6 @@ class BatteryGauge:
         if self.mode is GaugeMode.MEASURED:
             level = max(level, self._readings.lowest)
         self._set_level(level)
-
-    def _measure_sag(self, is_rested: bool) -> None:
-        """Take the recovery since the last drive. Until it is complete, it is a lower bound."""
-        if self._loaded_reading is not None:
-            recovered = max(0.0, self._readings.lowest - self._loaded_reading)
-            is_complete = is_rested and self._drive_steps >= DRIVE_STEPS
-            if recovered <= SAG_MAX:
-                self.sag = recovered if is_complete else max(self.sag, recovered)
-                self._has_measured_sag |= is_complete
-        if is_rested:
-            self._loaded_reading = None
-            self._drive_steps = 0
 
     def _enter(self, now_ns: int, mode: GaugeMode) -> None:
         if mode is not self.mode:
@@ -297,6 +266,7 @@ class _StatusHistory:
 
     @property
     def _is_constant(self) -> bool:
+        """Whether the status has reported power throughout a drive."""
         return self._powered_drives >= DRIVE_STEPS
 
     def update(self, now_ns: int, confirmed: Supply | None, *, drives: bool) -> None:

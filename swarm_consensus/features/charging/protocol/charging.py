@@ -163,7 +163,7 @@ class Charging:
             text = 'it must charge, and can reach no charger that works'
             return f'{text}; the floor at {closed} is closed or blocked' if closed else text
         empty = EMPTY_SHARE * self.gauge.settings.battery_reserve
-        if self._level < empty and not self.gauge.may_sag:
+        if self._level < empty and not self.gauge.sag.is_unknown:
             return 'its battery is nearly empty, and it is not on a charger'
         return ''
 
@@ -264,7 +264,7 @@ class Charging:
             self.meter.interrupt()
         else:
             x_m, y_m, _ = at.smooth
-            self.meter.sample((x_m, y_m), gauge.level_at_rest(now_ns), gauge.sag)
+            self.meter.sample((x_m, y_m), gauge.level_at_rest(now_ns), gauge.sag.amount)
 
     def _sound_chargers(self) -> list[str]:
         return self._ways.sound({*self.queue.board.faults, *self.queue.lost})

@@ -11,7 +11,7 @@ import math
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point
-from swarm_consensus.features.charging.protocol.battery import SAG_MAX
+from swarm_consensus.features.charging.protocol.sag import SAG_MAX
 
 # A measurement needs this much distance and charge, and more charge the more the level sags.
 DRIVEN_MIN_M = 5.0

@@ -43,6 +43,7 @@ class PowerWatch:
         self.state = Power.AWAITED
         self.reason = ''
         self._gauge = gauge
+        self._mode = gauge.mode
         self._is_retry = is_retry
         self._docked_ns = now_ns
         self._timeout_ns = round(gauge.settings.charge_timeout * SECOND)
@@ -77,6 +78,10 @@ class PowerWatch:
         elif self._first is None:
             self._first = level
             self._mark = level
+        if self._gauge.mode is not self._mode:
+            # The gauge may have taken back a rise, which is no loss of power.
+            self._mode = self._gauge.mode
+            self._peak = level
         self._peak = max(self._peak, level)
         if level >= self._mark + RISE:
             self._mark = level

@@ -168,7 +168,9 @@ def test_each_kind_of_battery_is_followed_and_its_range_is_measured(kind):
             # A small surplus that builds up slowly looks like a charge, until it has faded.
             assert level - battery.level < (0.09 if is_charged and kind == 'voltage' else 0.02)
             if not is_charged:
-                meter.sample((x_m, 0.0), bench.gauge.level_at_rest(bench.now_ns), bench.gauge.sag)
+                meter.sample(
+                    (x_m, 0.0), bench.gauge.level_at_rest(bench.now_ns), bench.gauge.sag.amount
+                )
                 assert meter.measured_m == 0.0 or 480.0 < meter.measured_m < 720.0
     assert meter.measured_m == pytest.approx(600.0, rel=0.05)
     assert level == pytest.approx(battery.level, abs=0.01)

@@ -141,6 +141,17 @@ def test_robot_that_loses_power_says_so_and_docks_again_at_once(sign):
     assert not robot.findings
 
 
+def test_reading_that_runs_ahead_slowly_is_no_loss_of_power():
+    hall, robot = one_robot(0.1, battery_charge_time=7200.0, battery_rest_time=30.0)
+    while 'dock' not in robot.calls:
+        hall.run(1)
+    robot.status = SupplyStatus.CHARGING
+    for _ in range(40):
+        robot.level += 0.007
+        hall.run(1)
+    assert 'estimated from battery_charge_time' in robot.text and robot.calls.count('dock') == 1
+
+
 def test_status_that_never_reports_power_costs_one_retry():
     hall, robot = one_robot(0.1)
     robot.status = SupplyStatus.DISCHARGING
