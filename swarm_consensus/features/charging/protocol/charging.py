@@ -245,7 +245,7 @@ class Charging:
 
     def _observe(self, now_ns: int, robot: RobotSituation) -> None:
         self._level = self.gauge.level(now_ns)
-        self._need.observe(now_ns, has_task=robot.has_task, is_engaged=robot.lent or robot.loaded)
+        self._need.observe(now_ns, has_task=robot.has_task, lent=robot.lent, loaded=robot.loaded)
         at = robot.located
         self._ways.here = None if isinstance(at, str) else (at.x_m, at.y_m)
         if not isinstance(at, str):

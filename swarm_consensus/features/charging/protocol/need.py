@@ -38,7 +38,7 @@ class ChargeNeed:
     Judges the level of a robot that is not on its way to a charger.
 
     :ivar is_settled: whether the robot has had no task for SETTLE_NS.
-    :ivar is_engaged: whether it carries a load or a mission has it, so it charges only if it must.
+    :ivar is_engaged: whether it carries a load or a mission has it.
     """
 
     def __init__(self, gauge: BatteryGauge) -> None:
@@ -47,6 +47,7 @@ class ChargeNeed:
         self.is_engaged = False
         self._gauge = gauge
         self._is_idle = False
+        self._may_go_early = True
         # When the robot last had a task; None before the first step.
         self._busy_ns: int | None = None
 
@@ -60,15 +61,17 @@ class ChargeNeed:
         gauge = self._gauge
         return min(gauge.settings.battery_early, min(gauge.full, gauge.top) - 2 * TOP_MARGIN)
 
-    def observe(self, now_ns: int, *, has_task: bool, is_engaged: bool) -> None:
-        """Record what the robot is doing."""
+    def observe(self, now_ns: int, *, has_task: bool, lent: bool, loaded: bool) -> None:
+        """Record what the robot is doing; `lent` says that a mission has it."""
         if has_task:
             self._busy_ns = now_ns
         elif self._busy_ns is None:
             self._busy_ns = now_ns - SETTLE_NS
-        self.is_engaged = is_engaged
+        self.is_engaged = lent or loaded
         self.is_settled = now_ns - self._busy_ns >= SETTLE_NS
-        self._is_idle = now_ns - self._busy_ns >= IDLE_NS and not is_engaged
+        self._is_idle = now_ns - self._busy_ns >= IDLE_NS and not self.is_engaged
+        # A robot with a load queues during its transport, and goes once it has delivered.
+        self._may_go_early = not lent and not (loaded and self.is_settled)
 
     def judge(self, level: float, way_share: float | None) -> None:
         """
@@ -94,8 +97,7 @@ class ChargeNeed:
             self.urgency = Urgency.CRITICAL
         elif stays_urgent or level < min(low, early):
             self.urgency = Urgency.URGENT
-        # A robot with a load queues during its transport, and goes once it has delivered.
-        elif level < eager and not (self.is_engaged and self.is_settled):
+        elif level < eager and self._may_go_early:
             self.urgency = Urgency.EARLY
         else:
             self.urgency = Urgency.NONE
