@@ -27,7 +27,7 @@ def measure(battery: str, hours: float) -> list[dict[str, Any]]:
     trial = DockTrial(battery, restarts=restarts, restart_every_s=seconds / len(restarts) / 4)
     with tamed_garbage_collector():
         trial.run(seconds)
-    for text in trial.false_findings.values():
+    for text in trial.unexpected.values():
         print(f'{battery}: unexpected: {text}', file=sys.stderr)
     return [
         row(f'{battery}: tasks done', trial.done, 'tasks', 'higher'),
@@ -36,7 +36,7 @@ def measure(battery: str, hours: float) -> list[dict[str, Any]]:
         row(f'{battery}: lowest battery', trial.lowest, 'share', 'higher', goal=0.01),
         row(f'{battery}: turns in a dock', trial.turns, 'count', goal=0),
         row(f'{battery}: contacts', trial.contacts, 'count', goal=0),
-        row(f'{battery}: false findings', len(trial.false_findings), 'count', goal=0),
+        row(f'{battery}: unexpected findings', len(trial.unexpected), 'count', goal=0),
     ]
 
 

@@ -65,7 +65,7 @@ class DockTrial(TransportShift):
     :param restart_every_s: the least time between two restarts.
     :ivar restarted: the parts that have restarted.
     :ivar charges: how often a robot has got power.
-    :ivar false_findings: the text of each kind of finding that no restart explains.
+    :ivar unexpected: the text of each kind of finding that no restart explains.
     """
 
     def __init__(
@@ -101,7 +101,7 @@ class DockTrial(TransportShift):
         self.restarted: list[str] = []
         self.charges = 0
         self.lowest = 1.0
-        self.false_findings: dict[str, str] = {}
+        self.unexpected: dict[str, str] = {}
         self._restarts = deque(restarts)
         self._restart_every_s = restart_every_s
         self._restarted_s = -AFTER_RESTART_S
@@ -169,7 +169,7 @@ class DockTrial(TransportShift):
         for each in self.fleet.findings():
             is_stall = has_stalled and each.code == 'tasks-stalled'
             if not (is_stall or (has_restarted and each.code in AFTER_RESTART)):
-                self.false_findings.setdefault(each.code, f'{self.swarm.now_s:.0f} s: {each}')
+                self.unexpected.setdefault(each.code, f'{self.swarm.now_s:.0f} s: {each}')
 
     def _restart_if_due(self) -> None:
         """Restart the next part: alternately while its robot charges, and moves in a dock."""

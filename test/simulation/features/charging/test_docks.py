@@ -14,7 +14,7 @@ def _own_cache(tmp_path, monkeypatch):
 
 
 def assert_nothing_went_wrong(trial):
-    assert (trial.turns, trial.contacts, trial.failed, trial.false_findings) == (0, 0, 0, {})
+    assert (trial.turns, trial.contacts, trial.failed, trial.unexpected) == (0, 0, 0, {})
     assert trial.lowest > 0.05
 
 
