@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 import math
+from random import Random
 
 from swarm_consensus.core.base.units import HOUR_S
 from swarm_consensus.core.base.values import value
@@ -42,6 +43,7 @@ class BatteryHabits:
     :param resolution: of the reported level; 0 for any number.
     :param sag: how much lower the level reads while the robot drives.
     :param surplus: how much higher it reads on a charger.
+    :param noise: the standard deviation of a reading.
     :param top: the level at which the charge ends.
     :param has_status: whether `power_supply_status` is set.
     :param has_current: whether `current` and `capacity` are set.
@@ -50,6 +52,7 @@ class BatteryHabits:
     resolution: float = 0.0
     sag: float = 0.0
     surplus: float = 0.0
+    noise: float = 0.0
     top: float = 1.0
     has_status: bool = True
     has_current: bool = True
@@ -60,8 +63,8 @@ class BatteryHabits:
 BATTERY_KINDS = {
     'exact': BatteryHabits(),
     'counter': BatteryHabits(resolution=0.01, has_status=False),
-    'voltage': BatteryHabits(sag=0.12, surplus=0.08, has_current=False),
-    'lead_acid': BatteryHabits(sag=0.12, surplus=1.5, has_current=False),
+    'voltage': BatteryHabits(sag=0.12, surplus=0.08, noise=0.003, has_current=False),
+    'lead_acid': BatteryHabits(sag=0.12, surplus=1.5, noise=0.003, has_current=False),
     'limited': BatteryHabits(resolution=0.01, top=0.79, has_status=False, has_current=False),
 }
 
@@ -79,11 +82,13 @@ class Battery:
         rates: BatteryRates,
         level: float = 1.0,
         habits: BatteryHabits = BATTERY_KINDS['exact'],
+        seed: str = '',
     ) -> None:
         self.level = min(level, habits.top)
         self.charging = False
         self._rates = rates
         self._habits = habits
+        self._random = Random(seed)
         self._last: tuple[Point, float] | None = None
         # The change of the level in the last update, and the present errors of the reading.
         self._rise_per_s = 0.0
@@ -125,7 +130,8 @@ class Battery:
     def reading(self) -> BatteryReading:
         """Return what the driver publishes."""
         habits = self._habits
-        level = min(1.0, max(0.0, self.level - self._sag + self._surplus))
+        error = self._random.gauss(self._surplus - self._sag, habits.noise)
+        level = min(1.0, max(0.0, self.level + error))
         if habits.resolution:
             level = round(level / habits.resolution) * habits.resolution
         status = self._status() if habits.has_status else SupplyStatus.UNKNOWN

@@ -23,9 +23,9 @@ from swarm_consensus.simulation.nav2.course import Velocity, turn_rate
 from swarm_consensus.simulation.nav2.model import REST
 
 SPEED_MPS = 0.15
-# A server takes a robot for docked within this distance of the dock's pose.
+# A server considers a robot docked within this distance of the dock's pose.
 DOCKED_M = 0.05
-# The contacts touch within this distance.
+# The contacts touch within this distance of the dock's pose.
 CONTACT_M = 0.08
 # A robot that is this near the dock's pose touches its guides if it is this far off its direction.
 GUIDES_M = 0.25
@@ -36,9 +36,11 @@ BEYOND_M = 0.02
 MISSED_M = 0.15
 # A server gives up a motion that is not complete after this long.
 MOTION_S = 30.0
-# Nav2's server tries several times within one goal.
-NAV2_TRIES_S = 130.0
-# A restarted server is absent for the first time, and rejects goals for the second.
+# Nav2's server makes this many approaches within one goal.
+NAV2_TRIES = 4
+# Nav2's server waits this long for a detection of the dock.
+DETECTION_S = 5.0
+# A restarted server is absent for ABSENT_S, and then rejects goals for INACTIVE_S.
 ABSENT_S = 8.0
 INACTIVE_S = 6.0
 CREATE3_BACK_M = 0.4
@@ -197,16 +199,21 @@ class DockServer(ABC):
 
         return self._move(lambda: dock.distance_m(body) <= within_m, velocity)
 
-    def _back_out(self, way_m: float) -> Generator[Velocity, None, bool]:
+    def _back_out(self, distance_m: float) -> Generator[Velocity, None, bool]:
         body = self._body
         start = body.position
         return self._move(
-            lambda: math.dist(body.position, start) >= way_m, lambda: (-SPEED_MPS, 0.0)
+            lambda: math.dist(body.position, start) >= distance_m, lambda: (-SPEED_MPS, 0.0)
         )
 
 
 class Nav2DockServer(DockServer):
-    """It judges by the pose alone, so half of its misses succeed without contact."""
+    """
+    Nav2's server, which judges by the pose alone.
+
+    A third of its misses each: it does not detect the dock, no approach gets there, or it succeeds
+    without contact.
+    """
 
     # The dock that this process has last detected.
     _known: Point | None = None
@@ -219,18 +226,32 @@ class Nav2DockServer(DockServer):
         return self._known is not None and math.dist(self._body.position, self._known) <= DOCKED_M
 
     def _dock(self, dock: ChargingDock) -> _Motion:
-        self._known = dock.point
         if self._is_docked():
             return CallEnd.SUCCEEDED, ''
         luck = self._random.random()
-        if luck < self._misses / 2:
-            yield from self._approach(dock, MISSED_M)
-            yield from self._move(lambda: False, lambda: REST, NAV2_TRIES_S)
+        if luck < self._misses / 3:
+            yield from self._stand(DETECTION_S)
+            return CallEnd.ABORTED, 'Failed initial dock detection (error_code 904)'
+        self._known = dock.point
+        if luck < 2 * self._misses / 3:
+            yield from self._try_in_vain(dock)
         elif (yield from self._approach(dock, DOCKED_M)):
             if luck < self._misses:
                 dock.miss(self._body)
             return CallEnd.SUCCEEDED, ''
         return CallEnd.ABORTED, 'Timed out approaching dock (error_code 905)'
+
+    def _try_in_vain(self, dock: ChargingDock) -> Generator[Velocity, None, None]:
+        """Let each approach time out just before the dock, and back out in between."""
+        for attempt in range(NAV2_TRIES):
+            if attempt:
+                yield from self._back_out(dock.dock_m - dock.distance_m(self._body))
+            end_s = self._now_s + MOTION_S
+            yield from self._approach(dock, MISSED_M)
+            yield from self._stand(end_s - self._now_s)
+
+    def _stand(self, duration_s: float) -> Generator[Velocity, None, bool]:
+        return self._move(lambda: False, lambda: REST, duration_s)
 
     def _undock(self, dock: ChargingDock) -> _Motion:
         if not self._is_docked():

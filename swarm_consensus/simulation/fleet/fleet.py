@@ -92,7 +92,7 @@ class KinematicFleet:
             if not self.floor.walls.contains((x_m, y_m)):
                 raise ValueError(f'{where}, outside the map')
             localization = settings.new_localization(name, start, noise_m)
-            body = body_class(self.floor, start, settings.new_battery(), localization)
+            body = body_class(self.floor, start, settings.new_battery(name), localization)
             if not self._fits(body):
                 raise ValueError(f'{where}, where it touches a wall or another robot')
             if solid:

@@ -38,7 +38,7 @@ class SimulatedBatteries:
     ) -> None:
         self._chargers = chargers
         self._power = power
-        self._batteries = {robot: settings.new_battery() for robot in namespaces}
+        self._batteries = {robot: settings.new_battery(robot) for robot in namespaces}
         self._publishers = {
             robot: publisher(BatteryState, f'{namespace}/battery_state', 1)
             for robot, namespace in namespaces.items()

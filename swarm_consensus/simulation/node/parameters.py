@@ -87,10 +87,11 @@ class SimulationSettings(SettingsGroup):
     dock_misses: Annotated[float, Option(0.0, 1.0)] = 0.0
     """The share of the attempts to dock that miss."""
 
-    def new_battery(self) -> Battery:
+    def new_battery(self, robot: str) -> Battery:
         """Return a new battery for one robot."""
         rates = BatteryRates(self.battery_range, self.battery_idle_time, self.battery_charge_time)
-        return Battery(rates, self.battery_start, BATTERY_KINDS[self.battery])
+        habits = BATTERY_KINDS[self.battery]
+        return Battery(rates, self.battery_start, habits, f'{self.seed}/{robot}/battery')
 
     def controller_class(self) -> type[GivenPath]:
         """Return the controller for the model of Nav2."""
