@@ -58,6 +58,12 @@ class Location:
         step = 0j if self.heading is None else cmath.rect(distance, self.heading)
         return self.x + step.real, self.y + step.imag
 
+    def relative(self, point: Point) -> Point:
+        """Return how far a point is ahead and to the left; without a heading, along the axes."""
+        x_m, y_m = point
+        offset = complex(x_m - self.x, y_m - self.y) * cmath.rect(1.0, -(self.heading or 0.0))
+        return offset.real, offset.imag
+
     def text(self) -> str:
         """Return the entry of the parameter `site_locations`."""
         heading = '' if self.heading is None else f' heading {float(self.heading)}'

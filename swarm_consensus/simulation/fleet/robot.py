@@ -14,7 +14,6 @@ import math
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime_types.events import Input
-from swarm_consensus.features.charging.protocol.charging import Charging
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder
@@ -22,9 +21,7 @@ from swarm_consensus.features.shift.protocol.log import ShiftLog
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.stop.settings import VelocityGateSettings
 from swarm_consensus.features.tasks.messages import TaskRenewal, TaskStop
-from swarm_consensus.features.tasks.protocol.execution.survey import WorkerSurvey
-from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
-from swarm_consensus.features.tasks.worker.plans import new_duty
+from swarm_consensus.features.tasks.worker.plans import new_core
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.dock import DockServer
@@ -107,27 +104,20 @@ class FleetRobot:
         """Start the worker, or kill it and start it again. The other parts keep running."""
         name = self._name
         site = self._site.site
-        has_routes = self._site.right_of_way
         driver = self._client.driver
         # Like route_driver, the driver keeps the robot in place until the worker has spoken.
         driver.occupy(True, 0.0)
         driver.cancel()
-        duty = new_duty(self._settings)
-        charging = None
-        survey = None
-        if site is not None and Charging.applies(site, duty.battery):
-            charging = Charging(
-                name,
-                site,
-                duty.battery,
-                store=self.store,
-                wall_s=self._wall_s,
-                dock=self.dock,
-                dock_m=self._site.dock_distance,
-                parks=has_routes,
-            )
-            survey = WorkerSurvey(name, self.store, has_routes=has_routes)
-        self.worker = WorkerCore(now_ns, duty, driver, self.body.floor.roadmap, charging, survey)
+        self.worker = new_core(
+            now_ns,
+            name,
+            self._settings,
+            self._site,
+            driver=driver,
+            dock=self.dock,
+            runtime=self.store,
+            wall_s=self._wall_s,
+        )
         self._orders = RuntimeOrders(
             name, self.worker, put=self._put, settings=self._settings, stop_ns=self._stop_ns
         )

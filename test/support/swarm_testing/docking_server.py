@@ -10,6 +10,8 @@ class DockingServer:
 
     def __init__(self, node):
         self.goals, self.docked, self.hangs, self.error_code = [], False, False, 0
+        # If set, only goals to undock hang.
+        self.holds_robot = False
         self._waiting = []
         node.create_timer(0.02, self._tick)
         for kind, name in ((DockRobot, 'dock_robot'), (UndockRobot, 'undock_robot')):
@@ -27,8 +29,11 @@ class DockingServer:
         self.goals.append(handle.request)
         self._waiting.append(handle)
 
+    def _hangs(self, handle):
+        return self.hangs or (self.holds_robot and isinstance(handle.request, UndockRobot.Goal))
+
     def _tick(self):
-        for handle in [x for x in self._waiting if x.is_cancel_requested or not self.hangs]:
+        for handle in [x for x in self._waiting if x.is_cancel_requested or not self._hangs(x)]:
             self._waiting.remove(handle)
             handle.execute()
 

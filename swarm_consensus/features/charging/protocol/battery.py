@@ -26,11 +26,11 @@ from swarm_consensus.features.charging.settings import ChargingSettings
 
 # No battery charges from empty to full in less time, unless its current or the settings say so.
 CHARGE_S_MIN = 300.0
-# The level may rise this much faster than those predict.
+# The level may rise this much faster than the current or the settings predict.
 RISE_TOLERANCE = 2.0
 # Readings that are this far above the level on a charger have run ahead.
 AHEAD = 0.05
-# Some drivers derive the status FULL from the reading. It is news only if it comes this much later.
+# Some drivers derive the status FULL from the reading. It counts only this long after a jump.
 FULL_DELAY_NS = 60 * SECOND
 # A battery that stops charging at this level or above is full; below it, something is wrong.
 FULL_MIN = 0.7
@@ -91,7 +91,7 @@ class BatteryGauge:
 
     @property
     def supply(self) -> Supply:
-        """What the status says about a charger, as far as it can be believed."""
+        """What the status says about a charger, if it is reliable."""
         supply = self._status.supply
         doubted = self.mode is GaugeMode.ESTIMATED or (self._level or 0.0) < FULL_MIN
         return Supply.CHARGING if supply is Supply.FULL and doubted else supply
@@ -142,7 +142,7 @@ class BatteryGauge:
         )
 
     def read(self, now_ns: int, reading: BatteryReading) -> None:
-        """Take a message of the driver."""
+        """Process a message of the driver."""
         self._readings.add(now_ns, reading)
         if self._level is None and self._readings.has_level(now_ns):
             self._stepped_ns = now_ns
@@ -150,7 +150,7 @@ class BatteryGauge:
             self._set_level(self._readings.newest)
 
     def recall(self, level: float, *, on_charger: bool) -> None:
-        """Take the level from just before a restart, by which the first readings are judged."""
+        """Restore the level from just before a restart, to validate the first readings."""
         self._readings.recall(level)
         self._recalled = level if on_charger else None
 

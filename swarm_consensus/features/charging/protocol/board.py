@@ -23,7 +23,7 @@ FAULTS = f'{PREFIX}faults/'
 ROBOTS = f'{PREFIX}robots/'
 # A robot that queues or holds a charger renews its entry at this period.
 RENEW_NS = 5 * SECOND
-# The others skip it in the queue after this long without a renewal.
+# A robot is skipped in the queue after this long without a renewal.
 SKIP_NS = 20 * SECOND
 # Without a read for this long, the robot is cut off, and the time does not count against others.
 CUT_OFF_NS = 7 * SECOND
@@ -70,9 +70,9 @@ class ChargeEntry:
     busy: bool = False
     wall_s: int = 0
 
-    def gets_room(self, claims_room: float) -> bool:
+    def gets_room(self, room_level: float) -> bool:
         """Return whether a holder makes room for this robot, if it does so below a level."""
-        return self.urgent or self.level < claims_room
+        return self.urgent or self.level < room_level
 
 
 @value
@@ -140,7 +140,7 @@ class ChargerBoard:
         return self._seen.get(key, _Seen()).log_index
 
     def age_ns(self, *keys: str) -> int:
-        """Return how long none of the keys has changed, in the time that this robot could tell."""
+        """Return how long none of the keys has changed, while this robot was connected."""
         return self._clock_ns - max(self._seen.get(key, _Seen()).clock_ns for key in keys)
 
     def change(self, key: str, text: str | None) -> None:
@@ -170,7 +170,7 @@ class ChargerBoard:
         )
         return ahead >= AHEAD_PER_CHARGER * len(wants)
 
-    def turns(self, claims_room: float) -> ChargerTurns:
+    def turns(self, room_level: float) -> ChargerTurns:
         """Serve the queue in its order."""
         live = self._live()
         order = sorted(live, key=lambda robot: _order(robot, live[robot]))
@@ -187,7 +187,7 @@ class ChargerBoard:
             held = [each for each in yielded if each in entry.wants]
             if free and (entry.urgent or len(taken) < early_max):
                 turns.free[robot] = free[0]
-            elif held and entry.gets_room(claims_room):
+            elif held and entry.gets_room(room_level):
                 turns.held[robot] = held[0]
                 yielded.remove(held[0])
         return turns

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 DETOUR = 1.25
 # The period of the range's samples, and of the reads of a robot that expects its turn.
 SAMPLE_NS = SECOND
-# A called robot is near its charger within this way.
+# A called robot is near its charger within this path distance.
 NEAR_M = 3.0
 # A robot that has lost its turn expects it back for this long.
 TURN_NS = 20 * SECOND
@@ -206,7 +206,7 @@ class Charging:
             return unlimited_m
         sound = self._sound_chargers()
         left_m = (self._level - self.gauge.settings.battery_reserve) * self.meter.range_m / DETOUR
-        # The way back is at most the longest on the site, or the way out plus the present way.
+        # The return is at most the longest path to a charger, or the trip plus the present path.
         allowed_m = max(
             left_m - self._ways.farthest_m(sound), (left_m - self._ways.way_m(sound)) / 2, 0.0
         )
@@ -270,7 +270,7 @@ class Charging:
         return self._ways.sound({*self.queue.board.faults, *self.queue.lost})
 
     def _way_share(self) -> float | None:
-        """Return the charge for the way to a charger; None if the range is unknown."""
+        """Return the charge for the drive to a charger; None if the range is unknown."""
         if self.meter.range_m:
             return DETOUR * self._ways.way_m(self._sound_chargers()) / self.meter.range_m
         # After a restart, the first read may bring back the range.
@@ -298,7 +298,7 @@ class Charging:
         """Whether the robot of a visit charges on, because the chargers limit the fleet."""
         if not self.gauge.settings.charge_fully or self._target is None or self._need.is_engaged:
             return False
-        return bool(self.queue.waiting(self._need.claims_room)) and self.queue.others_work()
+        return bool(self.queue.waiting(self._need.room_level)) and self.queue.others_work()
 
     def _yields(self, now_ns: int) -> bool:
         """Return whether the robot of a visit would make room for the next one."""
@@ -308,7 +308,7 @@ class Charging:
         if not self._has_enough:
             return False
         danger = DANGER_SHARE * gauge.settings.battery_reserve
-        waiting = self.queue.waiting(self._need.claims_room)
+        waiting = self.queue.waiting(self._need.room_level)
         in_danger = any(each.level < danger for each in waiting)
         is_nearly_full = self._level >= min(gauge.full, gauge.top) - CALL_AHEAD
         return in_danger or is_nearly_full or not self._tops_up
@@ -329,7 +329,7 @@ class Charging:
         self._ways.close(robot.closed)
         self._usable = self._usable_chargers(now_ns)
         claim = queue.claim
-        queue.update(self._request(now_ns, robot, self._usable), self._need.claims_room)
+        queue.update(self._request(now_ns, robot, self._usable), self._need.room_level)
         if queue.has_turn:
             self._turn_ns = now_ns
         elif queue.stage is QueueStage.HOLDING or now_ns - (self._turn_ns or 0) > TURN_NS:
@@ -344,7 +344,7 @@ class Charging:
             queue.clear_fault()
 
     def _recall(self) -> None:
-        """Take what this robot has stored before a restart."""
+        """Restore what this robot has stored before a restart."""
         if (own := self.queue.board.entries.get(self.queue.board.robot)) is None:
             return
         self.meter.recall(own.range_m)

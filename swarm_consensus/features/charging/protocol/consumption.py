@@ -17,9 +17,9 @@ from swarm_consensus.features.charging.protocol.sag import SAG_MAX
 DRIVEN_MIN_M = 5.0
 USED_MIN = 0.05
 SAGS_MIN = 2.0
-# Beyond this much charge, the older legs count half.
+# Once the legs have used this much charge, the older ones count half.
 MEMORY = 0.6
-# A shorter step is noise, and a longer one a reset of the odometry.
+# Limits of one odometry step: below is noise, and above is a reset.
 STEP_MIN_M = 0.05
 STEP_MAX_M = 10.0
 # A measurement that differs from `battery_range` by more than this factor is not used. It is
@@ -78,7 +78,7 @@ class RangeMeter:
         return bool(self.measured_m) and not self.trusted_m and self._used >= DIFFERS_USED
 
     def recall(self, measured_m: float) -> None:
-        """Take the measurement from before a restart."""
+        """Restore the measurement from before a restart."""
         self._recalled_m = measured_m
         self.measured_m = self.measured_m or measured_m
 
@@ -89,7 +89,7 @@ class RangeMeter:
         self._point = None
 
     def sample(self, point: Point, level_at_rest: float | None, sag: float) -> None:
-        """Take the position by the odometry, and the level if the battery is at rest."""
+        """Record the position by the odometry, and the level if the battery is at rest."""
         step_m = 0.0 if self._point is None else math.dist(self._point, point)
         if step_m > STEP_MAX_M:
             self.interrupt()

@@ -7,7 +7,6 @@ No answer settles that alone. A restarted server says "not docked" of a robot th
 
 from __future__ import annotations
 
-import cmath
 from collections.abc import Callable
 from enum import Enum, auto
 import math
@@ -72,7 +71,7 @@ class DockBelief:
         self._called_at: RobotLocation | None = None
 
     @property
-    def is_certain(self) -> bool:
+    def has_evidence(self) -> bool:
         """Whether anything shows that the robot is docked, besides being near a charger."""
         if self.charger is None:
             return False
@@ -143,18 +142,17 @@ class DockBelief:
         if self.answer is UndockAnswer.DONE:
             has_moved = self._called_at is None or _driven_m(self._called_at, at) > MOVED_M
             return has_moved or place is not DockPlace.INSIDE or not self._dock.undocks
-        if self.is_certain:
+        if self.has_evidence:
             return False
         return place is DockPlace.OUTSIDE or self.answer is UndockAnswer.REFUSED
 
     def _place(self, charger: Location) -> DockPlace:
         if self._at is None or charger.heading is None:
             return DockPlace.UNSURE
-        offset = complex(self._at.x_m - charger.x, self._at.y_m - charger.y)
-        offset *= cmath.rect(1.0, -charger.heading)
-        depth_m = -offset.real if self._dock_m < 0.0 else offset.real
+        ahead_m, left_m = charger.relative((self._at.x_m, self._at.y_m))
+        depth_m = -ahead_m if self._dock_m < 0.0 else ahead_m
         turn_m = self._gauge.settings.dock_turn_distance
-        if depth_m > turn_m and abs(offset.imag) <= BESIDE_M:
+        if depth_m > turn_m and abs(left_m) <= BESIDE_M:
             return DockPlace.INSIDE
         return DockPlace.OUTSIDE if abs(self._dock_m) > turn_m else DockPlace.UNSURE
 

@@ -52,7 +52,7 @@ class ChargeNeed:
         self._busy_ns: int | None = None
 
     @property
-    def claims_room(self) -> float:
+    def room_level(self) -> float:
         """The level below which a holder makes room for a robot that is not urgent."""
         return max(self._gauge.charged, self._early_with_work)
 
@@ -77,7 +77,7 @@ class ChargeNeed:
         """
         Update `urgency`.
 
-        :param way_share: the charge for the way to a charger; None if the range is unknown.
+        :param way_share: the charge for the drive to a charger; None if the range is unknown.
         """
         gauge = self._gauge
         reserve = gauge.settings.battery_reserve
@@ -105,7 +105,7 @@ class ChargeNeed:
     def take_target(self, level: float) -> float | None:
         """End the need. Return the level up to which the robot takes no tasks, if there is one."""
         gauge = self._gauge
-        came_early = level >= self.claims_room and self.urgency < Urgency.URGENT
+        came_early = level >= self.room_level and self.urgency < Urgency.URGENT
         self.urgency = Urgency.NONE
         return (
             None if came_early else max(gauge.charged, min(gauge.full - CALL_AHEAD, level + GAIN))

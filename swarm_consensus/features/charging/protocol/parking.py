@@ -44,7 +44,7 @@ class WaitingSpot:
         return Errand(ErrandKind.PARK, self._spots[self.spot])
 
     def choose(self, now_ns: int, near: Point, taken: Collection[int]) -> None:
-        """Take the free spot that is nearest to a point, unless a drive has just failed."""
+        """Choose the free spot that is nearest to a point, unless a drive has just failed."""
         if now_ns < self._due_ns:
             return
         free = [each for each in self._spots if each != self._bad_spot and each not in taken]

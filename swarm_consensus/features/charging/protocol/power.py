@@ -13,7 +13,7 @@ RISE = 0.005
 PROOF = 0.02
 # A fall of this much is a loss of power. A reading in whole per cent may flicker by less.
 FALL = 0.015
-# The level shows the drive for this long after it.
+# A drive affects the level for this long after its end.
 LAG_NS = 2 * CONFIRM_NS
 
 
@@ -79,7 +79,7 @@ class PowerWatch:
             self._first = level
             self._mark = level
         if self._gauge.mode is not self._mode:
-            # The gauge may have taken back a rise, which is no loss of power.
+            # The gauge may have corrected a rise, which is no loss of power.
             self._mode = self._gauge.mode
             self._peak = level
         self._peak = max(self._peak, level)
@@ -89,7 +89,7 @@ class PowerWatch:
         self.state, self.reason = self._judge(now_ns, level)
 
     def _has_settled(self, now_ns: int) -> bool:
-        """Return whether a change of the level is the charger's doing, and not the drive's."""
+        """Return whether a change of the level comes from the charger, not from the drive."""
         gauge = self._gauge
         rest_ns = 0 if gauge.has_power else round(gauge.settings.battery_rest_time * SECOND)
         return now_ns - self._docked_ns >= max(LAG_NS, min(rest_ns, self._timeout_ns // 2))

@@ -116,10 +116,10 @@ class ChargerQueue:
         # The fault may have been the other robot's, so an urgent robot tries that charger too.
         return sound or (names if urgent else [])
 
-    def waiting(self, claims_room: float) -> list[ChargeEntry]:
+    def waiting(self, room_level: float) -> list[ChargeEntry]:
         """Return the entries of the robots for which this one would have to make room."""
         others = self.board.others().values()
-        return [x for x in others if self.charger in x.wants and x.gets_room(claims_room)]
+        return [x for x in others if self.charger in x.wants and x.gets_room(room_level)]
 
     def others_work(self) -> bool:
         """Return whether another robot neither holds a charger nor must wait for one."""
@@ -145,11 +145,11 @@ class ChargerQueue:
         if self.charger in self.board.faults:
             self.board.change(FAULTS + self.charger, None)
 
-    def update(self, request: QueueRequest, claims_room: float) -> None:
-        """Act on a new view of the board; holders make room for robots below `claims_room`."""
+    def update(self, request: QueueRequest, room_level: float) -> None:
+        """Act on a new view of the board; holders make room for robots below `room_level`."""
         board = self.board
         self._store_reports()
-        turns = board.turns(claims_room)
+        turns = board.turns(room_level)
         if self.stage is QueueStage.HOLDING:
             makes_room = any(
                 name == self.charger and board.entries[robot].near

@@ -107,7 +107,7 @@ class RecentReadings:
         self._zero_is_empty = False
 
     def add(self, now_ns: int, reading: BatteryReading) -> None:
-        """Take a message of the driver."""
+        """Process a message of the driver."""
         if self.is_silent(now_ns):
             # The driver may have been replaced.
             self._unit = BatteryUnit()
@@ -120,7 +120,7 @@ class RecentReadings:
         self.expire(now_ns)
 
     def recall(self, level: float) -> None:
-        """Take the level from before a restart, by which a first reading of 0 can be judged."""
+        """Restore the level from before a restart, to validate a first reading of 0."""
         if not self._samples:
             self._zero_is_empty = level <= EMPTY_FROM
 

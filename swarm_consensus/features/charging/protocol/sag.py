@@ -35,7 +35,7 @@ class SagMeter:
         return not (self.is_rested or self._is_measured)
 
     def step(self, now_ns: int, moved_ns: int, reading: float, *, may_charge: bool) -> None:
-        """Take the confirmed reading; `moved_ns` is when the robot last moved."""
+        """Process the confirmed reading; `moved_ns` is when the robot last moved."""
         if moved_ns > self.moved_ns:
             self.moved_ns = moved_ns
             self._loaded_reading = reading

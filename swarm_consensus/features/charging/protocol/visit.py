@@ -25,7 +25,7 @@ RETRY_NS = 5 * SECOND
 RETRY_NS_MAX = 60 * SECOND
 # A charger is blocked after this many failed drives.
 DRIVES_MAX = 3
-# The time allowed for the way to a charger: a fixed part, and one for each metre.
+# The time allowed for the drive to a charger: a fixed part, and one for each metre.
 WAY_S = 180.0
 WAY_S_PER_M = 6.0
 # While another charger is free, a robot stands for at most this long on its way.
@@ -127,7 +127,7 @@ class ChargerVisit:
         return None
 
     def begin(self, now_ns: int, charger: Location, way_m: float) -> None:
-        """Go and charge; `way_m` is the way to the charger."""
+        """Go and charge; `way_m` is the distance to the charger."""
         self.charger = charger
         self._attempts = _Attempts()
         self._arrival_due_ns = now_ns + round((WAY_S + WAY_S_PER_M * way_m) * SECOND)
@@ -152,7 +152,7 @@ class ChargerVisit:
             self.stuck = ''
             self._exit = _Exit()
         elif self._dock is not None and self._dock.answer is UndockAnswer.MISSING:
-            # After an interrupted undocking, the server no longer takes the robot for docked.
+            # After an interrupted undocking, the server reports the robot as not docked.
             self._exit.has_docked_again = False
         match self.stage:
             case VisitStage.AWAY:
@@ -171,7 +171,7 @@ class ChargerVisit:
                 self._enter(now_ns, self._remedy())
 
     def excuse_delay(self, now_ns: int) -> None:
-        """Do not hold the time until now against the way, since the robot was cut off."""
+        """Restart the timeouts of the drive, since the robot was cut off."""
         self._way_since_ns = now_ns
         self._arrival_due_ns = max(self._arrival_due_ns, now_ns + round(WAY_S * SECOND))
 

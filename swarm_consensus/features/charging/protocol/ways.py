@@ -36,11 +36,11 @@ class ClosedFloor(NamedTuple):
 
 class ChargerWays:
     """
-    The ways from the robot to the chargers.
+    The distances from the robot to the chargers.
 
     :param dock_m: the setting `site.dock_distance`.
     :ivar here: the robot's position; None while it is unknown.
-    :ivar ways_m: the way to each charger; empty before the first position.
+    :ivar ways_m: the distance to each charger; empty before the first position.
     :ivar closed: the chargers whose location or dock is on closed floor.
     """
 
@@ -56,7 +56,7 @@ class ChargerWays:
         self._farthest_m: dict[tuple[str, ...], float] = {}
 
     def update(self) -> None:
-        """Compute the ways again, if the robot has moved."""
+        """Compute the distances again, if the robot has moved."""
         here = self.here
         if here is None or (self._ways_from and math.dist(here, self._ways_from) <= UPDATE_M):
             return
@@ -66,7 +66,7 @@ class ChargerWays:
         self._ways_from = None if math.inf in self.ways_m.values() else here
 
     def close(self, floors: Sequence[ClosedFloor]) -> None:
-        """Take the floor that is closed now."""
+        """Record the floor that is closed now."""
         radius_m = self._site.roadmap.radius
         self.closed = {
             name
@@ -88,7 +88,7 @@ class ChargerWays:
         return self.nearest(BLOCKS_SPACINGS * self._site.graph.spacing)
 
     def reachable(self, reach_m: float) -> list[str]:
-        """Return the open chargers within a way, nearest first."""
+        """Return the open chargers within a path distance, nearest first."""
         names = [name for name, way_m in self.ways_m.items() if way_m <= reach_m]
         return sorted(set(names) - self.closed, key=lambda name: (self.ways_m[name], name))
 
@@ -99,12 +99,12 @@ class ChargerWays:
         return [name for name in self.chargers if name not in excluded] or list(self.chargers)
 
     def way_m(self, names: Iterable[str]) -> float:
-        """Return the way to the nearest of some chargers; 0 if there is no path."""
+        """Return the distance to the nearest of some chargers; 0 if there is no path."""
         ways_m = [self.ways_m.get(name, math.inf) for name in names]
         return min((each for each in ways_m if each < math.inf), default=0.0)
 
     def farthest_m(self, names: Sequence[str]) -> float:
-        """Return the longest way from anywhere on the site to the nearest of some chargers."""
+        """Return the longest path from anywhere on the site to the nearest of some chargers."""
         key = tuple(names)
         if key not in self._farthest_m:
             points = [self.chargers[name].point for name in names]

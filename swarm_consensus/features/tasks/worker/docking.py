@@ -21,13 +21,11 @@ from swarm_consensus.features.tasks.worker.works import Work
 
 # Localization noise that is tolerated for a robot that starts beyond its leeway.
 NOISE_M = 0.05
-# The line to the dock is sampled at this many steps.
-LINE_STEPS = 20
 # Nav2's server drives a loop if it passes its dock. So docking is cancelled if the robot is this
 # near the dock, and this far off the line's direction.
 LAST_STRETCH_M = 0.25
 CROOKED_RAD = 0.5
-NOT_DOCKED = 'the docking server takes the robot for not docked'
+NOT_DOCKED = 'the docking server reports that the robot is not docked'
 
 
 @dataclass
@@ -94,8 +92,10 @@ class WorkDock:
         """Return the robot's distance from the line to the dock; infinite without a pose."""
         if isinstance(self._at, str):
             return math.inf
-        line = (charger.ahead(self._dock_m * n / LINE_STEPS) for n in range(LINE_STEPS + 1))
-        return min(math.dist((self._at.x_m, self._at.y_m), point) for point in line)
+        here = self._at.x_m, self._at.y_m
+        ahead_m, _ = charger.relative(here)
+        low_m, high_m = sorted((0.0, self._dock_m))
+        return math.dist(here, charger.ahead(min(max(ahead_m, low_m), high_m)))
 
     def _fault_of(self, supervised: _SupervisedCall) -> str:
         """Return why a call must not go on, or ''."""

@@ -29,25 +29,23 @@ from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.ros.simulated_time import SimulatedClock
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
-from swarm_consensus.features.charging.protocol.charging import Charging
 from swarm_consensus.features.charging.protocol.readings import BatteryReading
 from swarm_consensus.features.driving.node.localization import RobotLocator
 from swarm_consensus.features.driving.node.navigator import Navigator, RouteNavigator
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
 from swarm_consensus.features.shift.protocol.log import ShiftLog
 from swarm_consensus.features.site.settings import SiteSettings
-from swarm_consensus.features.site.site import Site
 from swarm_consensus.features.tasks.client.duty import DutyReason
 from swarm_consensus.features.tasks.client.methods import Tasks
 from swarm_consensus.features.tasks.node.departure import DepartureDeadline
-from swarm_consensus.features.tasks.protocol.execution.survey import WorkerSurvey
 from swarm_consensus.features.tasks.protocol.execution.worker_core import (
+    IN_DOCK,
     WorkerAvailability,
     WorkerCore,
 )
 from swarm_consensus.features.tasks.worker.diagnostics import WorkerDiagnostics
 from swarm_consensus.features.tasks.worker.docking import WorkDock
-from swarm_consensus.features.tasks.worker.plans import new_duty
+from swarm_consensus.features.tasks.worker.plans import new_core
 from swarm_consensus.features.tasks.worker.runtime_clients import RuntimeClients
 from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS, NavWorkerSettings
 from swarm_consensus.features.tasks.worker.task_handler import NavTaskHandler
@@ -105,7 +103,7 @@ class NavWorker(ManagedNode):
         values: Mapping[str, Any] = self._settings.values
         try:
             works = validate_worker(values)
-            site = SiteSettings.from_values(values).load()
+            site = SiteSettings.from_values(values).loaded()
         except ValueError as error:
             raise StartError(str(error)) from None
         settings = NavWorkerSettings.from_values(values)
@@ -137,35 +135,29 @@ class NavWorker(ManagedNode):
         self,
         navigator: Navigator,
         settings: NavWorkerSettings,
-        site: Site | None,
+        site: SiteSettings,
         group: MutuallyExclusiveCallbackGroup,
     ) -> WorkerCore:
         values: Mapping[str, Any] = self._settings.values
         self._dock = WorkDock(self, group, values)
         self._entities.append(self._dock.destroy)
-        self._shift_log: ShiftLog | None = None
-        duty = new_duty(settings)
-        if site is None:
-            return WorkerCore(self._now_ns(), duty, navigator.driver)
         robot = settings.robot or self.get_namespace().rpartition('/')[2]
-        clients = RuntimeClients(self, group)
-        self._entities.append(clients.destroy)
-        self._shift_log = ShiftLog(robot, clients, time.time)
-        has_routes = values['site_right_of_way']
-        charging = None
-        if Charging.applies(site, duty.battery):
-            charging = Charging(
-                robot,
-                site,
-                duty.battery,
-                store=clients,
-                wall_s=time.time,
-                dock=None if settings.charging.docking == 'none' else self._dock,
-                dock_m=values['site_dock_distance'],
-                parks=has_routes,
-            )
-        survey = WorkerSurvey(robot, clients, has_routes=has_routes and charging is not None)
-        return WorkerCore(self._now_ns(), duty, navigator.driver, site.roadmap, charging, survey)
+        self._shift_log: ShiftLog | None = None
+        clients = None
+        if site.site is not None:
+            clients = RuntimeClients(self, group)
+            self._entities.append(clients.destroy)
+            self._shift_log = ShiftLog(robot, clients, time.time)
+        return new_core(
+            self._now_ns(),
+            robot,
+            settings,
+            site,
+            driver=navigator.driver,
+            dock=None if settings.charging.docking == 'none' else self._dock,
+            runtime=clients,
+            wall_s=time.time,
+        )
 
     def _create_topics(self, group: MutuallyExclusiveCallbackGroup) -> None:
         self._gate = self.create_publisher(String, 'hold_motion', 1)
@@ -244,6 +236,9 @@ class NavWorker(ManagedNode):
             self._publish_gate_hold()
         if self._activated_s is None:
             return
+        if self._core.gate_hold == IN_DOCK and self._navigator.driver.taken_over:
+            # The goal would wait behind the closed gate, and keep the robot from undocking.
+            self._navigator.cancel_all()
         # A running navigator may still have a goal of an earlier worker, which must be cancelled
         # first.
         active_s = time.monotonic() - self._activated_s

@@ -1,21 +1,67 @@
-"""Derives the limits and plans of `WorkerCore` from the settings of nav_worker. Needs no ROS."""
+"""Creates `WorkerCore` and its plans from the settings of nav_worker. Needs no ROS."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
+from typing import Protocol
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.charging.protocol.battery import BatteryGauge
+from swarm_consensus.features.charging.protocol.board import ChargerStore
+from swarm_consensus.features.charging.protocol.charging import Charging
+from swarm_consensus.features.charging.protocol.errand import ChargerDock
+from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.protocol.execution.assignment import AssignedTask
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty
 from swarm_consensus.features.tasks.protocol.execution.execution import ExecutionPlan
+from swarm_consensus.features.tasks.protocol.execution.run import RobotDriver
+from swarm_consensus.features.tasks.protocol.execution.survey import SurveyPort, WorkerSurvey
+from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.features.tasks.worker.works import CallKind, Work
 
 
-def new_duty(settings: NavWorkerSettings) -> Duty:
-    """Return the object that decides when the robot takes tasks."""
-    return Duty(BatteryGauge(settings.charging), round(settings.failure_pause * SECOND))
+class WorkerRuntime(ChargerStore, SurveyPort, Protocol):
+    """The services of the robot's runtime that a worker uses."""
+
+
+def new_core(
+    now_ns: int,
+    robot: str,
+    settings: NavWorkerSettings,
+    site_settings: SiteSettings,
+    *,
+    driver: RobotDriver,
+    dock: ChargerDock | None,
+    runtime: WorkerRuntime | None,
+    wall_s: Callable[[], float],
+) -> WorkerCore:
+    """
+    Return the logic of one robot's worker.
+
+    :param site_settings: the result of `SiteSettings.loaded`.
+    :param dock: None if the robot charges where it stands.
+    :param runtime: None without a site.
+    """
+    duty = Duty(BatteryGauge(settings.charging), round(settings.failure_pause * SECOND))
+    site = site_settings.site
+    if site is None or runtime is None:
+        return WorkerCore(now_ns, duty, driver)
+    has_routes = site_settings.right_of_way
+    charging = None
+    if Charging.applies(site, duty.battery):
+        charging = Charging(
+            robot,
+            site,
+            duty.battery,
+            store=runtime,
+            wall_s=wall_s,
+            dock=dock,
+            dock_m=site_settings.dock_distance,
+            parks=has_routes,
+        )
+    survey = WorkerSurvey(robot, runtime, has_routes=has_routes and charging is not None)
+    return WorkerCore(now_ns, duty, driver, site.roadmap, charging, survey)
 
 
 def offered_capabilities(settings: NavWorkerSettings, with_works: Iterable[str] = ()) -> list[str]:

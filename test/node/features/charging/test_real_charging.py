@@ -2,9 +2,11 @@
 
 import sys
 
+from action_msgs.msg import GoalStatus
 from diagnostic_msgs.msg import DiagnosticArray
-from nav2_msgs.action import DockRobot
+from nav2_msgs.action import DockRobot, NavigateToPose
 import pytest
+from rclpy.action import ActionClient
 from sensor_msgs.msg import BatteryState
 from swarm_testing.docking_server import DockingServer
 from swarm_testing.node_probe import NodeProbe
@@ -32,7 +34,9 @@ simulation:
 """
 
 
-def test_robot_charges_twice_and_works_in_between(processes, tmp_path, repository):
+def test_robot_charges_twice_works_in_between_and_refuses_goals_in_its_dock(
+    processes, tmp_path, repository
+):
     pytest.importorskip('mujoco')
     file = tmp_path / 'swarm.yaml'
     file.write_text(SWARM.format(map=repository / 'worlds' / 'two_rooms' / 'map.yaml'))
@@ -59,14 +63,33 @@ def test_robot_charges_twice_and_works_in_between(processes, tmp_path, repositor
             tasks = probe.call(ListTasks, 'list_tasks', ListTasks.Request(task='visit'), True).tasks
             return tasks[0].status == TaskState.DONE
 
+        def status_of_own_goal():
+            goal = NavigateToPose.Goal()
+            goal.pose.header.frame_id = 'map'
+            goal.pose.pose.position.x = 5.0
+            goal.pose.pose.position.y = 4.0
+            goal.pose.pose.orientation.w = 1.0
+            sent = navigator.send_goal_async(goal)
+            probe.wait_for(sent.done)
+            ended = sent.result().get_result_async()
+            probe.wait_for(ended.done)
+            return ended.result().status
+
+        navigator = ActionClient(probe.node, NavigateToPose, 'navigate_on_route')
         run = processes.start(command, 'swarm sim')
         charge(after=0)
         before, task = docks(), Task(task='visit', x=6.0, y=4.0)
         add = AddTask.Request(task=task, attempts_max=20, request_id='visit')
         probe.wait_for(lambda: probe.call(AddTask, 'add_task', add, True).status == Status.DECIDED)
         probe.wait_for(done)
+        server.holds_robot = True
         charge(after=before)
         assert {each.level for each in probe.wait_for(reported)} == {b'\0'}
+        # The robot may have left before the server held it; then it returns to charge.
+        probe.wait_for(lambda: server.docked)
+        assert status_of_own_goal() == GoalStatus.STATUS_CANCELED
+        server.holds_robot = False
+        probe.wait_for(lambda: not server.docked)
         assert run.interrupt() == 0
     assert {goal.dock_id for goal in server.goals if isinstance(goal, DockRobot.Goal)} == {'dock'}
     assert 'Traceback' not in run.output

@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 
 TAKEN_OVER = 'another client has sent the robot a navigation goal'
 RUNAWAY = 'the robot moved on after its navigation goal was cancelled or lost'
-IN_DOCK = 'the robot is docked, and another client has sent it a navigation goal'
+IN_DOCK = 'the robot is docked, so the navigation goal of another client is cancelled'
 # A robot has reached a charger's location within this distance.
 AT_CHARGER_M = 0.45
 # The expected stay on a charger, by which other robots plan their routes.
@@ -376,7 +376,7 @@ class WorkerCore:
 
     def _update_gate_hold(self, now_ns: int, *, runaway: bool) -> None:
         dock = None if self.charging is None else self.charging.dock
-        if self._driver.taken_over and dock is not None and dock.is_certain:
+        if self._driver.taken_over and dock is not None and dock.has_evidence:
             self.gate_hold = IN_DOCK
             self._runaway_ns = now_ns
         elif runaway and not self._driver.taken_over:
