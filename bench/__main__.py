@@ -60,6 +60,7 @@ MODULES = {
     'door': 'bench.features.routes.door',
     'localization': 'bench.features.routes.localization',
     'charging': 'bench.features.charging.charging',
+    'sizes': 'bench.features.site.sizes',
     'batteries': 'bench.features.charging.batteries',
     'shift': 'bench.features.tasks.shift',
 }

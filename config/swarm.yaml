@@ -868,8 +868,17 @@ site:
   #keepout: ""
   # Nav2 route graph (GeoJSON). Empty: the graph is computed from the map.
   #graph: ""
-  # Radius of a circle that contains the largest robot. Between 0.01 and 10 m.
+  # Whether the grey of unexplored cells (205) is floor if the map's thresholds make it free.
+  #grey_is_floor: false
+  # Radius of a circle that contains a robot. A robot's own `site` may override it. Between 0.01 and
+  # 10 m.
   #robot_radius: 0.25
+  # Outline of a robot as Nav2 writes it, `[[x, y], ...]` in metres; it replaces `robot_radius`. A
+  # robot's own `site` may override it.
+  #footprint: ""
+  # The robots with a size of their own, each as `<robot> <radius or footprint>`. It is derived from
+  # the `site` of each entry of `robots`; write it yourself only for guests.
+  #sizes: []
   # Gap between robots on neighbouring waypoints, for errors of tracking and localization. Each
   # robot has half of it, and more while its localization is uncertain. Between 0 and 10 m.
   #margin: 0.5
@@ -881,9 +890,13 @@ site:
   # With right of way: a robot whose position has a larger standard deviation is lost, and stands.
   # Between 0.01 and 4 m.
   #uncertainty_max: 1.5
-  # Named poses. In swarm.yaml, a mapping of names to `[x, y]` or `{at: [x, y], heading: 90 deg,
-  # charger: true}`. As a node parameter, each is `<name> <x> <y> [heading <rad>] [charger]`.
+  # Named poses. In swarm.yaml, a mapping of names to `[x, y]`, `[x, y, yaw]` or `{at: [x, y],
+  # heading: 90 deg, charger: true}`; `parking: true` makes one a parking spot. As a node parameter,
+  # each is `<name> <x> <y> [heading <rad>] [charger] [parking]`.
   #locations: []
+  # Rectangles in which no robot parks. In swarm.yaml, a mapping of names to two opposite corners as
+  # `[x, y, x, y]`. As a node parameter, each is `<name> <x> <y> <x> <y>`.
+  #no_parking: []
   # Whether the robots agree on their routes in the log. See routes.md.
   #right_of_way: false
   # How far a robot drives from a charger's location along its heading to dock; negative for

@@ -16,7 +16,7 @@ from swarm_consensus.cli._support.models import try_models
 from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.base.owners import hand_over
 from swarm_consensus.core.base.typed_text import plain
-from swarm_consensus.core.cli.arguments import file_name
+from swarm_consensus.core.cli.arguments import file_name, metres
 from swarm_consensus.core.decisions.tolerance import faults_most
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
 from swarm_consensus.core.settings.compose import compose
@@ -28,6 +28,8 @@ from swarm_consensus.core.transport.errors import KeysError
 from swarm_consensus.core.transport.key_files import KEY_SUFFIX, write_keys, write_own_key
 from swarm_consensus.core.transport.signing import SEED_BYTES, Signer
 from swarm_consensus.features.site.checks import site_settings
+from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.features.site.shape import RobotShape, footprint_from, shape_from
 from swarm_consensus.operations.setup.new_swarm import (
     DEFAULT_TOPIC,
     KEYS_FOLDER,
@@ -45,7 +47,8 @@ _LABELS_INLINE_MAX = 20
 _LABELS_FILE = 'swarm_labels.txt'
 _MODEL_HINT = 'give the labels of the model with --labels, and add --detector if it is a detector'
 _MODEL_OPTIONS = ('detector', 'subject', 'labels', 'topic')
-_OPTIONS = ('name', 'robots', 'network', 'hosts', 'model', 'nav2', 'map', *_MODEL_OPTIONS)
+_SITE_OPTIONS = ('map', 'radius', 'footprint')
+_OPTIONS = ('name', 'robots', 'network', 'hosts', 'model', 'nav2', *_SITE_OPTIONS, *_MODEL_OPTIONS)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -84,6 +87,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument('--nav2', action='store_true', help='drive to tasks with Nav2')
     parser.add_argument(
         '--map', type=file_name, metavar='FILE', help='Nav2 map file of the site; implies --nav2'
+    )
+    size = parser.add_mutually_exclusive_group()
+    size.add_argument(
+        '--radius', type=metres, help='with --map: radius of a robot, in metres (default: 0.25)'
+    )
+    size.add_argument(
+        '--footprint', help='with --map: outline of a robot as Nav2 writes it, "[[x, y], ...]"'
     )
 
 
@@ -182,7 +192,18 @@ def _chosen(arguments: argparse.Namespace, file: Path) -> NewSwarm:
         topic=arguments.topic or DEFAULT_TOPIC,
         nav2=arguments.nav2 or bool(arguments.map),
         map=_named_path(arguments.map, file.parent) if arguments.map else '',
+        shape=_shape(arguments),
     )
+
+
+def _shape(arguments: argparse.Namespace) -> RobotShape:
+    if arguments.radius is None and arguments.footprint is None:
+        return RobotShape(SiteSettings().robot_radius)
+    if not arguments.map:
+        raise ValueError('--radius and --footprint need --map')
+    if arguments.footprint is None:
+        return shape_from(str(arguments.radius))
+    return footprint_from(arguments.footprint)
 
 
 def _listed(joined: str | None) -> tuple[str, ...]:
@@ -214,10 +235,16 @@ def _checked(new: NewSwarm, file: Path) -> NewSwarm:
     if new.network and OPERATOR in names:
         raise ValueError(f'"{OPERATOR}" is the name of your own key; give the robot another name')
     if (site := site_settings(swarm).load()) is not None:
-        from swarm_consensus.features.site.problems import example_points
+        from swarm_consensus.features.site.examples import example_points, is_single_lane
 
-        new = replace(new, points=example_points(site))
+        for warning in site.warnings:
+            print(f'warning: {warning}', file=sys.stderr)
+        points = example_points(site.roadmap)
+        new = replace(new, points=points)
         swarm = parse_swarm(swarm_yaml(new), file)
+        if is_single_lane(site.roadmap, points) and _can_take_turns(swarm):
+            new = replace(new, right_of_way=True)
+            swarm = parse_swarm(swarm_yaml(new), file)
     # All robots have the same nodes.
     specs = compose(swarm, names[0])
     require_valid(swarm, specs)
@@ -233,6 +260,12 @@ def _checked(new: NewSwarm, file: Path) -> NewSwarm:
         labels = tuple(map(str, found)) if isinstance(found, list) else ()
     many = len(labels) > _LABELS_INLINE_MAX
     return replace(new, labels=labels, labels_file=_LABELS_FILE if many else '')
+
+
+def _can_take_turns(swarm: Swarm) -> bool:
+    """Return whether right of way can help: several robots have a parking spot."""
+    site = site_settings(swarm).load()
+    return site is not None and min(len(swarm.robots), len(site.parking.spots)) > 1
 
 
 def _write(new: NewSwarm, file: Path) -> Swarm:

@@ -77,7 +77,7 @@ PROTOCOL = re.compile(r'core\.raft\b|inference\.parameters\b|.*\.protocol\b')
 PURE = re.compile(
     r'core\.(base|decisions|state\.replicated_type|runtime_types\.feature_values)\b'
     r'|core\.(geometry\.(types|uncertainty)|settings\.size_limits)\b|features\.\w+\.settings'
-    r'|features\.site\.(graph\.(roadmap|waypoints)|locations|site)\b'
+    r'|features\.site\.(locations|site|graph\.(exits|lanes|parking|paths|roadmap|waypoints))\b'
     r'|core\.transport\.(budget|chunks|errors|frame|pieces)\b|features\.stations\.messages'
 )
 # Modules that may import ROS or each other.

@@ -53,9 +53,9 @@ class PhysicalBody(KinematicBody):
         self.localization.advance(at, STEP_NS / SECOND)
         floor = self.floor
         self.at, self._wall_m = at, floor.wall_m(at[:2])
-        self._hits(at[:2], self._wall_m)
-        apart = (math.dist(at[:2], x.at[:2]) - floor.radius_m for x in floor.near(self, 2.0))
-        return min([self._wall_m, *apart]) - floor.radius_m
+        self._hits(at)
+        apart = (math.dist(at[:2], x.at[:2]) - self.radius_m for x in floor.near(self, 2.0))
+        return min([self._wall_m, *apart]) - self.radius_m
 
 
 class DoorShift(TransportShift):

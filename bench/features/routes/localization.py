@@ -85,7 +85,7 @@ def run(localization: str, seed: int, seconds: int) -> Run:
                     stands[name] = robot.body.position, now_s
             pairs = combinations((each.body.position for each in robots.values()), 2)
             apart_m = min(math.dist(*pair) for pair in pairs)
-            result.gap_m = min(result.gap_m, apart_m - 2 * floor.radius_m)
+            result.gap_m = min(result.gap_m, apart_m - 2 * shift.fleet.roadmap.radius)
     gates = [each.gate for each in robots.values() if each.gate]
     result.done = shift.done
     result.failed = sum(each.failures for each in shift.records.values())

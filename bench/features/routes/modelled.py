@@ -15,6 +15,7 @@ from bench.features.routes.workload import SPEED_M_S, WORK_S, Workload
 from swarm_consensus.features.routes.protocol.geometry import close_pairs
 from swarm_consensus.features.routes.protocol.planner import RoutePlanner
 from swarm_consensus.features.routes.protocol.table import RouteTable
+from swarm_consensus.features.site.graph.parking import plan_parking
 
 # Commits take 0.1 to 0.15 s, and one message in 200 is lost although the log retries.
 LOG = LogModel(latency=0.1, jitter=0.05, loss=0.005)
@@ -40,7 +41,7 @@ class ModelledFleet:
         self._goals = [load.goals(each) for each in range(load.robots)]
         self._reachable = {load.points[each] for each in load.region}
         self._cut_off: set[int] = set()
-        planner = RoutePlanner(load.roadmap, ())
+        planner = RoutePlanner(plan_parking(load.roadmap))
         planner.plan = _timed(planner.plan, self.plan_s)
 
         class TimedTable(RouteTable):

@@ -17,7 +17,7 @@ from bench.rows import percentile, row
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid, read_floor
-from swarm_consensus.features.site.problems import site_capacity
+from swarm_consensus.features.site.graph.parking import SpotKind, plan_parking
 
 WORLDS = Path(__file__).parents[3] / 'worlds'
 # The goal as a share of PIBT's tasks: by the size of the fleet, and where one passage is saturated.
@@ -97,7 +97,7 @@ def rows() -> list[dict[str, Any]]:
     for name, floor in floors().items():
         roadmap = load_roadmap(floor, RADIUS_M)
         for robots in SHARES:
-            fits = robots <= site_capacity(roadmap)
+            fits = robots <= len(plan_parking(roadmap).points(SpotKind.CORRIDOR))
             print(f'  {name}, {robots} robots{"" if fits else ": too many"}', file=sys.stderr)
             if fits:
                 with tamed_garbage_collector():

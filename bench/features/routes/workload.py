@@ -10,6 +10,7 @@ import numpy as np
 from scipy.sparse import csr_matrix
 from scipy.sparse.csgraph import connected_components
 
+from swarm_consensus.features.site.graph.parking import SpotKind, plan_parking
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 
 SPEED_M_S, WORK_S = 0.7, 10.0
@@ -37,7 +38,7 @@ class Workload:
     @cached_property
     def starts(self) -> list[int]:
         """A parking spot for each robot."""
-        spots = self.roadmap.parking_spots(corridors=True)
+        spots = list(plan_parking(self.roadmap).points(SpotKind.CORRIDOR))
         return Random(f'{self.seed}/starts').sample(spots, self.robots)
 
     def goals(self, robot: int) -> Iterator[int]:

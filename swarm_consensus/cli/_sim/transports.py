@@ -20,7 +20,9 @@ def run(arguments: argparse.Namespace, site: Site) -> int:
     """Run the fleet and print its results; return 0 if transports ended and none failed."""
     refuse_flags(arguments, 'objects moving', 'has no effect on a site without --ros or --gazebo')
     swarm = swarm_with_overrides(arguments, arguments.file)
-    shift = TransportShift(swarm, site, loss=arguments.loss or 0.0)
+    # The number of robots in a first file is a guess, unlike that of --robots.
+    is_guess = arguments.robots is None
+    shift = TransportShift(swarm, site, loss=arguments.loss or 0.0, may_leave_out=is_guess)
     robots = shift.swarm
     # `--split` partitions the swarm during the second third of the run.
     third_s = (arguments.seconds or DEFAULT_DURATION_S) / 3

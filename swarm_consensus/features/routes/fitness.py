@@ -45,6 +45,10 @@ def pose_findings(settings: SiteSettings, pose: RoutePose) -> Iterator[Finding]:
         text = 'the robot is {} site.map, at ({:.1f}, {:.1f})'.format(where, *pose.point)
         fix = 'localize the robot again, and check that it uses the map of the site'
         yield Finding('robot-off-map', text, fix, Severity.ERROR)
+    elif site.floor.is_keepout(pose.point):
+        text = 'the robot is in a keepout zone, at ({:.1f}, {:.1f})'.format(*pose.point)
+        fix = 'localize it again, or drive it out by hand (`swarm routes manual`)'
+        yield Finding('robot-off-map', text, fix, Severity.ERROR)
 
 
 def map_finding(site: FloorGrid, own: FloorGrid) -> Finding | None:

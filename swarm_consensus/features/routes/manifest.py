@@ -58,6 +58,7 @@ _DRIVER_NAMES = (
         'scan', 'sensor_msgs/msg/LaserScan', 'Shows the floor that an obstacle takes.', **_DRIVER
     ),
     topic('map', 'nav_msgs/msg/OccupancyGrid', "Nav2's map, to compare with the site.", **_DRIVER),
+    topic('speed_limit', 'nav2_msgs/msg/SpeedLimit', 'The limit of the present edge.', **_DRIVER),
     topic(
         'keep_place',
         'std_msgs/msg/Float64',
@@ -104,6 +105,7 @@ MANIFEST = Manifest(
                 'route_goal',
                 'obstacle_report',
                 'drive_status',
+                'speed_limit',
                 'diagnostics',
             ),
             subscribes=(

@@ -113,6 +113,7 @@ class RouteSearch(FeatureOutput):
     query: RouteQuery
     # Recordings hold the repr of each output.
     view: RouteView = field(repr=False)
+    yaw: float = field(repr=False)
 
 
 @value

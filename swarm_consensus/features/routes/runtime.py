@@ -352,7 +352,10 @@ class RouteFeature(Feature):
         """Add the robots with less urgent tasks to a search; the agent knows no tasks."""
         state = self._core.state
         passes = giving_way(state.tasks, self._core.config.robot, state.keyvalue.leases.time_ms)
-        return messages.RouteSearch(search.ticket, replace(search.request, passes=passes), view)
+        query = replace(search.request, passes=passes)
+        return messages.RouteSearch(
+            search.ticket, query, view, self._pose.yaw if self._pose else 0.0
+        )
 
     def _step_agent(self, agent: RouteAgent, view: RouteView, cut_off: bool, now_ns: int) -> None:
         if cut_off:

@@ -16,17 +16,16 @@ from swarm_consensus.features.site.site import Site
 _LOCK = threading.Lock()
 
 
-@lru_cache(4)
+@lru_cache(8)
 def planner_of(site: Site) -> RoutePlanner:
     """Return the planner of a site. It yields the GIL often, so the loop does not wait for it."""
-    locations = [each.point for each in site.locations]
-    return RoutePlanner(site.roadmap, locations, pause=partial(time.sleep, 0))
+    return RoutePlanner(site.parking, pause=partial(time.sleep, 0))
 
 
 def search(site: Site, job: RouteSearch) -> RouteSearched:
     """Run a search in the calling thread."""
     with _LOCK:
-        return RouteSearched(job.ticket, planner_of(site).plan(job.view, job.query))
+        return RouteSearched(job.ticket, planner_of(site).plan(job.view, job.query, job.yaw))
 
 
 class RouteSearches:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from itertools import pairwise
 import math
 from pathlib import Path
 
@@ -22,6 +23,7 @@ COLORS = {
     'unreachable': '#f2b3ad',
     'graph': '#8fb4dd',
     'parking spot': '#2e9e5b',
+    'reserve spot': '#a5d6b7',
     'location': '#6a30b8',
     'charger': '#d96c00',
     'too narrow': '#d11a1a',
@@ -33,9 +35,11 @@ _PALETTE_INDEX = {kind: index for index, kind in enumerate(COLORS)}
 _SIDE_MIN_PX = 1600
 # A large map keeps one pixel for each cell, up to this length.
 _SIDE_MAX_PX = 4 * _SIDE_MIN_PX
+# The picture shows this much of the map around the known floor.
+_AROUND_FLOOR_M = 0.5
 # The border holds the legend and the coordinates.
 _BORDER_PX = 50
-_LEGEND_WIDTH_PX = 1100
+_LEGEND_WIDTH_PX = 1240
 _LEGEND_ITEM_PX = 140
 _LEGEND_Y_PX = 28
 _FONT_PX = 15
@@ -80,15 +84,21 @@ def write_drawing(site: Site, path: Path) -> None:
 def _draw_graph(canvas: _Canvas, site: Site) -> None:
     """Draw the edges, with an arrow on the one-way ones, and the parking spots."""
     pixels = [canvas.pixel(point) for point in site.graph.points]
-    edges = {(start, end) for start, end in site.graph.edges.tolist()}
+    edges = {(pixels[start], pixels[end]) for start, end in site.graph.edges.tolist()}
     for start, end in edges:
-        canvas.line(pixels[start], pixels[end], 'graph')
+        canvas.line(start, end, 'graph')
         if (end, start) not in edges:
-            canvas.arrow(pixels[start], pixels[end], 'graph')
+            canvas.arrow(start, end, 'graph')
     radius_px = min(_PARKING_DOT_MAX_PX, canvas.px_per_m * site.graph.spacing / 4)
-    keep_free = [location.point for location in site.locations]
-    for spot in site.roadmap.parking_spots(keep_free, corridors=True):
-        canvas.dot(pixels[spot], radius_px, 'parking spot')
+    for spot, point in site.parking.points().items():
+        in_reserve = site.parking.spots[spot].is_reserve
+        canvas.dot(canvas.pixel(point), radius_px, 'reserve spot' if in_reserve else 'parking spot')
+    for area in site.no_parking:
+        ax, ay, bx, by = area.corners
+        corners = [canvas.pixel(each) for each in ((ax, ay), (bx, ay), (bx, by), (ax, by))]
+        for start, end in pairwise([*corners, corners[0]]):
+            canvas.line(start, end, 'too narrow')
+        canvas.label(corners[0], f'no parking: {area.name}', 'too narrow')
 
 
 def _draw_location(canvas: _Canvas, location: Location) -> None:
@@ -100,15 +110,28 @@ def _draw_location(canvas: _Canvas, location: Location) -> None:
     canvas.label(at, location.name, kind)
 
 
-def _floor_image(site: Site, start: Point | None) -> Image.Image:
-    """Return the floor with one pixel for each cell."""
+def _window(site: Site) -> tuple[slice, slice]:
+    """Return the rows and columns that hold the known floor, and the locations on the map."""
+    floor = site.floor
+    shown = ~floor.walls
+    for location in site.locations:
+        if floor.contains(location.point):
+            shown[floor.cell(location.point)] = True
+    around = math.ceil(_AROUND_FLOOR_M / floor.resolution)
+    used = (np.flatnonzero(shown.any(axis=axis)).tolist() for axis in (1, 0))
+    rows, columns = (slice(max(0, each[0] - around), each[-1] + 1 + around) for each in used)
+    return rows, columns
+
+
+def _floor_image(site: Site, start: Point | None, window: tuple[slice, slice]) -> Image.Image:
+    """Return a part of the floor with one pixel for each cell."""
     floor = site.floor
     kinds = np.full(floor.walls.shape, _PALETTE_INDEX['floor'], np.uint8)
     kinds[unreachable_floor(site.roadmap, start)] = _PALETTE_INDEX['unreachable']
     kinds[floor.blocked] = _PALETTE_INDEX['keepout']
     kinds[floor.walls] = _PALETTE_INDEX['wall or unknown']
     # The grid begins with its bottom row, and an image with its top row.
-    image = Image.fromarray(kinds[::-1])
+    image = Image.fromarray(kinds[window][::-1])
     image.putpalette(bytes.fromhex(''.join(color.removeprefix('#') for color in COLORS.values())))
     return image
 
@@ -123,8 +146,10 @@ class _Canvas:
     """The floor with its axes and legend. A `kind` is a key of COLORS."""
 
     def __init__(self, site: Site, start: Point | None) -> None:
-        self._floor = site.floor
-        plan = _floor_image(site, start)
+        rows, columns = _window(site)
+        # The lower left corner of the picture, in the frame of the map.
+        self._corner = site.floor.point(rows.start - 0.5, columns.start - 0.5)
+        plan = _floor_image(site, start, (rows, columns))
         longer_side = max(plan.size)
         px_per_cell = max(_SIDE_MIN_PX / longer_side, min(1.0, _SIDE_MAX_PX / longer_side))
         self.px_per_m = px_per_cell / site.floor.resolution
@@ -143,11 +168,9 @@ class _Canvas:
     def pixel(self, point: Point) -> _Pixel:
         """Return where a point of the map is drawn."""
         x_m, y_m = point
-        origin_x_m, origin_y_m, yaw = self._floor.origin
-        from_origin = complex(x_m - origin_x_m, y_m - origin_y_m)
-        on_grid = from_origin * complex(math.cos(yaw), -math.sin(yaw))
-        x_px = _BORDER_PX + on_grid.real * self.px_per_m
-        y_px = _BORDER_PX + self._height_px - on_grid.imag * self.px_per_m
+        left_m, bottom_m = self._corner
+        x_px = _BORDER_PX + (x_m - left_m) * self.px_per_m
+        y_px = _BORDER_PX + self._height_px - (y_m - bottom_m) * self.px_per_m
         return x_px, y_px
 
     def line(self, start: _Pixel, end: _Pixel, kind: str) -> None:
@@ -182,15 +205,12 @@ class _Canvas:
 
     def _draw_ticks(self) -> None:
         """Write coordinates along the bottom edge and the left edge."""
-        origin_x_m, origin_y_m, yaw = self._floor.origin
-        if yaw:
-            # The edges of a rotated map are not the axes of its frame.
-            return
+        left_m, bottom_m = self._corner
         round_gaps_m = (digit * 10**power for power in range(7) for digit in (1, 2, 5))
         gap_m = next(each for each in round_gaps_m if each * self.px_per_m > _TICK_GAP_MIN_PX)
         for index in range(_TICKS_MAX):
-            x_m = gap_m * (math.ceil(origin_x_m / gap_m) + index)
-            y_m = gap_m * (math.ceil(origin_y_m / gap_m) + index)
+            x_m = gap_m * (math.ceil(left_m / gap_m) + index)
+            y_m = gap_m * (math.ceil(bottom_m / gap_m) + index)
             x_px, y_px = self.pixel((x_m, y_m))
             if x_px <= _BORDER_PX + self._width_px:
                 below_floor_px = _BORDER_PX + self._height_px + 4

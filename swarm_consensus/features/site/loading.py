@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from base64 import b64decode, b64encode
-from contextlib import suppress
 from functools import lru_cache
 import hashlib
 from pathlib import Path
@@ -12,11 +11,12 @@ from typing import Any
 import zlib
 
 import numpy as np
-import yaml
 
+from swarm_consensus.core.base.typed_text import decoded
 from swarm_consensus.core.settings.swarm_paths import missing
 from swarm_consensus.features.site.graph.cache import default_cache, load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid, read_floor
+from swarm_consensus.features.site.graph.map_file import image_of
 from swarm_consensus.features.site.locations import SiteSource
 from swarm_consensus.features.site.problems import location_problems
 from swarm_consensus.features.site.site import Site
@@ -47,10 +47,9 @@ def _fingerprint(source: SiteSource) -> tuple[bytes, ...]:
         if problem := missing(path):
             raise ValueError(f'site.{key}: {problem}')
         files.append(path)
-        if key != 'graph':
-            # A map file names an image. If the file is invalid, `read_floor` reports it later.
-            with suppress(yaml.YAMLError, TypeError, KeyError), path.open('rb') as file:
-                files.append(path.parent / yaml.safe_load(file)['image'])
+        # If a map file is invalid, `read_floor` reports it later.
+        if key != 'graph' and (image := image_of(path)):
+            files.append(image)
     return tuple(_file_hash(path) for path in files if not missing(path))
 
 
@@ -64,23 +63,42 @@ def _read(source: SiteSource, fingerprint: tuple[bytes, ...]) -> tuple[Site, tup
     """Load a site. The fingerprint is only part of the cache key, so changed files are reread."""
     keepout = Path(source.keepout) if source.keepout else None
     graph = Path(source.graph) if source.graph else None
+    warnings: list[str] = []
     try:
-        site = _build_site(source, read_floor(Path(source.map), keepout), graph)
+        floor = read_floor(
+            Path(source.map), keepout, grey_is_floor=source.grey_is_floor, warn=warnings.append
+        )
+        site = _build_site(source, floor, graph, tuple(warnings))
     except ValueError as error:
         raise ValueError(f'site: {error}') from None
     return site, tuple(location_problems(site))
 
 
-def _build_site(source: SiteSource, floor: FloorGrid, graph: Path | None) -> Site:
-    roadmap = load_roadmap(
-        floor,
-        source.robot_radius_m,
-        margin=source.margin_m,
-        route_graph=graph,
-        cache=default_cache(),
+def _build_site(
+    source: SiteSource, floor: FloorGrid, graph: Path | None, warnings: tuple[str, ...] = ()
+) -> Site:
+    shapes = dict(source.shapes)
+    by_shape = {
+        shape: load_roadmap(
+            floor,
+            shape.radius_m,
+            margin=source.margin_m,
+            corners=shape.corners,
+            route_graph=graph,
+            cache=default_cache(),
+        )
+        for shape in dict.fromkeys(shapes.values())
+    }
+    roadmaps = {robot: by_shape[shape] for robot, shape in shapes.items()}
+    return Site(
+        roadmaps[''],
+        source.margin_m,
+        source.locations,
+        route_graph=decoded(graph.read_bytes()) if graph else '',
+        no_parking=source.no_parking,
+        roadmaps=roadmaps if len(by_shape) > 1 else {},
+        warnings=warnings,
     )
-    geojson = graph.read_text('utf-8') if graph else ''
-    return Site(roadmap, source.margin_m, source.locations, geojson)
 
 
 def content_of(site: Site) -> dict[str, Any]:

@@ -7,19 +7,24 @@ from collections.abc import Sequence
 import difflib
 import math
 import re
+import unicodedata
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.geometry.types import FloorRectangle, Point
 from swarm_consensus.core.settings.problems import did_you_mean
+from swarm_consensus.features.site.shape import RobotShape
 
 NO_SITE = 'swarm.yaml has no `site`'
 # An error message repeats at most this many characters of a name.
 NAME_SHOWN_MAX = 80
 # The message about an unknown name lists at most this many locations.
 _SUGGESTIONS_MAX = 5
-# A name begins with a letter, so that it is never mistaken for coordinates.
-_NAME = re.compile(r'[A-Za-z][\w.-]{0,63}', re.ASCII)
-_TEXT = re.compile(r'(\S+) (\S+) (\S+)(?: heading (\S+))?( charger)?')
+_NAME_LENGTH_MAX = 64
+# A name has no comma, so that it is never mistaken for coordinates.
+_NAME_PUNCTUATION = ' _-.'
+_NUMBER = r'([-+]?(?:[\d.]\S*|nan|inf))'
+_TEXT = re.compile(rf'(.+) {_NUMBER} {_NUMBER}(?: heading {_NUMBER})?( charger)?( parking)?')
+_AREA_TEXT = re.compile(rf'(.+) {_NUMBER} {_NUMBER} {_NUMBER} {_NUMBER}')
 
 
 @value
@@ -28,6 +33,7 @@ class Location:
     A named pose in the frame of the map.
 
     :param heading: in rad; None if any heading will do.
+    :param parking: whether it is a parking spot. The clients do not report this.
     :raises ValueError: the name is invalid, or a number is not finite.
     """
 
@@ -36,13 +42,17 @@ class Location:
     y: float
     heading: float | None = None
     charger: bool = False
+    parking: bool = False
 
     def __post_init__(self) -> None:
-        if not _NAME.fullmatch(self.name):
+        if not _is_name(self.name):
             raise ValueError(
-                f'invalid location name {self.name[:NAME_SHOWN_MAX]!r}: use a letter, followed by '
-                'up to 63 letters, digits, `_`, `-` or `.`'
+                f'invalid location name {self.name[:NAME_SHOWN_MAX]!r}: use up to '
+                f'{_NAME_LENGTH_MAX} letters, digits, spaces, `_`, `-` or `.`, and begin with a '
+                'letter or a digit'
             )
+        if self.charger and self.parking:
+            raise ValueError(f'location "{self.name}" cannot be both a charger and a parking spot')
         if re.fullmatch(r'object_\d+', self.name):
             raise ValueError(f'invalid location name {self.name!r}: it is the id of a map object')
         if not all(map(math.isfinite, (self.x, self.y, self.heading or 0.0))):
@@ -68,7 +78,20 @@ class Location:
         """Return the entry of the parameter `site_locations`."""
         heading = '' if self.heading is None else f' heading {float(self.heading)}'
         charger = ' charger' if self.charger else ''
-        return f'{self.name} {float(self.x)} {float(self.y)}{heading}{charger}'
+        parking = ' parking' if self.parking else ''
+        return f'{self.name} {float(self.x)} {float(self.y)}{heading}{charger}{parking}'
+
+
+@value
+class NoParkingArea:
+    """A rectangle in which no robot parks."""
+
+    name: str
+    corners: FloorRectangle
+
+    def text(self) -> str:
+        """Return the entry of the parameter `site_no_parking`."""
+        return ' '.join([self.name, *(str(float(each)) for each in self.corners)])
 
 
 @value
@@ -78,23 +101,50 @@ class SiteSource:
     map: str
     keepout: str
     graph: str
-    robot_radius_m: float
+    grey_is_floor: bool
     margin_m: float
     locations: tuple[Location, ...]
+    no_parking: tuple[NoParkingArea, ...]
+    # The size of each robot that has its own, by name; '' stands for all others.
+    shapes: tuple[tuple[str, RobotShape], ...]
+
+
+def _is_name(name: str) -> bool:
+    # The categories of letters, marks and numbers; scripts such as Thai need the marks.
+    is_plain = all(unicodedata.category(x)[0] in 'LMN' or x in _NAME_PUNCTUATION for x in name)
+    return is_plain and len(name) <= _NAME_LENGTH_MAX and name[:1].isalnum() and name[-1] != ' '
+
+
+def canonical(name: str) -> str:
+    """Return a name in the one of its Unicode forms that locations have."""
+    return unicodedata.normalize('NFC', name)
+
+
+def area_from(text: str) -> NoParkingArea:
+    """Parse the result of `NoParkingArea.text`; raise ValueError if it is invalid."""
+    found = _AREA_TEXT.fullmatch(text)
+    if found is not None:
+        name, *numbers = found.groups()
+        ax, ay, bx, by = map(float, numbers)
+        if math.isfinite(ax + ay + bx + by):
+            return NoParkingArea(name, FloorRectangle(ax, ay, bx, by))
+    raise ValueError(f'the area without parking {text!r} must be `<name> <x> <y> <x> <y>`')
 
 
 def location_from(text: str) -> Location:
     """Parse the result of `Location.text`; raise ValueError if it is invalid."""
     found = _TEXT.fullmatch(text)
     if found is None:
-        raise ValueError(f'location {text!r} must be `<name> <x> <y> [heading <rad>] [charger]`')
-    name, x, y, heading, charger = found.groups()
+        form = '<name> <x> <y> [heading <rad>] [charger] [parking]'
+        raise ValueError(f'location {text!r} must be `{form}`')
+    name, x, y, heading, charger, parking = found.groups()
     return Location(
-        name=name,
+        name=canonical(name),
         x=float(x),
         y=float(y),
         heading=float(heading) if heading else None,
         charger=bool(charger),
+        parking=bool(parking),
     )
 
 
@@ -105,6 +155,7 @@ def find_location(locations: Sequence[Location], name: str) -> Location:
     :raises ValueError: there is none; the message suggests the most similar name.
     """
     by_name = {each.name: each for each in locations}
+    name = canonical(name)
     if name in by_name:
         return by_name[name]
     name = name[:NAME_SHOWN_MAX]

@@ -10,7 +10,14 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Self
 from swarm_consensus.core.base.parameter import DERIVED, Option
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.settings.consensus import FeatureSettings
-from swarm_consensus.features.site.locations import Location, SiteSource, location_from
+from swarm_consensus.features.site.locations import Location, SiteSource, area_from, location_from
+from swarm_consensus.features.site.shape import (
+    RADIUS_MAX_M,
+    RADIUS_MIN_M,
+    RobotShape,
+    footprint_from,
+    shape_from,
+)
 
 if TYPE_CHECKING:
     from swarm_consensus.features.site.site import Site
@@ -29,7 +36,13 @@ class SiteSettings(FeatureSettings):
     """The files of the site, the size of the robots, and the locations."""
 
     prefix: ClassVar[str] = 'site_'
-    content_absent: ClassVar[Mapping[str, str]] = {'site.map': 'none', 'site.right_of_way': 'false'}
+    content_absent: ClassVar[Mapping[str, str]] = {
+        'site.map': 'none',
+        'site.right_of_way': 'false',
+        'site.footprint': 'none',
+        'site.sizes': 'none',
+        'site.no_parking': 'none',
+    }
 
     map: Annotated[str, Option(file=True)] = ''
     """Nav2 map file (YAML) with the floor plan. Empty: the swarm has no site."""
@@ -37,8 +50,16 @@ class SiteSettings(FeatureSettings):
     """Nav2 keepout mask (YAML) with the floor that robots must not enter."""
     graph: Annotated[str, Option(file=True)] = ''
     """Nav2 route graph (GeoJSON). Empty: the graph is computed from the map."""
-    robot_radius: Annotated[float, Option(0.01, 10.0, 'm')] = 0.25
-    """Radius of a circle that contains the largest robot."""
+    grey_is_floor: bool = False
+    """Whether the grey of unexplored cells (205) is floor if the map's thresholds make it free."""
+    robot_radius: Annotated[float, Option(RADIUS_MIN_M, RADIUS_MAX_M, 'm')] = 0.25
+    """Radius of a circle that contains a robot. A robot's own `site` may override it."""
+    footprint: str = ''
+    """Outline of a robot as Nav2 writes it, `[[x, y], ...]` in metres; it replaces `robot_radius`.
+    A robot's own `site` may override it."""
+    sizes: tuple[str, ...] = ()
+    """The robots with a size of their own, each as `<robot> <radius or footprint>`. It is derived
+    from the `site` of each entry of `robots`; write it yourself only for guests."""
     margin: Annotated[float, Option(0.0, 10.0, 'm')] = MARGIN_M
     """Gap between robots on neighbouring waypoints, for errors of tracking and localization.
     Each robot has half of it, and more while its localization is uncertain."""
@@ -51,8 +72,12 @@ class SiteSettings(FeatureSettings):
     """With right of way: a robot whose position has a larger standard deviation is lost, and
     stands."""
     locations: tuple[str, ...] = ()
-    """Named poses. In swarm.yaml, a mapping of names to `[x, y]` or `{at: [x, y], heading: 90 deg,
-    charger: true}`. As a node parameter, each is `<name> <x> <y> [heading <rad>] [charger]`."""
+    """Named poses. In swarm.yaml, a mapping of names to `[x, y]`, `[x, y, yaw]` or `{at: [x, y],
+    heading: 90 deg, charger: true}`; `parking: true` makes one a parking spot. As a node parameter,
+    each is `<name> <x> <y> [heading <rad>] [charger] [parking]`."""
+    no_parking: tuple[str, ...] = ()
+    """Rectangles in which no robot parks. In swarm.yaml, a mapping of names to two opposite corners
+    as `[x, y, x, y]`. As a node parameter, each is `<name> <x> <y> <x> <y>`."""
     right_of_way: bool = False
     """Whether the robots agree on their routes in the log. See routes.md."""
     dock_distance: Annotated[float, Option(-1.2, 1.2, 'm')] = 0.0
@@ -77,15 +102,35 @@ class SiteSettings(FeatureSettings):
                 raise ValueError(f'duplicate location "{name}"')
         return found
 
+    def shapes(self) -> dict[str, RobotShape]:
+        """Return each robot's own size, and that of the others under ''; or raise ValueError."""
+        try:
+            usual = footprint_from(self.footprint) if self.footprint else None
+        except ValueError as error:
+            raise ValueError(f'site.footprint: {error}') from None
+        shapes = {'': usual or RobotShape(self.robot_radius)}
+        for entry in self.sizes:
+            robot, _, size = entry.strip().partition(' ')
+            try:
+                shape = shape_from(size)
+            except ValueError as error:
+                raise ValueError(f'site.sizes has "{entry}": {error}') from None
+            if robot in shapes:
+                raise ValueError(f'site.sizes has two sizes for "{robot}"')
+            shapes[robot] = shape
+        return shapes
+
     def source(self) -> SiteSource:
         """Return the inputs of the loader."""
         return SiteSource(
             map=self.map,
             keepout=self.keepout,
             graph=self.graph,
-            robot_radius_m=self.robot_radius,
+            grey_is_floor=self.grey_is_floor,
             margin_m=self.margin,
             locations=self.named(),
+            no_parking=tuple(map(area_from, self.no_parking)),
+            shapes=tuple(sorted(self.shapes().items())),
         )
 
     def load(self, recorded: object = None) -> Site | None:
@@ -103,16 +148,17 @@ class SiteSettings(FeatureSettings):
 
         return checked_site(self.source(), recorded)
 
-    def loaded(self, recorded: object = None) -> Self:
-        """Return a copy that has `site`; see `load`."""
-        return replace(self, built=self.load(recorded))
+    def loaded(self, recorded: object = None, *, robot: str = '') -> Self:
+        """Return a copy that has `site`, as one robot uses it; see `load`."""
+        site = self.load(recorded)
+        return replace(self, built=site and site.for_robot(robot))
 
     @classmethod
     def for_robot(
         cls, values: Mapping[str, Any], policies: tuple[Policy, ...], has_keys: bool
     ) -> Self:
         """Also build the graph, so that the runtime's loop never has to."""
-        return cls.from_values(values).loaded(values.get(RECORDED))
+        return cls.from_values(values).loaded(values.get(RECORDED), robot=values['robot'])
 
     def compared_content(self) -> Mapping[str, str | float | tuple[str, ...]]:
         """Return the parts of the site, and whether right of way is on."""

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from swarm_consensus.core.settings.draft import SwarmDraft, text
 from swarm_consensus.core.settings.problems import Problem
 from swarm_consensus.core.settings.schema import ParameterTable, RobotSection, YamlSchema
-from swarm_consensus.features.site.checks import FROM_SITE, site_parameters
+from swarm_consensus.features.site.checks import FROM_SITE, SITE, site_parameters
 from swarm_consensus.features.tasks.manifest import NAV_WORKER
 from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS, WORKER_TYPE
 
@@ -44,6 +44,16 @@ def _the_name_is_free(draft: SwarmDraft) -> Iterator[Problem]:
                 yield Problem(node.name.line, f'{node.name.path}: {message}')
 
 
+def _sizes_have_their_own_bids(draft: SwarmDraft) -> Iterator[Problem]:
+    # With another method, robots whose graphs differ allocate by straight lines.
+    sizes = draft.sections[SITE.key].get('sizes')
+    methods = {each for robot in draft.robots if (each := robot.consensus.get('tasks_method'))}
+    for method in methods:
+        if sizes and sizes.value and method.value != 'cbba':
+            problem = 'but robots with sizes of their own need `cbba`'
+            yield Problem(method.line, f'{method.path} is "{method.value}", {problem}')
+
+
 _TABLE = ParameterTable(
     '`nav_worker` (section `worker`)',
     WORKER.parameters,
@@ -51,5 +61,7 @@ _TABLE = ParameterTable(
     rank=70,
 )
 SCHEMA = YamlSchema(
-    sections=(WORKER,), tables=(_TABLE,), checks=(_settings_have_a_worker, _the_name_is_free)
+    sections=(WORKER,),
+    tables=(_TABLE,),
+    checks=(_settings_have_a_worker, _the_name_is_free, _sizes_have_their_own_bids),
 )

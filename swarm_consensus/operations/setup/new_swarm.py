@@ -13,6 +13,7 @@ import yaml
 from swarm_consensus.core.processes.domains import domain_for
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.key_files import PUBLIC_FILE, key_file
+from swarm_consensus.features.site.shape import RobotShape
 from swarm_consensus.operations.network_findings import cyclone_setting
 
 KEYS_FOLDER = 'keys'
@@ -34,6 +35,7 @@ class NewSwarm:
     :param model: as swarm.yaml names it; '' for none.
     :param labels_file: replaces `labels` if there are many.
     :param map: the site's map as swarm.yaml names it; '' for none.
+    :param shape: of the robots; needed with a map.
     :param points: points of its floor, for the first locations.
     """
 
@@ -49,7 +51,9 @@ class NewSwarm:
     topic: str = DEFAULT_TOPIC
     nav2: bool = False
     map: str = ''
+    shape: RobotShape | None = None
     points: tuple[tuple[float, float], ...] = ()
+    right_of_way: bool = False
 
 
 def swarm_yaml(new: NewSwarm, operator_key: str = '') -> str:
@@ -66,6 +70,7 @@ def swarm_yaml(new: NewSwarm, operator_key: str = '') -> str:
         _model(new),
         _nav2() if new.nav2 else [],
         _site(new) if new.map else [],
+        [_line('simulation: {controller: mppi}', "Nav2's default")] if new.right_of_way else [],
     ]
     return '\n\n'.join('\n'.join(lines) for lines in sections if lines) + '\n'
 
@@ -151,10 +156,16 @@ def _nav2() -> list[str]:
 
 
 def _site(new: NewSwarm) -> list[str]:
+    assert new.shape is not None
+    size = _line(f'  robot_radius: {new.shape.text()}', 'm; or a `footprint`, as Nav2 has it')
+    if new.shape.corners:
+        size = f"  footprint: '{new.shape.text()}'"
+    right_of_way = '  right_of_way: true' if new.right_of_way else '  #right_of_way: true'
     return [
         'site:',
         _line(f'  map: {_scalar(new.map)}', 'relative to this file, or absolute'),
-        _line('  robot_radius: 0.25', 'm; change it to that of your largest robot'),
+        size,
+        _line(right_of_way, 'robots take turns where they cannot pass each other'),
         _line('  locations:', 'examples; `swarm site` draws them with coordinates'),
         *(f'    location_{n}: [{x}, {y}]' for n, (x, y) in enumerate(new.points, 1)),
         '    #dock: {at: [1.0, 2.0], heading: 90 deg, charger: true}',

@@ -17,7 +17,7 @@ from scipy.ndimage import distance_transform_edt
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.occupancy import FREE, grid_of_walls
 from swarm_consensus.core.geometry.types import Point, Pose
-from swarm_consensus.features.site.graph.survey import unreachable_floor
+from swarm_consensus.features.site.summary import MORE_PARKING
 from swarm_consensus.simulation.embedded import arena as plain
 from swarm_consensus.simulation.embedded.arena import Arena, Thing, Wall
 
@@ -91,10 +91,10 @@ def arena_of_site(
     named = [(each.x, each.y) for each in site.locations]
     plain.checked_starts(arena, robots, starts)
     if not starts:
-        spots = [(x, y) for x, y in site.graph.points[list(roadmap.parking_spots(named))].tolist()]
-        # A closed room has parking spots too. Without locations, the largest region counts.
-        cut_off = unreachable_floor(roadmap, named[0] if named else None)
-        spots = [at for at in spots if not cut_off[site.floor.cell(at)]]
+        spots = site.parking.best(len(robots))
+        if not spots and len(robots) == 1:
+            # A single robot is in no other's way.
+            spots = [*named] or list(map(roadmap.point, range(len(site.graph.points))))
         random.shuffle(spots)
         places = _start_places(arena, spots, len(robots), in_reach)
         starts = [(*place, random.uniform(-math.pi, math.pi)) for place in places]
@@ -124,7 +124,7 @@ def _start_places(
         if not spots:
             raise ValueError(
                 f'the site has parking spots for {len(found)} robots, not {count}: '
-                'use fewer robots, or set simulation.starts'
+                f'{MORE_PARKING}, or set simulation.starts'
             )
         linked = (at for at in spots if any(in_reach(arena, at, other) for other in found))
         found.append(next(linked, spots[0]))

@@ -10,8 +10,15 @@ from numpy.typing import NDArray
 
 from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.features.routes.driving.scan import FloorScan
+from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.simulation.embedded.battery import Battery
-from swarm_consensus.simulation.fleet.floor import SharedFloor, cast_rays, position_of
+from swarm_consensus.simulation.fleet.floor import (
+    FloorBody,
+    SharedFloor,
+    body_gap_m,
+    cast_rays,
+    position_of,
+)
 from swarm_consensus.simulation.nav2.course import Velocity, advance
 from swarm_consensus.simulation.nav2.localization import Localization
 from swarm_consensus.simulation.nav2.model import REST
@@ -34,22 +41,37 @@ SCAN_RANGE_M = 3.5
 WALL_GAP_M = 0.04
 # The gap that a robot keeps to other robots.
 ROBOT_GAP_M = 0.1
+# Nav2's collision monitor tests a footprint along a command for this long, in this many steps.
+MONITOR_S = 1.2
+MONITOR_STEPS = 12
+# That footprint is padded by this much.
+MONITOR_GAP_M = 0.01
 # Bodies with a wider gap cannot touch in one step, so the contact check skips them.
 CONTACT_RANGE_M = 1.0
 
 
 class KinematicBody:
     """
-    A round differential drive. It cannot enter walls or other bodies, and records each contact.
+    A differential drive. It cannot enter walls or other bodies, and records each contact.
 
+    :param roadmap: that of the robot's size.
     :ivar at: the true pose.
     :ivar lidar_works: set it to False to inject a dead lidar.
     """
 
     def __init__(
-        self, floor: SharedFloor, start: Pose, battery: Battery, localization: Localization
+        self,
+        floor: SharedFloor,
+        roadmap: Roadmap,
+        start: Pose,
+        battery: Battery,
+        localization: Localization,
     ) -> None:
         self.floor = floor
+        self.roadmap = roadmap
+        self.radius_m = roadmap.radius
+        self.half_width_m = roadmap.shape.half_width_m
+        self.outline = roadmap.outline
         self.at = start
         self.battery = battery
         self.velocity = REST
@@ -83,31 +105,32 @@ class KinematicBody:
         return self.localization.pose(self.at)
 
     def move(self, command: Velocity, duration_s: float) -> None:
-        """Follow a velocity command for a short time; against an obstacle, only turn."""
+        """Follow a velocity command for a short time; against an obstacle, a disc only turns."""
         wanted_linear, wanted_angular = REST if self.battery.empty else command
         linear, angular = self.velocity
         linear = _approach(linear, wanted_linear, ACCELERATION.linear_mps2 * duration_s)
         angular = _approach(angular, wanted_angular, ACCELERATION.angular_radps2 * duration_s)
-        x_m, y_m, yaw = advance(self.at, (linear, angular), duration_s)
-        if linear:
-            wall_m = self.floor.wall_m((x_m, y_m))
-            if self._hits((x_m, y_m), wall_m):
-                x_m, y_m = self.position
+        pose = advance(self.at, (linear, angular), duration_s)
+        # A disc that turns on the spot touches nothing new.
+        if linear or (angular and self.outline):
+            if self._hits(pose):
                 linear = 0.0
-            else:
-                self._wall_m = wall_m
-                self.driven_m += abs(linear) * duration_s
-        self.at = x_m, y_m, yaw
+                angular = 0.0 if self.outline else angular
+                pose = advance(self.at, (linear, angular), duration_s)
+            x_m, y_m, _ = pose
+            self._wall_m = self.floor.wall_m((x_m, y_m))
+            self.driven_m += abs(linear) * duration_s
+        self.at = pose
         self.velocity = linear, angular
         self.localization.advance(self.at, duration_s)
 
-    def sees(self) -> list[Point]:
-        """Return the positions of the robots in range and in sight of the lidar."""
+    def sees(self) -> list[FloorBody]:
+        """Return the bodies in range and in sight of the lidar."""
         if not self.lidar_works:
             return []
         here = self.position
-        in_range = map(position_of, self.floor.near(self, LIDAR_RANGE_M))
-        return [other for other in in_range if self.floor.walls.in_sight(here, other)]
+        in_range = self.floor.near(self, LIDAR_RANGE_M)
+        return [other for other in in_range if self.floor.walls.in_sight(here, position_of(other))]
 
     def scan(self) -> FloorScan | None:
         """Return the lidar's scan, placed on the map by the estimated pose."""
@@ -119,8 +142,7 @@ class KinematicBody:
             self.position,
             _directions(self.yaw),
             SCAN_RANGE_M,
-            discs=map(position_of, floor.near(self, SCAN_RANGE_M)),
-            radius_m=floor.radius_m,
+            discs=[(position_of(each), each.radius_m) for each in floor.near(self, SCAN_RANGE_M)],
         )
         x_m, y_m, yaw = self.estimate
         return FloorScan((x_m, y_m), _directions(yaw), ranges_m, SCAN_RANGE_M)
@@ -128,11 +150,10 @@ class KinematicBody:
     def is_clear(self, yaw: float, way_m: float) -> bool:
         """Return whether a short, straight drive keeps the gaps or does not narrow them."""
         x_m, y_m, _ = self.at
-        radius_m = self.floor.radius_m
         cos = math.cos(yaw)
         sin = math.sin(yaw)
-        apart_m = 2 * radius_m + ROBOT_GAP_M
-        for other in self.floor.near(self, way_m + apart_m):
+        for other in self.floor.beside(self, way_m + ROBOT_GAP_M):
+            apart_m = self.radius_m + other.radius_m + ROBOT_GAP_M
             other_x_m, other_y_m, _ = other.at
             dx_m = other_x_m - x_m
             dy_m = other_y_m - y_m
@@ -140,7 +161,7 @@ class KinematicBody:
             along_m = min(way_m, dx_m * cos + dy_m * sin)
             if along_m > 0.0 and math.hypot(dx_m - along_m * cos, dy_m - along_m * sin) < apart_m:
                 return False
-        least_m = min(self._wall_m, radius_m + WALL_GAP_M)
+        least_m = min(self._wall_m, self.half_width_m + WALL_GAP_M)
         if self._wall_m - way_m > least_m:
             return True
         return all(
@@ -148,16 +169,29 @@ class KinematicBody:
             for ahead_m in (way_m / 5, way_m * 3 / 5)
         )
 
-    def _hits(self, place: Point, wall_m: float) -> bool:
-        """Record the contacts at a place, and return whether moving there deepens one."""
+    def monitored(self, command: Velocity) -> Velocity:
+        """Slow a footprint down on its approach to a wall, as Nav2's collision monitor does."""
+        linear_mps, angular_radps = command
+        if self.outline is None or command == REST:
+            return command
+        if self._wall_m > self.radius_m + MONITOR_GAP_M + MONITOR_S * abs(linear_mps):
+            return command
+        least_m = min(MONITOR_GAP_M, self.floor.wall_gap_m(self, self.at))
+        pose = self.at
+        for step in range(MONITOR_STEPS):
+            pose = advance(pose, command, MONITOR_S / MONITOR_STEPS)
+            if self.floor.wall_gap_m(self, pose) < least_m:
+                return linear_mps * step / MONITOR_STEPS, angular_radps * step / MONITOR_STEPS
+        return command
+
+    def _hits(self, pose: Pose) -> bool:
+        """Record the contacts at a pose, and return whether moving there deepens one."""
         floor = self.floor
-        radius_m = floor.radius_m
-        hit = floor.touch(self, None, wall_m - radius_m) and wall_m < self._wall_m
-        for other in floor.near(self, 2 * radius_m + CONTACT_RANGE_M):
-            other_position = position_of(other)
-            apart_m = math.dist(place, other_position)
-            touches = floor.touch(self, other, apart_m - 2 * radius_m)
-            if touches and apart_m < math.dist(self.position, other_position):
+        gap_m = floor.wall_gap_m(self, pose)
+        hit = floor.touch(self, None, gap_m) and gap_m < floor.wall_gap_m(self, self.at)
+        for other in floor.beside(self, CONTACT_RANGE_M):
+            gap_m = body_gap_m(self, pose, other)
+            if floor.touch(self, other, gap_m) and gap_m < body_gap_m(self, self.at, other):
                 hit = True
         return hit
 

@@ -14,9 +14,10 @@ from dataclasses import dataclass
 import math
 from random import Random
 
-from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.core.geometry.types import Point, Pose, bearing
 from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback
-from swarm_consensus.features.routes.driving.legs import angle, bearing
+from swarm_consensus.features.routes.driving.legs import angle
+from swarm_consensus.features.site.graph.outline import RobotOutline
 from swarm_consensus.features.site.locations import Location
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.nav2.course import Velocity, turn_rate
@@ -69,6 +70,8 @@ class ChargingDock:
         self.dock_m = dock_m
         self.point = charger.ahead(dock_m)
         self.at: Pose = (*charger.ahead(dock_m + 2 * radius_m + DOCKED_M), self.yaw)
+        self.radius_m = radius_m
+        self.outline: RobotOutline | None = None
         self.turns = 0
         # The robots that stand on the contacts without touching them, and those that are crooked.
         self._missing: set[KinematicBody] = set()

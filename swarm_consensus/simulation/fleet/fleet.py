@@ -44,6 +44,7 @@ class KinematicFleet:
     """
     Robots that execute the tasks of a swarm whenever its virtual time advances.
 
+    :param roadmap: that of the robots whose settings have no site with several sizes.
     :param starts: the start pose of each robot that gets a body.
     :param settings: the seed, the batteries, the docks, the localization and the controller.
     :param workers: the settings of the workers that differ from the defaults.
@@ -72,7 +73,8 @@ class KinematicFleet:
         solid: bool = True,
         body_class: type[KinematicBody] = KinematicBody,
     ) -> None:
-        self.floor = SharedFloor(roadmap)
+        self.floor = SharedFloor(roadmap.floor)
+        self.roadmap = roadmap
         self.chargers = chargers
         self.robots: dict[str, FleetRobot] = {}
         self.driving_s = 0.0
@@ -92,7 +94,9 @@ class KinematicFleet:
             if not self.floor.walls.contains((x_m, y_m)):
                 raise ValueError(f'{where}, outside the map')
             localization = settings.new_localization(name, start, noise_m)
-            body = body_class(self.floor, start, settings.new_battery(name), localization)
+            site = swarm.world.config(name).of(SiteSettings).site
+            own = site.roadmap if site is not None and site.roadmaps else roadmap
+            body = body_class(self.floor, own, start, settings.new_battery(name), localization)
             if not self._fits(body):
                 raise ValueError(f'{where}, where it touches a wall or another robot')
             if solid:
@@ -129,7 +133,7 @@ class KinematicFleet:
             return {}
         site = self._swarm.world.config(self._swarm.robots[0]).of(SiteSettings)
         docks = {
-            each.name: ChargingDock(each, site.dock_distance, self.floor.radius_m)
+            each.name: ChargingDock(each, site.dock_distance, self.roadmap.radius)
             for each in site.named()
             if each.charger
         }
@@ -152,10 +156,12 @@ class KinematicFleet:
         return [each.point for each in touched if each.charger.point in self.chargers]
 
     def _fits(self, body: KinematicBody) -> bool:
-        radius_m = self.floor.radius_m
-        if self.floor.walls.clearance(body.position, radius_m) < radius_m - START_TOLERANCE_M:
-            return False
-        return not self.floor.near(body, 2 * radius_m)
+        walls = self.floor.walls
+        radius_m = body.radius_m
+        gap_m = walls.clearance(body.position, radius_m) - radius_m
+        if body.outline is not None:
+            gap_m = body.outline.gap_m(walls, body.position, [body.yaw])
+        return gap_m >= -START_TOLERANCE_M and not self.floor.beside(body, 0.0)
 
     def _boot(self, name: str, body: KinematicBody) -> None:
         world = self._swarm.world
@@ -213,4 +219,4 @@ class KinematicFleet:
     def _is_blocked(self, body: KinematicBody) -> bool:
         if body.speed_mps != 0.0:
             return False
-        return bool(self.floor.near(body, 2 * self.floor.radius_m + BLOCKED_GAP_M))
+        return bool(self.floor.beside(body, BLOCKED_GAP_M))

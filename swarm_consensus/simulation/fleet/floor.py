@@ -12,22 +12,57 @@ from scipy.ndimage import distance_transform_edt
 
 from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.features.site.graph.grid import FloorGrid
-from swarm_consensus.features.site.graph.roadmap import Roadmap
+from swarm_consensus.features.site.graph.outline import RobotOutline
 
 # A contact has ended once the gap is this wide.
 PARTED_M = 0.1
+# Against a footprint, a disc is a polygon with this many corners.
+DISC_CORNERS = 48
 
 
 class FloorBody(Protocol):
-    """A disc on the floor."""
+    """
+    A disc on the floor, or a polygon within one.
+
+    :ivar outline: None for a disc.
+    """
 
     at: Pose
+    radius_m: float
+    outline: RobotOutline | None
 
 
 def position_of(body: FloorBody) -> Point:
     """Return the centre of a body."""
     x_m, y_m, _ = body.at
     return x_m, y_m
+
+
+def body_gap_m(body: FloorBody, pose: Pose, other: FloorBody) -> float:
+    """Return the gap between a body at a pose and another one; negative if they overlap."""
+    x_m, y_m, _ = pose
+    gap_m = math.dist((x_m, y_m), position_of(other)) - body.radius_m - other.radius_m
+    if gap_m > PARTED_M or (body.outline is None and other.outline is None):
+        return gap_m
+    one = _polygon(body, pose)
+    two = _polygon(other, other.at)
+    return max(_gap_beyond_sides_m(one, two), _gap_beyond_sides_m(two, one))
+
+
+def _polygon(body: FloorBody, pose: Pose) -> NDArray[np.complex128]:
+    """Return the corners of a body as x + y j, anticlockwise."""
+    if body.outline is not None:
+        return body.outline.corners(pose)
+    x_m, y_m, _ = pose
+    angles = np.linspace(0.0, math.tau, DISC_CORNERS, endpoint=False)
+    return np.asarray(complex(x_m, y_m) + body.radius_m * np.exp(1.0j * angles))
+
+
+def _gap_beyond_sides_m(one: NDArray[np.complex128], other: NDArray[np.complex128]) -> float:
+    """Return how far a convex polygon lies beyond the side of another that separates them best."""
+    sides = np.roll(one, -1) - one
+    to_the_left_m = ((other[:, None] - one) * (sides / abs(sides)).conj()).imag
+    return float(-to_the_left_m.max(axis=0).min())
 
 
 class SharedFloor:
@@ -38,11 +73,8 @@ class SharedFloor:
     :ivar bodies: the bodies that block each other.
     """
 
-    def __init__(self, roadmap: Roadmap) -> None:
-        grid = roadmap.floor
-        self.roadmap = roadmap
-        self.radius_m = roadmap.radius
-        self.walls = FloorGrid(grid.walls, grid.resolution, grid.origin, None)
+    def __init__(self, grid: FloorGrid) -> None:
+        self.walls = grid.without_keepout
         self.bodies: list[FloorBody] = []
         self.wall_contacts = 0
         self.robot_contacts = 0
@@ -78,6 +110,26 @@ class SharedFloor:
                 found.append(other)
         return found
 
+    def beside(self, body: FloorBody, gap_m: float) -> list[FloorBody]:
+        """Return the other bodies whose circle is within a gap of that of a body."""
+        x_m, y_m, _ = body.at
+        range_m = body.radius_m + gap_m
+        found = []
+        for other in self.bodies:
+            other_x_m, other_y_m, _ = other.at
+            apart_m = math.hypot(other_x_m - x_m, other_y_m - y_m)
+            if apart_m < range_m + other.radius_m and other is not body:
+                found.append(other)
+        return found
+
+    def wall_gap_m(self, body: FloorBody, pose: Pose) -> float:
+        """Return the gap between a body at a pose and the walls; negative if they overlap."""
+        x_m, y_m, yaw = pose
+        gap_m = self.wall_m((x_m, y_m)) - body.radius_m
+        if body.outline is None or gap_m > PARTED_M:
+            return gap_m
+        return body.outline.gap_m(self.walls, (x_m, y_m), [yaw])
+
     def touch(self, body: FloorBody, other: FloorBody | None, gap_m: float) -> bool:
         """Return whether a body touches another one or a wall (None); count each contact once."""
         pair = frozenset((body, other))
@@ -98,14 +150,13 @@ def cast_rays(
     directions: NDArray[np.float64],
     range_m: float,
     *,
-    discs: Iterable[Point],
-    radius_m: float,
+    discs: Iterable[tuple[Point, float]],
 ) -> NDArray[np.float64]:
-    """Return how far each ray runs to a wall or a disc; inf if it meets neither within a range."""
+    """Return how far each ray runs to a wall or a disc (centre, radius); inf beyond a range."""
     ways_m = np.arange(0.0, range_m, walls.resolution / 2)
     in_wall = walls.walls_at(origin + directions[:, None] * ways_m[:, None])
     ranges_m = np.where(in_wall.any(axis=1), ways_m[in_wall.argmax(axis=1)], np.inf)
-    for centre in discs:
+    for centre, radius_m in discs:
         offset = np.subtract(centre, origin)
         along_m = directions @ offset
         half_chords_squared = radius_m**2 - (offset @ offset - along_m**2)

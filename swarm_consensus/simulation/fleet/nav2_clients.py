@@ -9,8 +9,10 @@ from swarm_consensus.core.geometry.types import Point3, Pose
 from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.nav2_driver import Nav2Driver
+from swarm_consensus.features.routes.driving.controller import SpeedCap
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder
+from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model, Nav2State
 
 _ENDS = {
@@ -63,8 +65,9 @@ class ModelControllerClient:
         speed_mps: float,
         obstacles: ObstacleFinder,
         clear_costmap: Callable[[], None],
+        roadmap: Roadmap,
     ) -> None:
-        self.driver = RouteDriver(put, self, speed_mps, obstacles, pose_ns=SECOND)
+        self.driver = RouteDriver(put, self, speed_mps, obstacles, pose_ns=SECOND, roadmap=roadmap)
         self._clear_costmap = clear_costmap
         self._nav2 = nav2
         self._now_ns = 0
@@ -78,6 +81,9 @@ class ModelControllerClient:
 
     def clear_costmap(self) -> None:
         self._clear_costmap()
+
+    def limit_speed(self, limit: SpeedCap) -> None:
+        self._nav2.limit_speed(limit.speed_limit, percentage=limit.percentage)
 
     def poll(self, now_ns: int) -> None:
         """Pass the results and the state of Nav2 to the driver."""

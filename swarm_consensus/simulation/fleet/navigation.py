@@ -7,12 +7,13 @@ Robots that meet in a door block each other until a recovery happens to part the
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 import math
 
 from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.features.site.graph.exits import departures
 from swarm_consensus.simulation.fleet.body import ROBOT_GAP_M, KinematicBody
-from swarm_consensus.simulation.fleet.floor import position_of
+from swarm_consensus.simulation.fleet.floor import FloorBody, position_of
 from swarm_consensus.simulation.nav2.course import Polyline, Velocity, turn_rate
 from swarm_consensus.simulation.nav2.localization import transferred
 from swarm_consensus.simulation.nav2.model import REST
@@ -78,36 +79,37 @@ class RoadmapChassis:
 
     def is_free(self, place: Point, now_s: float) -> bool:
         body = self._body
-        radius_m = body.floor.radius_m
         # The lidar measures from the true pose.
         true_place = transferred(place, body.estimate, body.at)
-        near = body.floor.near(body, math.dist(true_place, body.position) + 2 * radius_m)
-        if not _is_apart(true_place, [*map(position_of, near), *self.ghosts], 2 * radius_m):
+        near = body.floor.beside(body, math.dist(true_place, body.position))
+        if not self._is_apart(true_place, near, 0.0):
             return False
-        return body.floor.wall_m(true_place) >= radius_m + COSTMAP_PADDING_M
+        if any(math.dist(true_place, ghost) < 2 * body.radius_m for ghost in self.ghosts):
+            return False
+        return body.floor.wall_m(true_place) >= body.half_width_m + COSTMAP_PADDING_M
 
     def plan(self, start: Pose, goal: Pose, now_s: float) -> LidarPath | None:
-        floor = self._body.floor
+        roadmap = self._body.roadmap
         here = start[:2]
-        points = floor.roadmap.path(here, goal[:2])
+        if roadmap.can_turn_round(here):
+            points = roadmap.path(here, goal[:2])
+        else:
+            points = roadmap.path_over(here, departures(roadmap, start), goal[:2])
         if points is None:
             return None
         robots = self._body.sees()
-        apart_m = 2 * floor.radius_m + ROBOT_GAP_M
-        end = self._end_of_path(here, goal[:2], robots, apart_m)
+        end = self._end_of_path(here, goal[:2], robots)
         if end is None:
             return None
         # The controller could not reach a waypoint next to another robot.
-        between = [each for each in points[1:-1] if _is_apart(each, robots, apart_m + ROBOT_GAP_M)]
+        between = [each for each in points[1:-1] if self._is_apart(each, robots, 2 * ROBOT_GAP_M)]
         return LidarPath([here, *between, end], self._speed_mps, self._body)
 
-    def _end_of_path(
-        self, here: Point, goal: Point, robots: Sequence[Point], apart_m: float
-    ) -> Point | None:
+    def _end_of_path(self, here: Point, goal: Point, robots: Sequence[FloorBody]) -> Point | None:
         """Return the goal, or the nearest free place around it if a robot stands there."""
-        if _is_apart(goal, robots, apart_m):
+        if self._is_apart(goal, robots, ROBOT_GAP_M):
             return goal
-        floor = self._body.floor
+        body = self._body
         x_m, y_m = goal
         angles = [step * math.tau / RING_PLACES for step in range(RING_PLACES)]
         ring = [
@@ -117,11 +119,11 @@ class RoadmapChassis:
         free = [
             place
             for place in ring
-            if _is_apart(place, robots, apart_m - ROBOT_GAP_M)
-            and floor.wall_m(place) > floor.radius_m
+            if self._is_apart(place, robots, 0.0) and body.floor.wall_m(place) > body.radius_m
         ]
         return min(free, key=lambda place: math.dist(place, here), default=None)
 
-
-def _is_apart(place: Point, others: Iterable[Point], least_m: float) -> bool:
-    return all(math.dist(place, other) >= least_m for other in others)
+    def _is_apart(self, place: Point, others: Sequence[FloorBody], gap_m: float) -> bool:
+        """Return whether the robot's circle at a place would have a gap to some bodies."""
+        least_m = self._body.radius_m + gap_m
+        return all(math.dist(place, position_of(x)) >= least_m + x.radius_m for x in others)

@@ -84,9 +84,9 @@ class FleetRobot:
         self.routes: RouteDriver | None = None
         self._client: ModelActionClient | ModelControllerClient
         if site.right_of_way:
-            obstacles = ObstacleFinder(body.floor.walls, body.floor.radius_m, body.scan)
+            obstacles = ObstacleFinder(body.floor.walls, body.half_width_m, body.scan)
             self._client = ModelControllerClient(
-                self.nav2, put, settings.speed, obstacles, self.chassis.ghosts.clear
+                self.nav2, put, settings.speed, obstacles, self.chassis.ghosts.clear, body.roadmap
             )
             self.routes = self._client.driver
         else:
@@ -186,7 +186,7 @@ class FleetRobot:
         linear_mps, _ = velocity
         if linear_mps < 0.0 and not self.body.is_clear(self.body.yaw + math.pi, BACK_UP_CLEAR_M):
             return REST
-        return velocity
+        return self.body.monitored(velocity)
 
     def _wall_s(self) -> float:
         return START_S + self._reported_ns / SECOND

@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from random import Random
 import statistics
 
 from swarm_consensus.core.base.units import HOUR_S, MS_PER_S, SECOND
-from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.core.geometry.types import Pose
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.features.site.graph.survey import unreachable_floor
 from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.site.settings import MARGIN_M
 from swarm_consensus.features.site.site import Site
+from swarm_consensus.features.site.summary import MORE_PARKING
 from swarm_consensus.features.stop.settings import VelocityGateSettings
 from swarm_consensus.features.tasks.messages import TaskChanged, TaskRequest, TaskResponse
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
@@ -27,23 +28,17 @@ from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatu
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
+from swarm_consensus.simulation.fleet.starts import start_places
 from swarm_consensus.simulation.in_process import SLOT_NS, InProcessSwarm
 from swarm_consensus.simulation.node.parameters import SimulationSettings
 from swarm_consensus.simulation.robot_settings import settings_of
 
 # The work at each end of a transport.
 WORK_S = 2.0
+# Without right of way, the report advises it if robots were blocked for this share of their time.
+JAMMED_SHARE = 0.25
 # The timeout of the request that adds a transport; after it, the request is repeated.
 ADD_NS = 3 * SECOND
-
-
-def parking_places(site: Site) -> list[Point]:
-    """Return the parking spots from which the site's locations can be reached."""
-    named = [each.point for each in site.locations]
-    # Closed rooms have parking spots too.
-    cut_off = unreachable_floor(site.roadmap, named[0] if named else None)
-    parking = site.graph.points[list(site.roadmap.parking_spots(named))].tolist()
-    return [(x, y) for x, y in parking if not cut_off[site.floor.cell((x, y))]]
 
 
 def fleet_of(
@@ -53,14 +48,19 @@ def fleet_of(
     random: Random,
     solid: bool = True,
     body_class: type[KinematicBody] = KinematicBody,
+    may_leave_out: bool = False,
 ) -> KinematicFleet:
     """
     Give all robots of a file a body and a worker. By default they start on random parking spots.
 
+    :param may_leave_out: give no body to the robots for which there is no parking spot.
     :raises ValueError: the site has too few parking spots, or a start is invalid.
     """
     settings = SimulationSettings.from_values(file.simulation)
-    poses = _start_poses(settings, site, len(swarm.robots), random)
+    poses = _start_poses(settings, site, swarm.robots, random)
+    if len(poses) < len(swarm.robots) and not may_leave_out:
+        count = f'{len(poses)} robots, not {len(swarm.robots)}'
+        raise ValueError(f'the site has parking spots for {count}; {MORE_PARKING}')
     workers = {each.name: NavWorkerSettings.from_values(each.worker or {}) for each in file.robots}
     gates = {
         each.name: VelocityGateSettings.from_values(each.gate)
@@ -70,7 +70,7 @@ def fleet_of(
     return KinematicFleet(
         swarm,
         site.roadmap,
-        dict(zip(swarm.robots, poses, strict=True)),
+        poses,
         settings,
         workers=workers,
         gates=gates,
@@ -81,25 +81,23 @@ def fleet_of(
 
 
 def _start_poses(
-    settings: SimulationSettings, site: Site, count: int, random: Random
-) -> list[Pose]:
+    settings: SimulationSettings, site: Site, robots: Sequence[str], random: Random
+) -> dict[str, Pose]:
+    count = len(robots)
     if numbers := settings.starts:
         if len(numbers) != 3 * count:
             raise ValueError(
                 f'{count} robots need {3 * count} numbers in simulation.starts, not {len(numbers)}'
             )
-        return list(zip(numbers[::3], numbers[1::3], numbers[2::3], strict=True))
-    spots = parking_places(site)
-    if len(spots) < count:
-        raise ValueError(f'the site has parking spots for {len(spots)} robots, not {count}')
-    shuffled = random.sample(spots, len(spots))
-    return [(x_m, y_m, 0) for x_m, y_m in shuffled[:count]]
+        poses = zip(numbers[::3], numbers[1::3], numbers[2::3], strict=True)
+        return dict(zip(robots, poses, strict=True))
+    return {robot: (*place, 0) for robot, place in start_places(site, robots, random).items()}
 
 
 def _transport_places(site: Site) -> list[TaskPlace]:
-    places = [_place_of(each) for each in site.locations if not each.charger]
+    places = [_place_of(each) for each in site.locations if not (each.charger or each.parking)]
     if len(places) < 2:
-        places = [TaskPlace(*each) for each in parking_places(site)]
+        places = [TaskPlace(*each) for each in site.parking.best(2)]
     if len(places) < 2:
         raise ValueError('transports need two locations or parking spots: add site.locations')
     return places
@@ -133,6 +131,7 @@ class TransportShift:
     :param file: the robots; its `simulation` section has the seed, the batteries and the starts.
     :param loss: fraction of IP packets that the radio loses.
     :param solid: see `KinematicFleet`.
+    :param may_leave_out: see `fleet_of`.
     :param slow: each frame takes one tick, which saves CPU time.
     :raises ValueError: the site has too few parking spots, or a start is invalid.
     :ivar records: the newest record of each transport.
@@ -141,7 +140,13 @@ class TransportShift:
     body_class = KinematicBody
 
     def __init__(
-        self, file: Swarm, site: Site, loss: float = 0.0, solid: bool = True, slow: bool = False
+        self,
+        file: Swarm,
+        site: Site,
+        loss: float = 0.0,
+        solid: bool = True,
+        slow: bool = False,
+        may_leave_out: bool = False,
     ) -> None:
         seed = SimulationSettings.from_values(file.simulation).seed
         robots = settings_of(file)
@@ -149,7 +154,13 @@ class TransportShift:
         self.swarm = InProcessSwarm(robots, seed, loss=loss, slot_ns=slot_ns)
         self._random = Random(f'{seed}/shift')
         self.fleet = fleet_of(
-            self.swarm, file, site, self._random, solid=solid, body_class=self.body_class
+            self.swarm,
+            file,
+            site,
+            self._random,
+            solid=solid,
+            body_class=self.body_class,
+            may_leave_out=may_leave_out,
         )
         self.records: dict[str, TaskRecord] = {}
         self._places = _transport_places(site)
@@ -181,6 +192,11 @@ class TransportShift:
         lines = self._transport_lines()
         if self._margin_m < MARGIN_M and any(each.routes for each in robots):
             lines.append(f'warning   robots can touch with this site.margin; use {MARGIN_M} m')
+        if len(robots) < len(self.swarm.robots):
+            count = f'{len(robots)} of {len(self.swarm.robots)} robots drive'
+            lines.append(f'warning   only {count}, for lack of parking spots; {MORE_PARKING}')
+        if fleet.blocked_s > JAMMED_SHARE * fleet.driving_s and not any(x.routes for x in robots):
+            lines.append('warning   robots block each other; set `site.right_of_way: true`')
         levels = [each.body.battery.level for each in robots]
         lines += [
             f'blocked   {fleet.blocked_s:.0f} of {fleet.driving_s:.0f} s with a goal',
@@ -247,7 +263,7 @@ class TransportShift:
         """Create the missing transports and request those that are due, once a second."""
         swarm = self.swarm
         now_ns = swarm.world.now_ns
-        while len(self._live) + len(self._adding) < len(swarm.robots):
+        while len(self._live) + len(self._adding) < len(self.fleet.robots):
             name = f'load_{len(self.records) + len(self._adding) + 1}'
             add = AddTask(Task(name, 0.0, 0.0, work=WORK_S))
             self._adding[name] = _NewTransport(AddTaskWithPlaces(add, self._ends()))

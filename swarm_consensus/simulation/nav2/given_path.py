@@ -34,7 +34,7 @@ class GivenPath(ABC):
         # The length of the path up to each point.
         self._along_m = [0.0, *accumulate(math.dist(a, b) for a, b in pairwise(self._points))]
         self._is_free = is_free
-        self._speed_mps = speed_mps
+        self.speed_mps = speed_mps
         # The index of the point that is nearest to the robot; it never decreases.
         self._nearest = 0
         self.end = self._points[-1]

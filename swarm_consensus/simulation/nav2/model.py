@@ -173,6 +173,7 @@ class Nav2Model:
         self._chassis = chassis
         self._reached_m = reached_m
         self._reached_rad = reached_rad
+        self._top_mps = speed_mps
         self._speed_mps = speed_mps
         self._controller = controller
         self._newest_pose = newest_pose
@@ -234,6 +235,13 @@ class Nav2Model:
                 path.take_over(replaced)
             self.course = path
         return True
+
+    def limit_speed(self, limit: float, *, percentage: bool) -> None:
+        """Apply a `SpeedLimit` to `follow_path`; 0 ends it. As in Nav2, it may exceed the top."""
+        limit_mps = self._top_mps * limit / 100 if percentage else limit
+        self._speed_mps = limit_mps or self._top_mps
+        if isinstance(self.course, GivenPath):
+            self.course.speed_mps = self._speed_mps
 
     def send(self, goal: Hashable, target: Pose, now_s: float) -> bool:
         """Return whether a goal is accepted. It preempts the active one, but not yet its path."""

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 import math
 from typing import Self
 
-from swarm_consensus.core.geometry.types import Point, Pose
-from swarm_consensus.features.routes.driving.legs import angle, bearing
+from swarm_consensus.core.geometry.types import Point, Pose, bearing
+from swarm_consensus.features.routes.driving.legs import angle
 from swarm_consensus.simulation.nav2.course import Velocity, advance
 from swarm_consensus.simulation.nav2.given_path import GivenPath
 
@@ -127,7 +127,7 @@ class Mppi(GivenPath):
         if self._motion.is_braked(here, now_s):
             return self._motion.approach(BRAKED_MPS, math.copysign(BRAKED_RADPS, off_rad), now_s)
         to_end = min(1.0, max(self.left_m, away_m) / self._horizon_m)
-        speed_mps = self._speed_mps * (END_SHARE + (1.0 - END_SHARE) * to_end)
+        speed_mps = self.speed_mps * (END_SHARE + (1.0 - END_SHARE) * to_end)
         if self._is_aligned and self._is_at_corner(here, aim):
             speed_mps *= CORNER_SHARE
         curvature = 2.0 * math.sin(off_rad) / away_m

@@ -52,7 +52,7 @@ class PurePursuit(GivenPath):
 
     def _regulated_mps(self, curvature: float, away_m: float) -> float:
         """Return the speed on an arc to an aim at `away_m`, lower in a curve and near the end."""
-        top_mps = self._speed_mps
+        top_mps = self.speed_mps
         speed_mps = max(min(CURVE_MPS, top_mps), top_mps / max(1.0, CURVE_M * abs(curvature)))
         if self.left_m < LOOKAHEAD_M:
             return min(speed_mps, max(APPROACH_MPS, top_mps * away_m / LOOKAHEAD_M))

@@ -11,6 +11,7 @@ from geometry_msgs.msg import PoseStamped
 from lifecycle_msgs.msg import State, Transition, TransitionEvent
 from lifecycle_msgs.srv import ChangeState, GetState
 from nav2_msgs.action import FollowPath, NavigateToPose
+from nav2_msgs.msg import SpeedLimit
 from rclpy.action import ActionServer, CancelResponse, GoalResponse
 from rclpy.node import Node
 
@@ -112,11 +113,16 @@ class Nav2Server:
                 )
                 self._events.publish(event)
 
+    def _on_limit(self, message: SpeedLimit) -> None:
+        with self._lock:
+            self.model.limit_speed(message.speed_limit, percentage=message.percentage)
+
     def _destroy_entities(self) -> None:
         self._handles.clear()
         while self._actions:
             self._actions.pop().destroy()
         self._node.destroy_publisher(self._events)
+        self._node.destroy_subscription(self._limits)
         for service in self._services:
             # The executor may have taken a request that it has not answered yet.
             service.send_response = lambda *_: None
@@ -126,6 +132,8 @@ class Nav2Server:
         node = self._node
         name = f'{self._prefix}bt_navigator'
         self._events = node.create_publisher(TransitionEvent, f'{name}/transition_event', 10)
+        topic = f'{self._prefix}speed_limit'
+        self._limits = node.create_subscription(SpeedLimit, topic, self._on_limit, 10)
         self._services = (
             node.create_service(GetState, f'{name}/get_state', self._get_state),
             node.create_service(ChangeState, f'{name}/change_state', self._change_state),

@@ -88,7 +88,8 @@ def read_map_file(path: Path) -> FloorPlan:
 
     :raises ValueError: the file or its image is missing or invalid.
     """
-    return floor_of_grid(*read_map_cells(path))
+    plan = read_map_cells(path)
+    return floor_of_grid(plan.cells, plan.resolution_m, plan.origin)
 
 
 def floor_of_walls(walls: Sequence[Rectangle]) -> FloorPlan:

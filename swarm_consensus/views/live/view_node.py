@@ -10,7 +10,6 @@ from __future__ import annotations
 from array import array
 from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
-import math
 from pathlib import Path
 import sys
 import time
@@ -91,15 +90,13 @@ def map_message(path: Path, frame_id: str) -> OccupancyGrid:
     # Imported late, because it needs numpy and Pillow.
     from swarm_consensus.features.site.graph.map_file import read_map_cells
 
-    cells, resolution, (x, y, yaw) = read_map_cells(path)
+    cells, resolution, (x, y, _), _ = read_map_cells(path)
     message = OccupancyGrid(data=array('b', cells.tobytes()))
     message.header.frame_id = frame_id
     info = message.info
     info.resolution = resolution
     info.height, info.width = cells.shape
     info.origin.position = Point(x=x, y=y)
-    info.origin.orientation.z = math.sin(yaw / 2)
-    info.origin.orientation.w = math.cos(yaw / 2)
     return message
 
 

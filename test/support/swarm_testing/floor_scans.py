@@ -12,5 +12,5 @@ DIRECTIONS = np.stack((np.cos(ANGLES), np.sin(ANGLES)), axis=1)
 
 def scan_of(at, walls, discs=(), error=(0.0, 0.0)):
     """Return the scan from a true position, placed on the map with a localization error."""
-    ranges_m = cast_rays(walls, at, DIRECTIONS, RANGE_M, discs=discs, radius_m=RADIUS_M)
+    ranges_m = cast_rays(walls, at, DIRECTIONS, RANGE_M, discs=[(each, RADIUS_M) for each in discs])
     return FloorScan(tuple(np.add(at, error)), DIRECTIONS, ranges_m, RANGE_M)

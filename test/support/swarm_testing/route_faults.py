@@ -15,6 +15,7 @@ from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.planner import RoutePlanner
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid
+from swarm_consensus.features.site.graph.parking import SpotKind
 from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.site.site import Site
 from swarm_testing.route_checker import RouteChecker, gap, reachable
@@ -59,7 +60,7 @@ def site_of(name):
 
 @cache
 def planner_of(site):
-    return RoutePlanner(site.roadmap, [each.point for each in site.locations])
+    return RoutePlanner(site.parking)
 
 
 class ModelledRouteWorld(RouteWorld):
@@ -100,7 +101,7 @@ class FaultRun:
         # The sites have no room for more robots with wide floor.
         for _ in range(random.randint(3, 4 if blurs else 6)):
             starts.append(self._place([(each,) for each in starts], 0.55))
-        spots = [self.points[each] for each in planner_of(site).spots]
+        spots = [self.points[each] for each in site.parking.points(SpotKind.CORRIDOR)]
         self.goals = [each.point for each in site.locations] * 2 + random.sample(spots, 2)
         speeds = [random.choice((0.4, 0.7, 1.0, 1.5)) for _ in starts]
         self.world = world_class(

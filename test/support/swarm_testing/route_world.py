@@ -14,6 +14,7 @@ from swarm_consensus.features.routes.protocol.clearance import ClearanceRule
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.planner import RoutePlanner
 from swarm_consensus.features.routes.protocol.table import RouteTable
+from swarm_consensus.features.site.graph.parking import ParkingRules, plan_parking
 
 TOLERANCE_M = 0.1
 
@@ -88,7 +89,8 @@ class RouteWorld:
         batcher_class=ProgressBatcher,
     ):
         self.now, self.random, self.log = 0.0, Random(seed), log or LogModel()
-        self.roadmap, self.planner = roadmap, planner or RoutePlanner(roadmap, goals)
+        self.roadmap = roadmap
+        self.planner = planner or RoutePlanner(plan_parking(roadmap, ParkingRules(tuple(goals))))
         self.clearance = round(roadmap.graph.spacing * 1000) - 3
         leeway_m = roadmap.graph.spacing / 2 - roadmap.radius
         self.rule = ClearanceRule(self.clearance, leeway_m, leeway_m, tracking_m=leeway_m / 2)

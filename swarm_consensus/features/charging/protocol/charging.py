@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.types import FloorRectangle
 from swarm_consensus.features.charging.protocol.battery import BatteryGauge
 from swarm_consensus.features.charging.protocol.board import (
     RANGE_MAX_M,
@@ -24,7 +25,7 @@ from swarm_consensus.features.charging.protocol.parking import NO_SPOT, WaitingS
 from swarm_consensus.features.charging.protocol.power import Power
 from swarm_consensus.features.charging.protocol.queue import ChargerQueue, QueueRequest, QueueStage
 from swarm_consensus.features.charging.protocol.visit import ChargerVisit, VisitStage
-from swarm_consensus.features.charging.protocol.ways import ChargerWays, ClosedFloor
+from swarm_consensus.features.charging.protocol.ways import ChargerWays
 from swarm_consensus.features.driving.protocol.calls import EndCallback
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
@@ -66,7 +67,7 @@ class RobotSituation:
     can_drive: bool
     lent: bool = False
     loaded: bool = False
-    closed: tuple[ClosedFloor, ...] = ()
+    closed: tuple[FloorRectangle, ...] = ()
 
 
 class ChargingStatus(NamedTuple):
@@ -128,7 +129,7 @@ class Charging:
     @staticmethod
     def applies(site: Site | None, gauge: BatteryGauge) -> bool:
         """Return whether there is a charger, and the battery is not ignored."""
-        has_charger = site is not None and any(each.charger for each in site.locations)
+        has_charger = site is not None and any(each.charger for each in site.usable_locations)
         return has_charger and bool(gauge.settings.battery_reserve)
 
     # -- what the worker reports -------------------------------------------------------------------

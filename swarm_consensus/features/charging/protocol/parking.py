@@ -49,7 +49,12 @@ class WaitingSpot:
             return
         free = [each for each in self._spots if each != self._bad_spot and each not in taken]
         spots = self._spots
-        self.spot = min(free, key=lambda each: math.dist(near, spots[each].point), default=NO_SPOT)
+        kinds = self._site.parking.spots
+
+        def rank(spot: int) -> tuple[bool, float]:
+            return kinds[spot].is_reserve, math.dist(near, spots[spot].point)
+
+        self.spot = min(free, key=rank, default=NO_SPOT)
         self.has_arrived = False
 
     def clear(self) -> None:
@@ -68,6 +73,5 @@ class WaitingSpot:
 
     @cached_property
     def _spots(self) -> dict[int, Location]:
-        site = self._site
-        spots = site.roadmap.parking_spots([each.point for each in site.locations], corridors=True)
-        return {each: Location('parking', *site.graph.points[each].tolist()) for each in spots}
+        points = self._site.parking.points()
+        return {spot: Location('parking', *point) for spot, point in points.items()}

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 import math
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.geometry.types import FloorRectangle, Point
 from swarm_consensus.features.site.locations import Location
 
 if TYPE_CHECKING:
@@ -16,22 +16,6 @@ if TYPE_CHECKING:
 UPDATE_M = 1.0
 # A robot blocks a charger within this many times the spacing of the waypoints.
 BLOCKS_SPACINGS = 1.1
-
-
-class ClosedFloor(NamedTuple):
-    """A rectangle through which no route leads, by two opposite corners."""
-
-    x_a: float
-    y_a: float
-    x_b: float
-    y_b: float
-
-    def distance_m(self, point: Point) -> float:
-        """Return the distance to a point; 0 if it is inside."""
-        x_m, y_m = point
-        dx_m = max(min(self.x_a, self.x_b) - x_m, 0.0, x_m - max(self.x_a, self.x_b))
-        dy_m = max(min(self.y_a, self.y_b) - y_m, 0.0, y_m - max(self.y_a, self.y_b))
-        return math.hypot(dx_m, dy_m)
 
 
 class ChargerWays:
@@ -45,7 +29,7 @@ class ChargerWays:
     """
 
     def __init__(self, site: Site, dock_m: float) -> None:
-        self.chargers = {each.name: each for each in site.locations if each.charger}
+        self.chargers = {each.name: each for each in site.usable_locations if each.charger}
         self.here: Point | None = None
         self.ways_m: dict[str, float] = {}
         self.closed: set[str] = set()
@@ -65,7 +49,7 @@ class ChargerWays:
         # A pose in an obstacle has no path, and the next one may have.
         self._ways_from = None if math.inf in self.ways_m.values() else here
 
-    def close(self, floors: Sequence[ClosedFloor]) -> None:
+    def close(self, floors: Sequence[FloorRectangle]) -> None:
         """Record the floor that is closed now."""
         radius_m = self._site.roadmap.radius
         self.closed = {

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from nav2_msgs.action import FollowPath
+from nav2_msgs.msg import SpeedLimit
 from nav2_msgs.srv import ClearEntireCostmap
 from nav_msgs.msg import Path
 from rclpy.callback_groups import CallbackGroup
@@ -13,6 +14,7 @@ from rclpy.node import Node
 
 from swarm_consensus.core.geometry.types import Pose
 from swarm_consensus.features.driving.node.navigator import Navigator, stamped_pose
+from swarm_consensus.features.routes.driving.controller import SpeedCap
 
 _PLUGINS = ('controller_id', 'goal_checker_id', 'progress_checker_id')
 CLEAR_SERVICE = 'local_costmap/clear_entirely_local_costmap'
@@ -42,10 +44,15 @@ class PathFollower(Navigator):
         self._costmap = node.create_client(ClearEntireCostmap, CLEAR_SERVICE, callback_group=group)
         # The newest request to that service.
         self._clearing: Any = None
+        self._limits = node.create_publisher(SpeedLimit, 'speed_limit', 1)
 
     def destroy(self) -> None:
         self._node.destroy_client(self._costmap)
+        self._node.destroy_publisher(self._limits)
         super().destroy()
+
+    def limit_speed(self, limit: SpeedCap) -> None:
+        self._limits.publish(SpeedLimit(**limit._asdict()))
 
     def clear_costmap(self) -> None:
         if not (self._may_clear_costmap and self._costmap.service_is_ready()):

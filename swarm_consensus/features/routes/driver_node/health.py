@@ -135,9 +135,8 @@ def _floor_grid(message: OccupancyGrid) -> FloorGrid | None:
     info = message.info
     cells = np.asarray(message.data, np.int8)
     position = info.origin.position
-    orientation = info.origin.orientation
-    yaw = 2 * math.atan2(orientation.z, orientation.w)
-    origin = position.x, position.y, yaw
+    # AMCL and the costmaps ignore the orientation.
+    origin = position.x, position.y, 0.0
     if not (math.isfinite(sum(origin)) and 0 < info.resolution < math.inf):
         return None
     if cells.size == 0 or cells.size != info.height * info.width:

@@ -49,6 +49,7 @@ from swarm_consensus.features.routes.driving.scan import ObstacleFinder
 from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
 from swarm_consensus.features.routes.messages import DriverRequest, ObstacleReport, RouteGoal
 from swarm_consensus.features.routes.nav2_check.sections import DrivingSettings
+from swarm_consensus.features.site.graph.lanes import PLAIN_LANE
 from swarm_consensus.features.site.settings import SiteSettings
 
 # The period of the driver's steps.
@@ -80,7 +81,7 @@ class RouteDriverNode(ManagedNode):
     def configure(self) -> None:
         values: Any = self._settings.values
         try:
-            site = SiteSettings.from_values(values).load()
+            site = SiteSettings.from_values(values).loaded(robot=self._robot(values)).site
         except ValueError as error:
             raise StartError(str(error)) from None
         if site is None or not values['site_right_of_way']:
@@ -95,6 +96,9 @@ class RouteDriverNode(ManagedNode):
         self._create_inputs(group)
         self._create_timers(group, simulated)
 
+    def _robot(self, values: Mapping[str, Any]) -> str:
+        return str(values['robot'] or self.get_namespace().rpartition('/')[2])
+
     def _create_driver(self, group: CallbackGroup, values: Mapping[str, Any]) -> None:
         """Create the driver, its sources of poses and goals, and its client of Nav2."""
         self._locator = RobotLocator(self, group, values)
@@ -106,18 +110,19 @@ class RouteDriverNode(ManagedNode):
             self,
             group,
             values['robot'],
-            floor=self._site.floor,
+            floor=self._site.floor.as_nav2_reads_it(),
             available=lambda: nav2.available,
-            driver=DrivingSettings.from_values(values),
+            driver=DrivingSettings.from_values(values, self._site.roadmap.shape),
         )
         self._entities.append(health.destroy)
         # A random first number distinguishes this boot's goals from those that the runtime has.
         first = random.getrandbits(62) + 1
         lidar = Lidar(self, group, values['scan_topic'], self._now_ns, self._locator.to_map)
         self._entities.append(lidar.destroy)
-        obstacles = ObstacleFinder(self._site.floor, self._site.roadmap.radius, lidar.scan)
+        roadmap = self._site.roadmap
+        obstacles = ObstacleFinder(roadmap.floor, roadmap.shape.half_width_m, lidar.scan)
         self._driver = RouteDriver(
-            self._put, self._follower, values['speed'], obstacles, number=first
+            self._put, self._follower, values['speed'], obstacles, number=first, roadmap=roadmap
         )
         self._follower.ended = self._driver.controller.ended
         self._goals = ClientGoals(self._driver, values['stay'], values['has_worker'])
@@ -185,6 +190,7 @@ class RouteDriverNode(ManagedNode):
         self._goals.abort()
         self._driver.cancel()
         self._step()
+        self._driver.controller.obey(PLAIN_LANE)
         self._server.active = False
         self._follower.stop()
 

@@ -11,19 +11,20 @@ Each call of `PathController.steer` does one of these things:
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from enum import Enum, auto
 import math
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.core.geometry.types import Point, Pose, bearing
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.routes.driving import legs
-from swarm_consensus.features.routes.driving.legs import angle, bearing
+from swarm_consensus.features.routes.driving.legs import angle
 from swarm_consensus.features.routes.driving.progress import DriveProgress
+from swarm_consensus.features.site.graph.lanes import PLAIN_LANE, LaneRule
 
 # A robot has reached a point within this distance.
 NEAR_M = 0.045
@@ -49,6 +50,13 @@ STAND_TURNING_NS = 3 * SECOND
 RESTART_RAD = 0.3
 
 
+class SpeedCap(NamedTuple):
+    """The fields of nav2_msgs/SpeedLimit: per cent of the top speed, or m/s. 0 is no limit."""
+
+    percentage: bool = True
+    speed_limit: float = 0.0
+
+
 class ControllerPort(Protocol):
     """The requests to `follow_path`. The results go to `PathController.ended`."""
 
@@ -60,6 +68,9 @@ class ControllerPort(Protocol):
 
     def clear_costmap(self) -> None:
         """Make the controller forget the obstacles that it has seen."""
+
+    def limit_speed(self, limit: SpeedCap) -> None:
+        """Limit the controller's speed until the next call."""
 
 
 @value
@@ -116,19 +127,27 @@ class PathController:
     holds to release the floor behind it. So that distance is measured, and added to each path.
 
     :param speed_mps: the robot's top speed.
+    :param may_turn: returns whether the robot has room to turn from a pose to a heading.
     :ivar available: whether the action has a server; set by the caller.
     :ivar taken_over: whether it has a goal of another client; set by the caller.
     :ivar offset: the controller's position minus that of `steer`, in m; set by the caller.
     :ivar failure: of the last goal with a result; None after a success, a movement or `stop`.
     """
 
-    def __init__(self, port: ControllerPort, speed_mps: float) -> None:
+    def __init__(
+        self,
+        port: ControllerPort,
+        speed_mps: float,
+        may_turn: Callable[[Pose, float], bool] = lambda pose, yaw: True,
+    ) -> None:
         self.available = True
         self.taken_over = False
         self.offset: Point = (0.0, 0.0)
         self.failure: ControllerFailure | None = None
         self._port = port
         self._speed_mps = speed_mps
+        self._may_turn = may_turn
+        self._lane = PLAIN_LANE
         self._progress = DriveProgress()
         # The newest goal since `stop`. No other goal is active.
         self._goal: _Goal | None = None
@@ -168,6 +187,20 @@ class PathController:
     def clear_costmap(self) -> None:
         """Make the controller forget the obstacles that it has seen."""
         self._port.clear_costmap()
+
+    def obey(self, lane: LaneRule) -> None:
+        """Keep to the speed limit of a lane from now on."""
+        before = self._speed_cap()
+        self._lane = lane
+        if self._speed_cap() != before:
+            self._port.limit_speed(self._speed_cap())
+
+    def _speed_cap(self) -> SpeedCap:
+        lane = self._lane
+        # A limit in m/s above the top speed would make Nav2's controllers faster.
+        if lane.speed_mps < lane.speed_share * self._speed_mps:
+            return SpeedCap(percentage=False, speed_limit=lane.speed_mps)
+        return SpeedCap(speed_limit=100 * lane.speed_share) if lane.speed_share < 1 else SpeedCap()
 
     def stop(self, now_ns: int) -> None:
         """Stand still."""
@@ -276,7 +309,7 @@ class PathController:
         if heading is None or angle(heading, yaw) < HEADING_RAD:
             return True
         if now_ns >= self._due_ns:
-            self._send(now_ns, [(x_m, y_m, heading)], leg.end)
+            self._turn(now_ns, pose, heading, leg)
         return False
 
     def _has_turned_at(self, end: Point, heading: float | None) -> bool:
@@ -316,18 +349,26 @@ class PathController:
 
     def _start(self, now_ns: int, pose: Pose, leg: _Leg, off_max_rad: float) -> None:
         """Follow a leg if the robot faces it within `off_max_rad`; else turn towards it."""
-        x_m, y_m, yaw = pose
+        _, _, yaw = pose
         if angle(leg.yaw, yaw) <= off_max_rad:
             self._send(now_ns, self._extended_path(leg), leg.end)
         else:
-            self._send(now_ns, [(x_m, y_m, leg.yaw)], leg.end)
+            self._turn(now_ns, pose, leg.yaw, leg)
+
+    def _turn(self, now_ns: int, pose: Pose, yaw: float, leg: _Leg) -> None:
+        """Turn on the spot. Without room for that the robot stands, which ends as a stall."""
+        x_m, y_m, _ = pose
+        if self._may_turn(pose, yaw):
+            self._send(now_ns, [(x_m, y_m, yaw)], leg.end)
+        else:
+            self._cancel(now_ns)
 
     def _extended_path(self, leg: _Leg) -> list[Pose]:
         """Return the poses of a leg, extended beyond its end in its final direction."""
         yaw = bearing(legs.point_at(leg.points[::-1], CLOSE_M), leg.end)
         x_m, y_m = leg.end
         beyond = x_m + self._extension_m * math.cos(yaw), y_m + self._extension_m * math.sin(yaw)
-        return legs.dense([*leg.points, beyond], yaw, self._speed_mps)
+        return legs.dense([*leg.points, beyond], yaw, self._lane.limited_mps(self._speed_mps))
 
     def _send(self, now_ns: int, poses: list[Pose], end: Point) -> None:
         previous = self._goal
@@ -347,6 +388,9 @@ class PathController:
             approaches=approaches,
             changed_ns=now_ns,
         )
+        if self._speed_cap() != SpeedCap():
+            # A controller that has restarted does not know the limit.
+            self._port.limit_speed(self._speed_cap())
         # The port may call `ended` before it returns.
         self._port.follow(self._goals_sent, [self._for_controller(each) for each in poses])
 

@@ -9,11 +9,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from enum import Enum, auto
+from itertools import pairwise
 import math
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, Point3
+from swarm_consensus.core.geometry.types import Point, Point3, Pose
 from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
@@ -30,6 +31,7 @@ from swarm_consensus.features.routes.messages import (
     RoutePose,
 )
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
+from swarm_consensus.features.site.graph.roadmap import Roadmap
 
 # The robot stands this long after a drive or a task, since the next step of a transport follows.
 LINGER_NS = 2 * SECOND
@@ -41,6 +43,8 @@ REMEDY_NS = 3 * SECOND // 2
 STALLS_MAX = 3
 # A held path ends at the goal if its last point is this near.
 AT_GOAL_M = 0.01
+# A speed limit applies this long before the robot would reach it at full speed.
+BRAKE_S = 2.0
 # A blocked passage can cause these codes of `follow_path`. Any other is a fault of the robot.
 BLOCKED_CODES = (
     Nav2Code.NONE,
@@ -98,8 +102,11 @@ class RouteDriver:
         *,
         number: int = 1,
         pose_ns: int = 0,
+        roadmap: Roadmap | None = None,
     ) -> None:
-        self.controller = PathController(port, speed)
+        self.controller = PathController(port, speed, self._may_turn)
+        self._roadmap = roadmap
+        self._speed_mps = speed
         self.held = HeldPath()
         self.stopped = False
         self.waiting = False
@@ -258,6 +265,7 @@ class RouteDriver:
             self.controller.stop(now_ns)
             return False
 
+        self._obey_speed_limit(line, here)
         heading = None
         if drive is not None and (arrived or self._ends_at_goal(line)):
             heading = drive.yaw
@@ -268,6 +276,22 @@ class RouteDriver:
                 self._end(CallEnd.SUCCEEDED)
             return False
         return self._has_stalled(now_ns)
+
+    def _obey_speed_limit(self, line: Sequence[Point], here: Point) -> None:
+        """Apply the lowest limit of the present step, and of those for which it must brake now."""
+        lanes = None if self._roadmap is None else self._roadmap.lanes
+        if lanes is None or len(line) < 2:
+            return
+        present, *later = pairwise(line)
+        near = [step for step in later if math.dist(here, step[0]) < BRAKE_S * self._speed_mps]
+        rules = [lanes.rule(*step) for step in (present, *near)]
+        self.controller.obey(min(rules, key=lambda rule: rule.limited_mps(self._speed_mps)))
+
+    def _may_turn(self, pose: Pose, yaw: float) -> bool:
+        roadmap = self._roadmap
+        if roadmap is None or roadmap.outline is None:
+            return True
+        return roadmap.outline.may_turn(roadmap.floor.without_keepout, pose, yaw)
 
     def _may_drive(self, now_ns: int) -> bool:
         """Return whether a robot that holds a path may follow it."""

@@ -7,7 +7,7 @@ from itertools import pairwise
 import math
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.core.geometry.types import Point, Pose, bearing
 
 # Pure pursuit cuts a right angle by 0.14 m and a U by 0.27 m. So a leg ends where the path has
 # turned by more than SHARP_RAD within BEND_M, or by more than LOOP_RAD in all.
@@ -29,13 +29,6 @@ class _Step:
 
     yaw: float
     end_m: float
-
-
-def bearing(start: Point, end: Point) -> float:
-    """Return the direction from one point to another."""
-    start_x, start_y = start
-    end_x, end_y = end
-    return math.atan2(end_y - start_y, end_x - start_x)
 
 
 def angle(a: float, b: float) -> float:

@@ -97,7 +97,7 @@ class ObstacleFinder:
         self, floor: FloorGrid, radius_m: float, scan: Callable[[], FloorScan | None]
     ) -> None:
         # A lidar does not see keepout zones.
-        self._walls = FloorGrid(floor.walls, floor.resolution, floor.origin)
+        self._walls = floor.without_keepout
         self._radius_m = radius_m
         self._scan = scan
 

@@ -27,6 +27,7 @@ from swarm_consensus.features.routes.nav2_check.sections import (
     NodeValues,
     UnreadParameterError,
 )
+from swarm_consensus.features.site.shape import RobotShape
 
 # The subject of route_driver's diagnostic status, and the keys of the values that only the doctor
 # reads: the findings that cost speed as JSON, and what was not examined, one line each.
@@ -181,29 +182,39 @@ def _speed_finding(setup: Nav2Setup) -> Finding | None:
 
 
 def _size_finding(setup: Nav2Setup) -> Finding | None:
-    """Compare the robot in the costmap with `site.robot_radius`."""
+    """Compare the robot in the costmap with its size in swarm.yaml."""
     costmap = setup.parts.get(Nav2Part.COSTMAP)
     if costmap is None:
         return None
-    radius_m = round(_outer_radius_m(costmap), 2)
-    site_m = setup.driver.robot_radius_m
-    if radius_m <= round(site_m + PADDING_M, 2):
+    shape = _costmap_shape(costmap)
+    own = setup.driver.shape
+    if own.corners:
+        excess_m = max(shape.radius_m - own.radius_m, shape.half_width_m - own.half_width_m)
+        if shape.corners and round(excess_m, 2) <= PADDING_M:
+            return None
+        text = (
+            f'{costmap.node} has a robot with {shape}, which differs from site.footprint, so the '
+            'controller does not check the outline for which the routes are made'
+        )
+        return Finding(ASSUMPTION, text, "give Nav2's costmaps and swarm.yaml the same footprint")
+    radius_m = round(shape.radius_m, 2)
+    if radius_m <= round(own.radius_m + PADDING_M, 2):
         return None
     text = (
-        f'{costmap.node} has a robot with radius = {radius_m}, but site.robot_radius = {site_m}, '
-        'so the robot is wider than the floor that it holds'
+        f'{costmap.node} has a robot with radius = {radius_m}, but site.robot_radius = '
+        f'{own.radius_m}, so the robot is wider than the floor that it holds'
     )
     return Finding(ASSUMPTION, text, f'set site.robot_radius in swarm.yaml to {radius_m}')
 
 
-def _outer_radius_m(costmap: Nav2Section) -> float:
-    """Return the radius of the circle around the robot. A footprint overrides `robot_radius`."""
+def _costmap_shape(costmap: Nav2Section) -> RobotShape:
+    """Return the robot of a costmap. A footprint overrides `robot_radius`."""
     try:
         corners = msgspec.json.decode(
-            costmap.get('footprint', str) or '[]', type=list[tuple[float, float]]
+            costmap.get('footprint', str) or '[]', type=tuple[tuple[float, float], ...]
         )
     except msgspec.DecodeError:
         raise costmap.invalid('footprint') from None
     if not corners:
-        return costmap.number('robot_radius')
-    return max(math.hypot(x, y) for x, y in corners)
+        return RobotShape(costmap.number('robot_radius'))
+    return RobotShape(max(math.hypot(x, y) for x, y in corners), corners)

@@ -89,7 +89,19 @@ def _time_for_progress(setup: Nav2Setup) -> Within:
     return Within(low=needed_s, advised=float(math.ceil(2 * needed_s)))
 
 
+def _checks_footprint(setup: Nav2Setup) -> Exactly | None:
+    return Exactly(True) if setup.driver.shape.corners else None
+
+
 RULES = (
+    Nav2Rule(
+        Nav2Part.MPPI,
+        ('CostCritic.consider_footprint',),
+        _checks_footprint,
+        ASSUMPTION,
+        'MPPI keeps only the centre of the robot from the walls, and its corners can touch them',
+        optional=True,
+    ),
     Nav2Rule(
         Nav2Part.AMCL,
         ('laser_model_type',),

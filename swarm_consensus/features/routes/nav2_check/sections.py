@@ -8,6 +8,7 @@ from enum import Enum, auto
 from typing import Any, TypeVar
 
 from swarm_consensus.features.routes.driving import legs
+from swarm_consensus.features.site.shape import RobotShape
 
 AMCL = 'amcl'
 CONTROLLER_SERVER = 'controller_server'
@@ -112,17 +113,17 @@ class DrivingSettings:
 
     speed_mps: float
     spacing_m: float
-    robot_radius_m: float
+    shape: RobotShape
     plugin_ids: Mapping[str, str]
 
     @classmethod
-    def from_values(cls, values: Mapping[str, Any]) -> DrivingSettings:
-        """Return the settings, given the parameters of `route_driver`."""
+    def from_values(cls, values: Mapping[str, Any], shape: RobotShape) -> DrivingSettings:
+        """Return the settings, given the parameters of `route_driver` and its robot's size."""
         ids = ('controller_id', 'goal_checker_id', 'progress_checker_id')
         return cls(
             speed_mps=values['speed'],
             spacing_m=legs.spacing_m(values['speed']),
-            robot_radius_m=values['site_robot_radius'],
+            shape=shape,
             plugin_ids={name: values[name] for name in ids},
         )
 

@@ -112,7 +112,7 @@ if TYPE_CHECKING:
 HEARTBEAT_S = 1.0
 # A released robot waits this long for its next goal before it parks.
 LINGER_S = 1.0
-# A robot without a goal stays this long in a corridor before it looks for a better spot.
+# A robot without a goal stays this long on a poor spot before it looks for a better spot.
 CORRIDOR_S = 20.0
 # A robot that holds fewer steps than this on the way to its goal searches for a faster route.
 AHEAD_STEPS = 2
@@ -637,7 +637,7 @@ class RouteAgent:
         long_idle = goal.point is None and goal.has_lasted(CORRIDOR_S, self._now_s)
         may_improve = long_idle and self._now_s >= self._improvement.due_s
         leads_to_old_goal = route.tracker.reached < route.goal_index
-        if may_improve and self._planner.is_corridor_spot(end):
+        if may_improve and self._planner.is_poor_spot(end):
             self._improvement.due_s = self._now_s + CORRIDOR_S
             self._search(route, None, stays_long=True)
         elif must_replace or leads_to_old_goal or not self._planner.is_parking_spot(end):

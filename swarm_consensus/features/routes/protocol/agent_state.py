@@ -30,7 +30,7 @@ IMPROVE_S = 2.0
 # fleet: more robots wait there, and each search costs more.
 LARGE_FLEET = 40
 
-_FINAL_REASONS = NoRouteReason.UNREACHABLE, NoRouteReason.TOO_LONG
+_FINAL_REASONS = NoRouteReason.UNREACHABLE, NoRouteReason.NO_ROOM, NoRouteReason.TOO_LONG
 
 
 @dataclass(slots=True)

@@ -8,7 +8,7 @@ the way on to a place where the robot can stay. `planner_floor` says where the r
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from dataclasses import replace
 from itertools import pairwise
 import math
@@ -18,7 +18,7 @@ from numpy.typing import NDArray
 from scipy.spatial import KDTree
 
 from swarm_consensus.core.base.units import HOUR_MS, MS_PER_S, to_mm
-from swarm_consensus.core.geometry.types import Point, PointMm, point_to_mm
+from swarm_consensus.core.geometry.types import PointMm, bearing, point_to_mm
 from swarm_consensus.features.routes.protocol.geometry import Segment
 from swarm_consensus.features.routes.protocol.operations import POINTS_MAX, RouteStatus
 from swarm_consensus.features.routes.protocol.ordering import propose_route
@@ -27,6 +27,7 @@ from swarm_consensus.features.routes.protocol.planner_graph import Part, Planner
 from swarm_consensus.features.routes.protocol.planner_search import IntervalSearch, Visit
 from swarm_consensus.features.routes.protocol.planner_times import (
     FOREVER_MS,
+    LaneOf,
     RouteEstimates,
     Timetable,
     drive_time_ms,
@@ -40,8 +41,8 @@ from swarm_consensus.features.routes.protocol.plans import (
 )
 from swarm_consensus.features.routes.protocol.rules import execute
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
-from swarm_consensus.features.site.graph.roadmap import Roadmap
-from swarm_consensus.features.site.graph.waypoints import CORRIDOR, PASSAGE
+from swarm_consensus.features.site.graph.parking import ParkingPlan, SpotKind
+from swarm_consensus.features.site.graph.waypoints import CORRIDOR
 
 # A robot that has a route searches often for a faster one, so each such search is short.
 _STATES_FOR_GAIN = 600
@@ -52,68 +53,85 @@ _PASSED_DELAY_MS = HOUR_MS
 # After work of this length, a route goes around the other locations. A robot that wants to stay
 # on one of them would otherwise wait until that work has ended.
 _LONG_WORK_MS = 60_000
+# A robot takes the nearest free spot of the first of these groups that has one.
+_SPOT_PREFERENCE = (
+    (SpotKind.NAMED,),
+    (SpotKind.BY_WALL, SpotKind.CORRIDOR, SpotKind.DEAD_END),
+    (SpotKind.RESERVE,),
+)
 
 
 class RoutePlanner:
     """
     The planner of a site. It keeps only caches, so equal queries get equal answers.
 
-    :param keep_free: the locations of the site, on which no robot parks.
     :param pause: is called often during a search, so that other threads can run.
-    :ivar spots: the waypoints that are parking spots.
     """
 
-    def __init__(
-        self,
-        roadmap: Roadmap,
-        keep_free: Iterable[Point] = (),
-        pause: Callable[[], None] = lambda: None,
-    ) -> None:
-        locations = list(keep_free)
-        self.roadmap = roadmap
-        self.graph = PlannerGraph(roadmap)
+    def __init__(self, parking: ParkingPlan, pause: Callable[[], None] = lambda: None) -> None:
+        self.parking = parking
+        self.roadmap = parking.roadmap
+        self.graph = PlannerGraph(parking.roadmap)
         self.pause = pause
-        self.locations_mm = [point_to_mm(point) for point in locations]
-        self.spots = np.array(roadmap.parking_spots(locations, corridors=True), np.int64)
-        self._spot_kinds = {
-            self.graph.points[spot]: roadmap.graph.kinds[spot] for spot in self.spots
-        }
+        self.locations_mm = [point_to_mm(point) for point in parking.rules.keep_free]
+        self._spot_kinds = {self.graph.points[spot]: kind for spot, kind in parking.spots.items()}
+        self._spot_groups = [
+            np.array([spot for spot, kind in parking.spots.items() if kind in kinds], np.int64)
+            for kinds in _SPOT_PREFERENCE
+        ]
         # The distance from each waypoint to the nearest floor that other robots cannot avoid.
         points = np.array(self.graph.points)
-        in_aisles = points[np.isin(roadmap.graph.kinds, (CORRIDOR, PASSAGE))]
+        in_aisles = points[self.roadmap.graph.kinds >= CORRIDOR]
         needed = np.concatenate((in_aisles, np.reshape(self.locations_mm, (-1, 2))))
         self._rooms_mm, _ = KDTree(needed).query(points)
 
-    def roomy_spots(self, clearance_mm: int) -> NDArray[np.int64]:
-        """Return the spots on which a robot with wide floor blocks no location and no aisle."""
-        return self.spots.compress(self._rooms_mm[self.spots] >= clearance_mm)
+    def spot_groups(self, clearance_mm: int) -> list[NDArray[np.int64]]:
+        """Return the parking spots in groups, from the best to the worst."""
+        named, usual, reserve = self._spot_groups
+        if clearance_mm <= self.graph.site_clearance:
+            return [named, usual, reserve]
+        # On these, a robot with wide floor blocks no location and no aisle.
+        roomy = [each[self._rooms_mm[each] >= clearance_mm] for each in (named, usual)]
+        return [*roomy, named, usual, reserve]
 
     def is_parking_spot(self, point: PointMm) -> bool:
         """Return whether a point is a parking spot."""
         return point in self._spot_kinds
 
-    def is_corridor_spot(self, point: PointMm) -> bool:
-        """Return whether a robot that parks on a point takes up a lane of a corridor."""
-        return bool(self._spot_kinds.get(point) == CORRIDOR)
+    def is_poor_spot(self, point: PointMm) -> bool:
+        """Return whether a robot that parks on a point takes a lane, or a spot in reserve."""
+        return self._spot_kinds.get(point) in (SpotKind.CORRIDOR, SpotKind.RESERVE)
 
-    def plan(self, view: RouteView, query: RouteQuery) -> FoundRoute | NoRoute:
-        """Return a route that by the estimates delays only `query.passes`, or why there is none."""
+    def plan(self, view: RouteView, query: RouteQuery, yaw: float = 0.0) -> FoundRoute | NoRoute:
+        """
+        Return a route that by the estimates delays only `query.passes`, or why there is none.
+
+        :param yaw: the robot's heading; it matters only where a footprint cannot turn round.
+        """
         if query.goal and not (np.isfinite(query.goal).all() and self.roadmap.reaches(query.goal)):
             return NoRoute(NoRouteReason.UNREACHABLE)
-        plain = self._plan_once(view, replace(query, passes=()))
+        if query.goal and not self.roadmap.can_turn_round(query.goal):
+            return NoRoute(NoRouteReason.NO_ROOM)
+        plain = self._plan_once(view, replace(query, passes=()), yaw)
         has_robots_to_pass = any(robot in view.routes for robot in query.passes)
         if query.goal and has_robots_to_pass and not query.last:
-            passing = self._plan_passing(view, query, plain)
+            passing = self._plan_passing(view, query, yaw, plain)
             if passing is not None:
                 return passing
         return plain
 
-    def _plan_once(self, view: RouteView, query: RouteQuery) -> FoundRoute | NoRoute:
+    def estimates(self, view: RouteView, now_ms: int) -> RouteEstimates:
+        """Return the times of all routes, from a committed time on."""
+        return RouteEstimates(replace(view, time_ms=now_ms), self.pause, self.graph.lane)
+
+    def _plan_once(self, view: RouteView, query: RouteQuery, yaw: float) -> FoundRoute | NoRoute:
         """Rule out what fails at any time, which is cheap, and then search in time."""
         old = view.routes[query.robot]
         kept = _KeptLeg(old, query)
-        graph = self.graph.for_clearance(old.clearance)
-        floor = QueryFloor(graph, self.roadmap, view, query, start=kept.points[-1])
+        graph = self.graph.for_clearance(old.clearance).at_speed(query.speed)
+        if len(kept.points) > 1:
+            yaw = bearing(*kept.points[-2:])
+        floor = QueryFloor(graph, self.parking, view, query, start=kept.points[-1], yaw=yaw)
         if not floor.graph.is_joined():
             return NoRoute(NoRouteReason.UNREACHABLE)
         if floor.goal is None:
@@ -125,18 +143,18 @@ class RoutePlanner:
         return _Plan(self, view, query, kept=kept, floor=floor).visit(floor.goal, to_goal_mm)
 
     def _plan_passing(
-        self, view: RouteView, query: RouteQuery, plain: FoundRoute | NoRoute
+        self, view: RouteView, query: RouteQuery, yaw: float, plain: FoundRoute | NoRoute
     ) -> FoundRoute | None:
         """Plan ahead of less urgent robots; None unless that route is valid and faster."""
-        found = self._plan_once(view, query)
+        found = self._plan_once(view, query, yaw)
         if isinstance(found, NoRoute):
             return None
         now_ms = _now_ms(view, query)
         changed, outcome = execute(view, found.operation, now_ms)
         if outcome.status is not RouteStatus.DONE:
             return None
-        before_ms = RouteEstimates(replace(view, time_ms=now_ms), self.pause).arrivals_ms
-        after_ms = RouteEstimates(replace(changed, time_ms=now_ms), self.pause).arrivals_ms
+        before_ms = self.estimates(view, now_ms).arrivals_ms
+        after_ms = self.estimates(changed, now_ms).arrivals_ms
 
         # A robot that is passed delays those behind it, which may be as urgent as this one.
         for robot, route in view.routes.items():
@@ -165,11 +183,11 @@ class _KeptLeg:
         last = old.held if query.keep is None else self.start + query.keep
         self.points = old.points[self.start : max(last, self.start) + 1]
 
-    def arrivals_ms(self, speed_mm_per_s: int) -> list[int]:
+    def arrivals_ms(self, speed_mm_per_s: int, lane_of: LaneOf) -> list[int]:
         """Return the arrival at each point."""
         arrivals_ms = [0]
         for start, end in pairwise(self.points):
-            drive_ms = drive_time_ms(math.dist(start, end), speed_mm_per_s)
+            drive_ms = drive_time_ms(math.dist(start, end), speed_mm_per_s, lane_of(start, end))
             arrivals_ms.append(arrivals_ms[-1] + drive_ms)
         return arrivals_ms
 
@@ -195,15 +213,11 @@ class _Plan:
         self._work_ms = round(query.work_s * MS_PER_S)
         # If this is not 0, the robot has a route, and wants only one that is so much faster.
         self._gain_ms = round(query.gain_s * MS_PER_S)
-        self._kept_arrivals_ms = kept.arrivals_ms(self._speed_mm_per_s)
-        clearance_mm = floor.base.clearance
-        spots = [planner.spots]
-        if clearance_mm > floor.base.site_clearance:
-            spots.insert(0, planner.roomy_spots(clearance_mm))
+        self._kept_arrivals_ms = kept.arrivals_ms(self._speed_mm_per_s, floor.base.lane)
+        spots = planner.spot_groups(floor.base.clearance)
         self._end_choices = floor.end_choices(spots, stays_long=query.stays_long)
 
-        view_now = replace(view, time_ms=_now_ms(view, query))
-        self._estimates = RouteEstimates(view_now, planner.pause)
+        self._estimates = planner.estimates(view, _now_ms(view, query))
         self._timetable = Timetable(
             floor.base, self._estimates, query.robot, planner.pause, passed=query.passes
         )

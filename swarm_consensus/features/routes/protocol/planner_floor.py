@@ -34,6 +34,7 @@ from swarm_consensus.features.routes.protocol.parking import (
     wanted_steps,
 )
 from swarm_consensus.features.routes.protocol.planner_graph import (
+    GraphLink,
     Part,
     PlannerGraph,
     Weights,
@@ -46,8 +47,10 @@ from swarm_consensus.features.routes.protocol.plans import (
     RouteQuery,
 )
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
+from swarm_consensus.features.site.graph.exits import departures, way_out
+from swarm_consensus.features.site.graph.parking import ParkingPlan
 from swarm_consensus.features.site.graph.roadmap import Roadmap
-from swarm_consensus.features.site.graph.waypoints import CORRIDOR, PASSAGE
+from swarm_consensus.features.site.graph.waypoints import CORRIDOR, PASSAGE, TIGHT
 
 # A detour of this length is preferred to asking a robot to make way.
 _IDLE_DETOUR_MM = 1e5
@@ -95,6 +98,25 @@ class QueryGraph:
         self.entries[waypoint] = [waypoint]
         return waypoint
 
+    def join_start(self, point: PointMm, yaw: float, reach_mm: int) -> int:
+        """Like `join`, for a robot that may be unable to turn round, or be in a keepout zone."""
+        roadmap = self._roadmap
+        here = point_to_metres(point)
+        pose = *here, yaw
+        can_turn_round = roadmap.can_turn_round(here)
+        if can_turn_round and roadmap.reaches(here):
+            return self.join(point)
+        if not can_turn_round and (
+            waypoints := self._within_a_step(point, departures(roadmap, pose))
+        ):
+            return self._add_start(point, waypoints, entries=waypoints)
+        if (free_point := way_out(roadmap, pose)) is not None:
+            exit_node = self.join(point_to_mm(free_point))
+            return self._add_start(point, [exit_node], entries=self.entries[exit_node])
+        if can_turn_round:
+            return self.join(point, reach_mm)
+        return self._add_start(point, [], entries=[])
+
     def is_joined(self) -> bool:
         """Return whether the start and the goal both have a link to the graph."""
         return all(self.entries.values())
@@ -107,26 +129,35 @@ class QueryGraph:
         return by_waypoint + by_added
 
     def _add_node(self, point: PointMm, reach_mm: int) -> int:
-        node = len(self.points)
         near = self._roadmap.entries(point_to_metres(point))
         if not near:
             around = self._roadmap.waypoints_within(point_to_metres(point), to_metres(reach_mm))
             near = sorted(around, key=lambda each: (math.dist(point, self.points[each]), each))[:1]
-        entries = [each for each in near if math.dist(point, self.points[each]) <= STEP_MAX_MM]
+        entries = self._within_a_step(point, near)
+        node = self._add_start(point, entries, entries=entries)
+        for link in self.links[node]:
+            # The list of a waypoint belongs to the planner's graph, so it is replaced, not changed.
+            way_back = self._link(link.node, node, link.part)
+            self.links[link.node] = [*self.links[link.node], way_back]
+        return node
+
+    def _add_start(self, point: PointMm, targets: list[int], *, entries: list[int]) -> int:
+        """Add a node that has links to some others, but none from them."""
+        node = len(self.points)
         self.entries[node] = entries
         self.points.append(point)
         self.parts.append(Segment.at(point))
-        self.links.append([])
-        self.extra_segments.append(Segment.at(point))
-        for entry in entries:
-            entry_point = self.points[entry]
-            segment = Segment.between(point, entry_point)
-            self.extra_segments.append(segment)
-            self.links[node].append(link_between(point, entry_point, node=entry, part=segment))
-            # The list of a waypoint belongs to the planner's graph, so it is replaced, not changed.
-            way_back = link_between(entry_point, point, node=node, part=segment)
-            self.links[entry] = [*self.links[entry], way_back]
+        segments = [Segment.between(point, self.points[target]) for target in targets]
+        self.extra_segments += [Segment.at(point), *segments]
+        self.links.append([self._link(node, *each) for each in zip(targets, segments, strict=True)])
         return node
+
+    def _link(self, source: int, target: int, part: Part) -> GraphLink:
+        ends = self.points[source], self.points[target]
+        return link_between(*ends, node=target, part=part, lane=self._base.lane(*ends))
+
+    def _within_a_step(self, point: PointMm, waypoints: list[int]) -> list[int]:
+        return [each for each in waypoints if math.dist(point, self.points[each]) <= STEP_MAX_MM]
 
 
 class QueryFloor:
@@ -135,6 +166,7 @@ class QueryFloor:
 
     :param base: the graph with the robot's clearance.
     :param start: the last point that the new route keeps of the present one.
+    :param yaw: the robot's heading there.
     :ivar start: the node of that point; `goal` is that of the query's goal, if it has one.
     :ivar closed: the closed parts, and for each whether the robot may leave an area over it.
     """
@@ -142,18 +174,22 @@ class QueryFloor:
     def __init__(
         self,
         base: PlannerGraph,
-        roadmap: Roadmap,
+        parking: ParkingPlan,
         view: RouteView,
         query: RouteQuery,
         *,
         start: PointMm,
+        yaw: float,
     ) -> None:
         self.base = base
-        self._kinds = roadmap.graph.kinds
-        self.graph = QueryGraph(base, roadmap)
+        self._kinds = parking.roadmap.graph.kinds
+        self._may_park = parking.may_park
+        self.graph = QueryGraph(base, parking.roadmap)
         # An uncertain position may lie in a wall, and improves only if the robot drives.
         is_uncertain = base.clearance > base.site_clearance
-        self.start = self.graph.join(start, reach_mm=base.clearance if is_uncertain else 0)
+        self.start = self.graph.join_start(
+            start, yaw, reach_mm=base.clearance if is_uncertain else 0
+        )
         self.goal = None if query.goal is None else self.graph.join(point_to_mm(query.goal))
 
         self._others = [route for name, route in view.routes.items() if name != query.robot]
@@ -197,8 +233,8 @@ class QueryFloor:
         is_unwanted = is_free.copy()
         is_unwanted[self._wanted_parts()] = False
         # The waypoints are the first parts.
-        is_free = is_free[: len(kinds)]
-        is_unwanted = is_unwanted[: len(kinds)]
+        is_free = is_free[: len(kinds)] & (kinds != TIGHT)
+        is_unwanted = is_unwanted[: len(kinds)] & self._may_park
 
         if self._room_mm:
             return self._roomy_ends(is_free, is_unwanted)

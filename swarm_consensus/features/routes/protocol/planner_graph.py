@@ -16,8 +16,9 @@ from scipy.spatial import KDTree
 
 from swarm_consensus.core.base.units import MM_PER_M, to_mm
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import PointMm
+from swarm_consensus.core.geometry.types import PointMm, point_to_metres
 from swarm_consensus.features.routes.protocol.geometry import Segment, close_pairs
+from swarm_consensus.features.site.graph.lanes import PLAIN_LANE, LaneRule
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 
 # A piece of floor: the number of a waypoint or an edge, or a segment that is not in the graph.
@@ -44,9 +45,12 @@ class GraphLink:
     length_mm: float
     dx: float
     dy: float
+    lane: LaneRule
 
 
-def link_between(start: PointMm, end: PointMm, *, node: int, part: Part) -> GraphLink:
+def link_between(
+    start: PointMm, end: PointMm, *, node: int, part: Part, lane: LaneRule = PLAIN_LANE
+) -> GraphLink:
     """Return the link to the node at `end`."""
     start_x, start_y = start
     end_x, end_y = end
@@ -54,7 +58,7 @@ def link_between(start: PointMm, end: PointMm, *, node: int, part: Part) -> Grap
     length_mm = math.dist(start, end) or 1.0
     dx = (end_x - start_x) / length_mm
     dy = (end_y - start_y) / length_mm
-    return GraphLink(node=node, part=part, length_mm=length_mm, dx=dx, dy=dy)
+    return GraphLink(node=node, part=part, length_mm=length_mm, dx=dx, dy=dy, lane=lane)
 
 
 class ShortestPaths(NamedTuple):
@@ -83,30 +87,52 @@ class PlannerGraph:
         two_way_edges, edge_numbers = np.unique(np.sort(graph.edges), axis=0, return_inverse=True)
         edge_parts = edge_numbers.ravel() + count
 
+        self._lanes = roadmap.lanes
         self.site_clearance = to_mm(graph.spacing) - _ROUNDING_MM
         self.clearance = self.site_clearance
         self.points: list[PointMm] = [(x, y) for x, y in points.tolist()]
         self.segments = np.concatenate([np.tile(points, 2), points[two_way_edges].reshape(-1, 4)])
         self.numbers = {(point, point): number for number, point in enumerate(self.points)}
         self.links: list[list[GraphLink]] = [[] for _ in self.points]
+        # The rule of each edge, in the order of the graph.
+        lanes = []
         for (source, target), part in zip(graph.edges.tolist(), edge_parts.tolist(), strict=True):
             start = self.points[source]
             end = self.points[target]
             self.numbers[start, end] = part
             self.numbers[end, start] = part
-            self.links[source].append(link_between(start, end, node=target, part=part))
+            link = link_between(start, end, node=target, part=part, lane=self.lane(start, end))
+            self.links[source].append(link)
+            lanes.append(link.lane)
         starts, ends = np.hsplit(self.segments, 2)
         self.lengths_mm: Weights = np.hypot(*(ends - starts).T) + _LENGTH_MIN_MM
 
         # The part of each edge, with the edges reversed, because searches begin at their targets.
         sources, targets = graph.edges.T
         self._reverse_parts = csr_matrix((edge_parts, (targets, sources)), shape=(count, count))
+        # These two follow the entries of that matrix. The factors are set by `at_speed`.
+        self._reverse_lanes = [lanes[each] for each in np.lexsort((sources, targets)).tolist()]
+        self._factors: Weights | float = 1.0
         self._centres = KDTree((starts + ends) / 2)
         # No part extends further than this from its centre.
         self._extent_mm = self.lengths_mm.max() / 2 + 1
         self._near: dict[int, list[int]] = {}
         self.touching = lru_cache(_CACHED_SEGMENTS)(self._touching)
         self.for_clearance = lru_cache(_CACHED_CLEARANCES)(self._for_clearance)
+
+    def lane(self, start: PointMm, end: PointMm) -> LaneRule:
+        """Return the speed limit and the cost of a step."""
+        if self._lanes is None:
+            return PLAIN_LANE
+        return self._lanes.rule(point_to_metres(start), point_to_metres(end))
+
+    def at_speed(self, speed_mps: float) -> PlannerGraph:
+        """Return the graph whose paths count the limits and costs for a robot's top speed."""
+        if self._lanes is None:
+            return self
+        other = copy(self)
+        other._factors = np.array([lane.factor(speed_mps) for lane in self._reverse_lanes])
+        return other
 
     def near(self, part: int) -> list[int]:
         """Return the parts that a part excludes."""
@@ -122,7 +148,8 @@ class PlannerGraph:
     def shortest_paths(self, targets: list[int], weights: Weights) -> ShortestPaths:
         """Return the cheapest path from each waypoint to any of the targets."""
         parts = self._reverse_parts
-        matrix = csr_matrix((weights[parts.data], parts.indices, parts.indptr), parts.shape)
+        costs = weights[parts.data] * self._factors
+        matrix = csr_matrix((costs, parts.indices, parts.indptr), parts.shape)
         remaining_mm, successors, _ = dijkstra(
             matrix, indices=targets, min_only=True, return_predecessors=True
         )

@@ -268,7 +268,7 @@ class IntervalSearch:
             node = link.node
             if frontier.remaining_mm[node] == math.inf:
                 continue
-            drive_ms = drive_time_ms(link.length_mm, self._speed_mm_per_s)
+            drive_ms = drive_time_ms(link.length_mm, self._speed_mm_per_s, link.lane)
             for opens_ms, closes_ms in self._timetable.gaps(self._graph.parts[node]):
                 arrival_ms = max(visit.time_ms, opens_ms) + drive_ms
                 # A robot occupies the node that it leaves until it arrives at the next.
@@ -296,7 +296,7 @@ class IntervalSearch:
     def _arrival_over_edge_ms(self, visit: Visit) -> int | None:
         """Return the first arrival from the time of a visit that the gaps of its edge allow."""
         assert visit.link is not None and visit.parent is not None
-        drive_ms = drive_time_ms(visit.link.length_mm, self._speed_mm_per_s)
+        drive_ms = drive_time_ms(visit.link.length_mm, self._speed_mm_per_s, visit.link.lane)
         for opens_ms, closes_ms in self._timetable.gaps(visit.link.part):
             arrival_ms = max(visit.time_ms, opens_ms + drive_ms)
             if arrival_ms <= closes_ms:
@@ -307,7 +307,7 @@ class IntervalSearch:
 
 def _add_edge_cost(visit: Visit, link: GraphLink, drive_ms: int) -> float:
     """Return the cost of a visit plus that of turning onto a link and driving along it."""
-    cost_ms = visit.cost_ms + _DRIVING_COST * drive_ms
+    cost_ms = visit.cost_ms + (_DRIVING_COST + link.lane.surcharge) * drive_ms
     heading = visit.link
     if heading is None:
         return cost_ms

@@ -12,12 +12,13 @@ import math
 
 import numpy as np
 
-from swarm_consensus.core.base.units import MS_PER_S
+from swarm_consensus.core.base.units import MM_PER_M, MS_PER_S
 from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol.geometry import Segment, close_pairs
 from swarm_consensus.features.routes.protocol.ordering import NO_ARRAYS
 from swarm_consensus.features.routes.protocol.planner_graph import Part, PlannerGraph
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
+from swarm_consensus.features.site.graph.lanes import PLAIN_LANE, LaneRule
 
 # A start and an end in ms. It is a plain tuple, like a point, because each plan sorts thousands.
 Interval = tuple[int, int]
@@ -37,8 +38,14 @@ _DEFAULT_SPEED_MM_PER_S = 500
 _STEPS_PER_PAUSE = 64
 
 
-def drive_time_ms(length_mm: float, speed_mm_per_s: int) -> int:
+# Returns the rule of the step from one point to another.
+LaneOf = Callable[[PointMm, PointMm], LaneRule]
+
+
+def drive_time_ms(length_mm: float, speed_mm_per_s: float, lane: LaneRule) -> int:
     """Return the time for a length. It is at least 1 ms, so times rise along a route."""
+    if lane is not PLAIN_LANE:
+        speed_mm_per_s = MM_PER_M * lane.limited_mps(speed_mm_per_s / MM_PER_M)
     return int(length_mm * MS_PER_S / speed_mm_per_s) + 1
 
 
@@ -50,8 +57,9 @@ class RouteEstimates:
     :ivar departures_ms: by robot, when it begins the step to each point.
     """
 
-    def __init__(self, view: RouteView, pause: Callable[[], None]) -> None:
+    def __init__(self, view: RouteView, pause: Callable[[], None], lane_of: LaneOf) -> None:
         self.view = view
+        self._lane_of = lane_of
         self._pause = pause
         self.arrivals_ms = {name: [0] * (route.reached + 1) for name, route in view.routes.items()}
         self.departures_ms = {name: list(times) for name, times in self.arrivals_ms.items()}
@@ -89,6 +97,8 @@ class RouteEstimates:
         for step in range(len(arrivals_ms), len(points)):
             key = base_key + step
             departure_ms = arrivals_ms[-1]
+            ends = points[step - 1], points[step]
+            drive_ms = drive_time_ms(math.dist(*ends), speed_mm_per_s, self._lane_of(*ends))
             if step == route.goal + 1:
                 departure_ms += _work_left_ms(self.view, route)
             if awaited := self._awaited.get(key):
@@ -98,9 +108,8 @@ class RouteEstimates:
                     break
                 departure_ms = max(departure_ms, released_ms[latest])
             elif step == route.reached + 1 and step <= route.held:
-                departure_ms += _stall_ms(self.view, route)
-            length_mm = math.dist(points[step - 1], points[step])
-            arrival_ms = departure_ms + drive_time_ms(length_mm, speed_mm_per_s)
+                departure_ms += _stall_ms(self.view, route, drive_ms)
+            arrival_ms = departure_ms + drive_ms
             departures_ms.append(departure_ms)
             arrivals_ms.append(arrival_ms)
             released_ms[key] = arrival_ms + _LAG_MS
@@ -122,10 +131,8 @@ def _work_left_ms(view: RouteView, route: RobotRoute) -> int:
     return max(left_ms, min(route.work_ms, _WORK_LEFT_MIN_MS))
 
 
-def _stall_ms(view: RouteView, route: RobotRoute) -> int:
+def _stall_ms(view: RouteView, route: RobotRoute, expected_ms: int) -> int:
     """Return the further delay of a robot that is overdue on a step that it holds."""
-    length_mm = math.dist(route.points[route.reached], route.points[route.reached + 1])
-    expected_ms = drive_time_ms(length_mm, route.speed or _DEFAULT_SPEED_MM_PER_S)
     overdue_ms = view.time_ms - route.reported_ms - expected_ms
     return max(_STALL_MS, overdue_ms) if overdue_ms > _OVERDUE_MS else 0
 

@@ -59,9 +59,10 @@ class FoundRoute:
 
 
 class NoRouteReason(Enum):
-    """Why there is no route. UNREACHABLE and TOO_LONG make the goal fail."""
+    """Why there is no route. UNREACHABLE, NO_ROOM and TOO_LONG make the goal fail."""
 
     UNREACHABLE = 'the map has no path to the goal'
+    NO_ROOM = 'the robot has no room to turn round at the goal'
     TOO_LONG = f'the route needs more than {POINTS_MAX} waypoints; use an intermediate goal'
     CLOSED = 'the path is closed'
     BLOCKED = 'other robots block the path'

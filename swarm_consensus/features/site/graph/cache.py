@@ -12,11 +12,18 @@ import os
 from pathlib import Path
 import uuid
 
+from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.features.site.graph.approaches import with_approaches
 from swarm_consensus.features.site.graph.build import build_graph
+from swarm_consensus.features.site.graph.clearance import MARGIN_RADII_MAX
 from swarm_consensus.features.site.graph.grid import DIGEST_LENGTH, FloorGrid, digest_of
+from swarm_consensus.features.site.graph.lanes import RouteEdge, RouteLanes
+from swarm_consensus.features.site.graph.outline import drive_radius_m
 from swarm_consensus.features.site.graph.roadmap import Roadmap
-from swarm_consensus.features.site.graph.route_graph import parse_route_graph
+from swarm_consensus.features.site.graph.route_graph import build_route_graph, read_route_graph
+from swarm_consensus.features.site.graph.turns import with_possible_turns
 from swarm_consensus.features.site.graph.waypoints import MAP_ORIGIN, WaypointGraph
+from swarm_consensus.features.site.shape import RobotShape
 
 # The version of the algorithm and of the file.
 VERSION = 2
@@ -35,6 +42,7 @@ def load_roadmap(
     radius_m: float,
     *,
     margin: float = 0.1,
+    corners: tuple[Point, ...] = (),
     route_graph: Path | None = None,
     cache: Path | None = None,
 ) -> Roadmap:
@@ -42,44 +50,67 @@ def load_roadmap(
     Return the roadmap of a floor, for robots with a radius.
 
     :param margin: the gap in m between robots on neighbouring waypoints.
+    :param corners: the footprint of the robots, within the radius; () for discs.
     :param route_graph: a GeoJSON file to use instead of a computed graph.
     :param cache: a directory. A damaged or unwritable cache only costs time.
     :raises ValueError: an input is invalid or too large.
     """
+    shape = RobotShape(radius_m, corners)
     try:
-        geojson = None if route_graph is None else route_graph.read_bytes()
-        graph = _cached_graph(floor, radius_m, margin, geojson=geojson, cache=cache)
+        lines = None
+        if route_graph is not None:
+            lines = read_route_graph(route_graph.read_bytes(), floor).edges
+        graph = _cached_graph(floor, shape, margin, lines=lines, cache=cache)
     except (OSError, ValueError) as error:
         if route_graph is None:
             raise
         reason = getattr(error, 'strerror', None) or error
         raise ValueError(f'cannot use the route graph {route_graph}: {reason}') from None
-    return Roadmap(floor, graph, radius_m)
+    lanes = RouteLanes(lines) if lines and not all(each.is_plain for each in lines) else None
+    return Roadmap(floor, graph, radius_m, corners, lanes)
 
 
 def _cached_graph(
-    floor: FloorGrid, radius_m: float, margin_m: float, *, geojson: bytes | None, cache: Path | None
+    floor: FloorGrid,
+    shape: RobotShape,
+    margin_m: float,
+    *,
+    lines: list[RouteEdge] | None,
+    cache: Path | None,
 ) -> WaypointGraph:
     if cache is None:
-        return _new_graph(floor, radius_m, margin_m, geojson)
-    inputs = VERSION, floor.digest, float(radius_m), float(margin_m), geojson
+        return _new_graph(floor, shape, margin_m, lines)
+    inputs = VERSION, floor.digest, shape.text(), float(margin_m), lines
     path = cache / digest_of(repr(inputs).encode())
     content = _read(path)
     if content is None:
-        graph = _new_graph(floor, radius_m, margin_m, geojson)
+        graph = _new_graph(floor, shape, margin_m, lines)
         _write(path, graph.to_bytes())
         return graph
-    is_route_graph = geojson is not None
+    is_route_graph = lines is not None
     origin = MAP_ORIGIN if is_route_graph else floor.origin
     return WaypointGraph.from_bytes(content, origin, is_route_graph=is_route_graph)
 
 
 def _new_graph(
-    floor: FloorGrid, radius_m: float, margin_m: float, geojson: bytes | None
+    floor: FloorGrid, shape: RobotShape, margin_m: float, lines: list[RouteEdge] | None
 ) -> WaypointGraph:
-    if geojson is None:
-        return build_graph(floor, radius_m, margin_m)
-    return parse_route_graph(geojson, floor, radius_m, margin_m)
+    radius_m = shape.radius_m
+    if shape.corners:
+        # The edges need only the width. The lanes and the spacing remain those of the circle.
+        spacing_m = 2 * radius_m + margin_m
+        radius_m = max(drive_radius_m(shape), spacing_m / (2 + MARGIN_RADII_MAX) + 1e-6)
+        margin_m = max(0.0, spacing_m - 2 * radius_m)
+    if lines is None:
+        graph = build_graph(floor, radius_m, margin_m)
+    else:
+        graph = build_route_graph(lines, floor, radius_m, margin_m)
+    if not shape.corners:
+        return graph
+    roadmap = Roadmap(floor, graph, shape.radius_m, shape.corners)
+    if lines is None:
+        roadmap = roadmap.with_graph(with_approaches(roadmap))
+    return with_possible_turns(roadmap)
 
 
 def _checksum(path: Path, content: bytes) -> bytes:

@@ -19,6 +19,8 @@ FINE = 64
 CLEARANCE_UNLIMITED = 2**15
 # Building a graph takes about 18 bytes for each node.
 NODES_MAX = 70_000_000
+# A larger margin, in radii, would let clearances exceed CLEARANCE_UNLIMITED.
+MARGIN_RADII_MAX = 6
 
 # Cells are merged while the radius stays at least this many cells.
 _MERGED_CELLS_PER_RADIUS = 8
@@ -45,17 +47,17 @@ class ClearanceField:
     """
 
     def __init__(self, floor: FloorGrid, radius_m: float, margin_m: float) -> None:
-        if not (0.001 <= radius_m <= 100.0 and 0.0 <= margin_m <= 6 * radius_m):
+        if not (0.001 <= radius_m <= 100.0 and 0.0 <= margin_m <= MARGIN_RADII_MAX * radius_m):
             raise ValueError(
                 f'the radius ({radius_m:g} m) must be from 0.001 to 100 m, and the margin '
-                f'({margin_m:g} m) from 0 to 6 times the radius'
+                f'({margin_m:g} m) from 0 to {MARGIN_RADII_MAX} times the radius'
             )
         self.floor = floor
         free = ~floor.blocked
         rows = np.flatnonzero(free.any(axis=1))
         columns = np.flatnonzero(free.any(axis=0))
         if not len(rows):
-            raise ValueError('the map has no free floor')
+            raise ValueError('the map has no free floor; unknown cells count as walls')
         cropped = free[rows[0] : rows[-1] + 1, columns[0] : columns[-1] + 1]
 
         # Cells are merged or split, so that the radius is 4 to 32 nodes.

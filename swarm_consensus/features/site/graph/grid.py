@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cached_property
 import hashlib
@@ -34,17 +35,29 @@ class FloorGrid:
     :param resolution: the side of a cell in m.
     :param origin: x and y in m of the lower left corner, and the rotation around it in rad.
     :param keepout: cells that robots must not enter, although they can see across them.
+    :param unexplored: the walls that are the grey of unexplored cells, but free for Nav2.
     """
 
     walls: Mask
     resolution: float
     origin: Pose = (0.0, 0.0, 0.0)
     keepout: Mask | None = None
+    unexplored: Mask | None = None
 
     @cached_property
     def blocked(self) -> Mask:
         """The cells that are walls or keepout zones."""
         return self.walls if self.keepout is None else self.walls | self.keepout
+
+    @cached_property
+    def without_keepout(self) -> FloorGrid:
+        """The walls alone, which are all that a robot can touch or see."""
+        return self if self.keepout is None else FloorGrid(self.walls, self.resolution, self.origin)
+
+    def as_nav2_reads_it(self) -> FloorGrid:
+        """Return the walls of the map that Nav2's map_server publishes."""
+        walls = self.walls if self.unexplored is None else self.walls & ~self.unexplored
+        return FloorGrid(walls, self.resolution, self.origin)
 
     @cached_property
     def digest(self) -> str:
@@ -91,6 +104,25 @@ class FloorGrid:
     def clearance_along(self, a: Point, b: Point, limit_m: float) -> float:
         """Return the least clearance in m on a straight line, or the limit if that is less."""
         return self._distance_m(self.blocked, a, b, limit_m)
+
+    def is_keepout(self, point: Point) -> bool:
+        """Return whether a point is in a keepout zone, and not in a wall."""
+        if self.keepout is None or not self.contains(point):
+            return False
+        cell = self.cell(point)
+        return bool(self.keepout[cell] and not self.walls[cell])
+
+    def blocked_around(self, point: Point, reach_m: float) -> NDArray[np.complex128]:
+        """Return the offsets in m to the blocked cells in reach, as x + y j along the grid."""
+        x, y = self.local(point)
+        reach = reach_m / self.resolution + 1
+        rows = np.arange(math.floor(y - reach), math.ceil(y + reach))[:, None]
+        columns = np.arange(math.floor(x - reach), math.ceil(x + reach))
+        height, width = self.walls.shape
+        is_outside = (rows < 0) | (rows >= height) | (columns < 0) | (columns >= width)
+        is_blocked = self.blocked[rows.clip(0, height - 1), columns.clip(0, width - 1)] | is_outside
+        offsets = ((columns + 0.5 - x) + 1.0j * (rows + 0.5 - y))[is_blocked]
+        return np.asarray(offsets[abs(offsets) <= reach] * self.resolution)
 
     def in_sight(self, a: Point, b: Point) -> bool:
         """Return whether the straight line between two points touches no wall."""
@@ -184,24 +216,45 @@ def digest_of(*parts: bytes) -> str:
     return hashlib.blake2b(b''.join(parts), digest_size=DIGEST_LENGTH // 2).hexdigest()
 
 
-def read_floor(map_file: Path, keepout_file: Path | None = None) -> FloorGrid:
+def read_floor(
+    map_file: Path,
+    keepout_file: Path | None = None,
+    *,
+    grey_is_floor: bool = False,
+    warn: Callable[[str], None] = lambda text: None,
+) -> FloorGrid:
     """
     Read a Nav2 map and its keepout mask, which may have another size, resolution and origin.
 
     Unknown cells are walls in the map, and allowed in the mask.
 
+    :param grey_is_floor: count unexplored cells as free if the map's thresholds do.
+    :param warn: is told what the files may not mean as they are read.
     :raises ValueError: a file is missing, invalid or too large.
     """
-    plan = read_map_cells(map_file)
+    plan = read_map_cells(map_file, warn)
     walls = (plan.cells < FREE) | (plan.cells >= OCCUPIED)
-    if keepout_file is None:
-        return FloorGrid(walls, plan.resolution_m, plan.origin)
-    mask = read_map_cells(keepout_file)
-    _, _, plan_yaw = plan.origin
-    _, _, mask_yaw = mask.origin
-    if mask_yaw != plan_yaw:
-        raise ValueError(f'the keepout mask {keepout_file} must have the same yaw as the map')
-    return FloorGrid(walls, plan.resolution_m, plan.origin, _keepout_cells(plan, mask))
+    unexplored = None
+    if not grey_is_floor and (grey := plan.is_grey & ~walls).any():
+        walls |= grey
+        unexplored = grey
+        area = f'{grey.sum() * plan.resolution_m**2:.1f} m2 of {map_file.name}'
+        problem = (
+            f'{area} have the grey of unexplored cells, which its free_thresh or mode makes free'
+        )
+        fix = 'set `site.grey_is_floor: true` if that is floor'
+        if walls.all():
+            raise ValueError(f'{problem}, and it has no other floor; {fix}')
+        warn(f'{problem} for Nav2, but not for the site; write `free_thresh: 0.196`, or {fix}')
+    keepout = None
+    if keepout_file is not None:
+        keepout = _keepout_cells(plan, read_map_cells(keepout_file, warn, may_be_empty=True))
+        if not (keepout & ~walls).any():
+            warn(
+                f'the keepout mask {keepout_file.name} keeps robots off no floor; paint its zones '
+                'black, and check its origin'
+            )
+    return FloorGrid(walls, plan.resolution_m, plan.origin, keepout, unexplored)
 
 
 def _keepout_cells(plan: MapCells, mask: MapCells) -> Mask:

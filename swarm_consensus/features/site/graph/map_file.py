@@ -1,9 +1,11 @@
-"""Reads a map file of Nav2's map_server: a YAML file that names an image."""
+"""Reads a map file as Nav2 1.4 does: a YAML file that names an image."""
 
 from __future__ import annotations
 
+from collections.abc import Callable
 import math
-from pathlib import Path
+import os
+from pathlib import Path, PureWindowsPath
 from typing import Annotated, Any, Literal, NamedTuple
 import warnings
 
@@ -13,11 +15,17 @@ from numpy.typing import NDArray
 from PIL import Image
 import yaml
 
+from swarm_consensus.core.base.typed_text import decoded
 from swarm_consensus.core.geometry.occupancy import FREE, OCCUPIED, UNKNOWN
 from swarm_consensus.core.geometry.types import Pose
 
-# Reading takes up to 16 bytes for each cell.
+# Reading takes up to 20 bytes for each cell.
 CELLS_MAX = 64_000_000
+# Map savers write unexplored cells in this shade. JPEG spreads it by this much.
+GREY = 205
+_JPEG_NOISE = 8
+# The weights of red, green and blue in GraphicsMagick's brightness, in 1,024ths.
+_BRIGHTNESS = (306, 601, 117)
 
 _Share = Annotated[float, msgspec.Meta(ge=0.0, le=1.0)]
 
@@ -33,32 +41,75 @@ class _Description(msgspec.Struct):
 
 
 class MapCells(NamedTuple):
-    """The cells of a map with the bottom row first, and the pose of its lower left corner."""
+    """
+    The cells of a map with the bottom row first, and the pose of its lower left corner.
+
+    :param origin: its yaw is 0, because AMCL and Nav2's costmaps ignore that of the file.
+    :param is_grey: the cells that have the shade of unexplored ones, whatever their value.
+    """
 
     cells: NDArray[np.int8]
     resolution_m: float
     origin: Pose
+    is_grey: NDArray[np.bool_]
 
 
-def read_map_cells(path: Path) -> MapCells:
+def read_map_cells(
+    path: Path, warn: Callable[[str], None] = lambda text: None, *, may_be_empty: bool = False
+) -> MapCells:
     """
     Return the content of a map file.
 
+    :param warn: is told what the file may not mean as it is read.
+    :param may_be_empty: accept a map that has only unknown cells.
     :raises ValueError: the file or its image is missing or invalid.
     """
     try:
         described = _read_description(path)
-        cells = _read_cells(path.parent / described.image, described)
-        if (cells == UNKNOWN).all():
+        image = _image_path(path, described)
+        cells, is_grey = _read_cells(image, described)
+        if not may_be_empty and (cells == UNKNOWN).all():
             raise ValueError('the map has no free or occupied cell')
-        return MapCells(cells, described.resolution, described.origin)
     except ValueError as error:
         raise ValueError(f'cannot use the map {path}: {error}') from None
+    if image != path.parent / described.image:
+        warn(f'{path.name} names the missing image {described.image}; {image.name} is used instead')
+    x_m, y_m, yaw = described.origin
+    if yaw:
+        warn(
+            f'the origin of {path.name} has a yaw of {yaw:g} rad, which Nav2 and the site ignore; '
+            'RViz draws the map rotated, so set it to 0'
+        )
+    return MapCells(cells, described.resolution, (x_m, y_m, 0.0), is_grey)
+
+
+def image_of(path: Path) -> Path | None:
+    """Return the image of a map file; None if the file is invalid."""
+    try:
+        return _image_path(path, _read_description(path))
+    except ValueError:
+        return None
+
+
+def _image_path(path: Path, described: _Description) -> Path:
+    named = path.parent / described.image
+    # Some map savers write the absolute path, which is wrong once the files have been copied.
+    beside = path.parent / PureWindowsPath(described.image).name
+    return beside if not os.path.exists(named) and os.path.isfile(beside) else named
+
+
+def _text_of(data: bytes) -> str:
+    try:
+        text = decoded(data)
+    except UnicodeDecodeError:
+        text = data.decode('cp1252', 'replace')
+    # Nav2's parser accepts tabs, and PyYAML does not.
+    return text.replace('\t', ' ')
 
 
 def _read_description(path: Path) -> _Description:
     try:
-        content = yaml.safe_load(path.read_bytes())
+        content = yaml.safe_load(_text_of(path.read_bytes()))
     except OSError as error:
         raise ValueError(error.strerror) from None
     except yaml.MarkedYAMLError as error:
@@ -67,13 +118,15 @@ def _read_description(path: Path) -> _Description:
         content = None
     if not isinstance(content, dict):
         raise ValueError('give the YAML file that has `image`, `resolution` and `origin`')
+    if isinstance(content.get('mode'), str):
+        content['mode'] = content['mode'].lower()
     try:
         # Lax conversion accepts `negate: 0`, and `5e-2`, which PyYAML reads as text.
         described = msgspec.convert(content, _Description, strict=False)
     except msgspec.ValidationError as error:
         raise ValueError(str(error).replace('`$.', '`')) from None
-    if described.free_thresh >= described.occupied_thresh:
-        raise ValueError('`free_thresh` must be below `occupied_thresh`')
+    if described.free_thresh > described.occupied_thresh:
+        raise ValueError('`free_thresh` must not be above `occupied_thresh`')
     if not 0.0 < described.resolution < math.inf:
         raise ValueError(f'the resolution is {described.resolution:g}, but must be positive')
     if not all(map(math.isfinite, described.origin)):
@@ -81,7 +134,8 @@ def _read_description(path: Path) -> _Description:
     return described
 
 
-def _read_cells(path: Path, described: _Description) -> NDArray[np.int8]:
+def _read_cells(path: Path, described: _Description) -> tuple[NDArray[np.int8], NDArray[np.bool_]]:
+    """Return the values of the cells, and which of them are grey."""
     try:
         with warnings.catch_warnings():
             warnings.simplefilter('ignore', Image.DecompressionBombWarning)
@@ -93,12 +147,15 @@ def _read_cells(path: Path, described: _Description) -> NDArray[np.int8]:
                     f'{CELLS_MAX:,}; crop it or use a coarser resolution'
                 )
             shades, opaque = _shades_and_opacity(image)
+            noise = _JPEG_NOISE if image.format == 'JPEG' else 0
     except (OSError, ValueError, SyntaxError, Image.DecompressionBombError) as error:
         reason = getattr(error, 'strerror', None) or error
         raise ValueError(f'cannot read the map image {path}: {reason}') from None
     cells: NDArray[np.int8] = _values(described)[shades.astype(np.uint8)]
-    cells[~opaque] = UNKNOWN
-    return cells[::-1]
+    if described.mode != 'raw':
+        cells[~opaque] = UNKNOWN
+    is_grey = (shades >= GREY - noise) & (shades <= GREY + noise)
+    return cells[::-1], is_grey[::-1]
 
 
 def _shades_and_opacity(image: Image.Image) -> tuple[NDArray[Any], NDArray[np.bool_] | np.bool_]:
@@ -109,9 +166,10 @@ def _shades_and_opacity(image: Image.Image) -> tuple[NDArray[Any], NDArray[np.bo
     if image.mode == 'L' and 'transparency' not in image.info:
         return np.asarray(image), np.True_
     pixels = np.asarray(image.convert('RGBA'))
-    colors = pixels[..., :3]
-    alpha = pixels[..., 3]
-    return colors.sum(axis=2, dtype=np.uint16) // 3, alpha == 255
+    brightness = np.zeros(pixels.shape[:2], np.uint32)
+    for channel, weight in enumerate(_BRIGHTNESS):
+        brightness += pixels[..., channel] * np.uint32(weight)
+    return brightness >> 10, pixels[..., 3] == 255
 
 
 def _values(described: _Description) -> NDArray[np.int8]:
@@ -119,9 +177,13 @@ def _values(described: _Description) -> NDArray[np.int8]:
     shades = np.arange(256)
     if described.mode == 'raw':
         return np.where(shades <= OCCUPIED, shades, UNKNOWN).astype(np.int8)
-    occupancy = shades / 255 if described.negate else 1 - shades / 255
-    low = described.free_thresh
-    high = described.occupied_thresh
-    scaled = np.rint(OCCUPIED * (occupancy - low) / (high - low))
-    between = scaled if described.mode == 'scale' else UNKNOWN
-    return np.select([occupancy > high, occupancy < low], [OCCUPIED, FREE], between).astype(np.int8)
+    # Nav2 compares in single precision, which decides for a shade exactly at a threshold.
+    share = shades.astype(np.float32) / np.float32(255)
+    occupancy = share if described.negate else 1 - share
+    low = np.float32(described.free_thresh)
+    high = np.float32(described.occupied_thresh)
+    between: Any = UNKNOWN
+    if described.mode == 'scale' and high > low:
+        between = np.floor(OCCUPIED * (occupancy - low) / (high - low) + 0.5)
+    values = np.select([occupancy <= low, occupancy >= high], [FREE, OCCUPIED], between)
+    return values.astype(np.int8)

@@ -2,21 +2,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from functools import cached_property, lru_cache
 import math
 from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.sparse import csr_matrix
-from scipy.sparse.csgraph import connected_components, dijkstra
+from scipy.sparse.csgraph import connected_components
 from scipy.spatial import KDTree
 
 from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.site.graph.grid import FloorGrid, digest_of
-from swarm_consensus.features.site.graph.parking import find_parking_spots
-from swarm_consensus.features.site.graph.waypoints import WaypointGraph
+from swarm_consensus.features.site.graph.lanes import RouteLanes
+from swarm_consensus.features.site.graph.outline import RobotOutline, drive_radius_m, stand_radius_m
+from swarm_consensus.features.site.graph.paths import EdgeMatrix, PathTree
+from swarm_consensus.features.site.graph.waypoints import TIGHT, WaypointGraph
+from swarm_consensus.features.site.shape import RobotShape
 
 # The memory for the searches towards recent goals.
 _SEARCHES_BYTES = 32_000_000
@@ -28,15 +30,15 @@ _CACHED_POINTS = 4096
 # A path may be a straight line beside the graph if it is at most this many spacings long.
 _SHORTCUT_SPACINGS = 6
 _ROUTE_GRAPH_SHORTCUT_SPACINGS = 1
-# The number of nearest waypoints that are tried as entries. A route graph is sparse, so its
-# nearest waypoints are often behind a wall.
+# The number of nearest waypoints that are tried as entries. Those of a route graph are often
+# behind a wall, and those for a footprint may be copies of one tight waypoint.
 _ENTRY_CANDIDATES = 16
-_ROUTE_GRAPH_ENTRY_CANDIDATES = 128
-# No robot parks within this many spacings of a location.
-_LOCATION_SPACINGS = 1.5
+_SPARSE_ENTRY_CANDIDATES = 128
 
 # A line may lack this much clearance, because waypoints are rounded.
 _TOLERANCE_M = 0.001
+# A gap to the walls may be this much too small, because waypoints lie on a lattice.
+LATTICE_M = 0.005
 # A point with less clearance counts as inside a wall.
 _IN_WALL_M = 0.002
 
@@ -46,13 +48,6 @@ class _Entry(NamedTuple):
 
     waypoint: int
     distance_m: float
-
-
-class _PathsToGoal(NamedTuple):
-    """The result of a search. The goal is one more node, after the waypoints."""
-
-    remaining_m: NDArray[np.float64]
-    successors: NDArray[np.int32]
 
 
 class _BestPath(NamedTuple):
@@ -66,18 +61,34 @@ class Roadmap:
     """
     A graph on its floor. Points join the graph on a straight line to a near waypoint.
 
-    :ivar radius: the radius of the robots in m.
+    :param corners: the footprint of the robots; () for discs.
+    :ivar radius: of the circle around a robot, in m.
+    :ivar drive_radius: the distance from the walls that it needs to drive straight on, in m.
+    :ivar stand_radius: the distance from the walls that it needs at a goal, in m.
+    :ivar outline: None for a disc.
+    :ivar lanes: None unless a route graph has speed limits or costs.
     """
 
-    def __init__(self, floor: FloorGrid, graph: WaypointGraph, radius_m: float) -> None:
+    def __init__(
+        self,
+        floor: FloorGrid,
+        graph: WaypointGraph,
+        radius_m: float,
+        corners: tuple[Point, ...] = (),
+        lanes: RouteLanes | None = None,
+    ) -> None:
         self.floor = floor
         self.graph = graph
+        self.lanes = lanes
+        self.shape = RobotShape(radius_m, corners)
         self.radius = radius_m
+        self.drive_radius = drive_radius_m(self.shape)
+        self.stand_radius = stand_radius_m(self.shape)
+        self.outline = RobotOutline(self.shape) if corners else None
         self._tree = KDTree(graph.points)
         count = len(graph.points)
-        starts, ends = graph.edges.T
         # The edges are reversed, because a search begins at its goal.
-        self._reverse = csr_matrix((graph.lengths, (ends, starts)), shape=(count, count))
+        self._reverse = EdgeMatrix(graph, lanes, reverse=True)
         # The caches take x and y, because a caller's point may be a list, which has no hash.
         self._entries = lru_cache(_CACHED_POINTS)(self._find_entries)
         cached_searches = _SEARCHES_BYTES // (_SEARCH_BYTES_PER_WAYPOINT * count) + 1
@@ -85,8 +96,43 @@ class Roadmap:
 
     @cached_property
     def digest(self) -> str:
-        """A hash of the floor, the radius and the graph."""
-        return digest_of(f'{self.floor.digest} {float(self.radius)} {self.graph.digest}'.encode())
+        """A hash of the floor, the size of the robots, the graph and its lanes."""
+        text = f'{self.floor.digest} {self.shape.text()} {self.graph.digest}'
+        return digest_of(text.encode(), self.lanes.digest.encode() if self.lanes else b'')
+
+    @cached_property
+    def regions(self) -> NDArray[np.int32]:
+        """The region of each waypoint. Within one, each waypoint has a path to each other."""
+        _, regions = connected_components(self._reverse.lengths_m, connection='strong')
+        return np.asarray(regions)
+
+    def with_graph(self, graph: WaypointGraph) -> Roadmap:
+        """Return the roadmap of the same floor and robots with another graph."""
+        return Roadmap(self.floor, graph, self.radius, self.shape.corners, self.lanes)
+
+    def point(self, waypoint: int) -> Point:
+        """Return the position of a waypoint."""
+        x, y = self.graph.points[waypoint].tolist()
+        return x, y
+
+    def fits(self, point: Point) -> bool:
+        """Return whether a robot can stand at a point. The map is exact only to within a cell."""
+        room_m = self.stand_radius - self.floor.resolution / 2
+        return self.floor.clearance(point, self.stand_radius) >= max(room_m, _IN_WALL_M)
+
+    def has_room_to_turn(self, point: Point) -> bool:
+        """Return whether a route may plan any turn at a point. This keeps a gap to the walls."""
+        room_m = self.stand_radius - LATTICE_M
+        return self.floor.clearance(point, room_m) >= room_m
+
+    def can_turn_round(self, point: Point) -> bool:
+        """Return whether a robot that is at a point can leave it in any direction."""
+        return self.outline is None or self.floor.clearance(point, self.radius) >= self.radius
+
+    def has_room_along(self, a: Point, b: Point) -> bool:
+        """Return whether a robot can drive straight from one point to another."""
+        room_m = self.floor.clearance_along(a, b, self.drive_radius)
+        return room_m + _TOLERANCE_M >= self.drive_radius
 
     def reaches(self, point: Point) -> bool:
         """Return whether a point joins the graph; the robot need not fit exactly there."""
@@ -104,7 +150,7 @@ class Roadmap:
         """Return the length of the path from each waypoint to a point, without caching it."""
         if not self.reaches(point):
             return np.full(len(self.graph.points), math.inf)
-        return self._search(*point).remaining_m[:-1]
+        return self._search(*point).lengths_m[:-1]
 
     def waypoints_within(self, point: Point, radius_m: float) -> list[int]:
         """Return the waypoints within a straight distance of a point."""
@@ -112,7 +158,7 @@ class Roadmap:
 
     def farthest(self, goals: Iterable[Point]) -> float:
         """Return the longest path in m from a waypoint to its nearest goal; 0 if there is none."""
-        by_goal_m = [self._towards(*goal).remaining_m for goal in goals if self.reaches(goal)]
+        by_goal_m = [self._towards(*goal).lengths_m for goal in goals if self.reaches(goal)]
         if not by_goal_m:
             return 0.0
         nearest_m = np.min(by_goal_m, axis=0)
@@ -123,44 +169,41 @@ class Roadmap:
         length_m, waypoint = self._best(a, b)
         if length_m == math.inf:
             return None
-        if waypoint is None:
-            return [a, b]
-        successors = self._towards(*b).successors
+        return [a, b] if waypoint is None else self.path_over(a, [waypoint], b)
+
+    def path_over(self, a: Point, first_waypoints: list[int], b: Point) -> list[Point] | None:
+        """Like `path`, for a robot that must begin with one of some waypoints."""
+        if not (first_waypoints and self.reaches(b)):
+            return None
+        remaining_m, successors = self._towards(*b)
+        waypoint = min(first_waypoints, key=lambda x: math.dist(a, self.point(x)) + remaining_m[x])
+        if remaining_m[waypoint] == math.inf:
+            return None
         goal = len(self.graph.points)
         points = [a]
         while waypoint != goal:
-            points.append(self._point(waypoint))
+            points.append(self.point(waypoint))
             waypoint = int(successors[waypoint])
         return [*points, b]
 
-    def parking_spots(
-        self, keep_free: Iterable[Point] = (), *, corridors: bool = False
-    ) -> tuple[int, ...]:
+    def nearest_that(
+        self, point: Point, is_wanted: Callable[[int], bool], *, tight: bool = False
+    ) -> list[int]:
         """
-        Return waypoints on which robots can all stay at once.
+        Return the nearest wanted waypoint, and the other wanted ones within two spacings.
 
-        :param keep_free: locations, which remain free and reachable. Spots are in the regions of
-            the locations, or else in the largest region.
-        :param corridors: add spots in corridors that have several lanes, after the others.
+        :param tight: also try the waypoints on which a robot cannot turn round.
         """
-        _, regions = connected_components(self._reverse, connection='strong')
-        # The addition includes the waypoints at exactly that distance, despite rounding.
-        around_m = _LOCATION_SPACINGS * self.graph.spacing + 1e-7
-        kept: set[int] = set()
-        used_regions = []
-        for point in keep_free:
-            kept.update(self.waypoints_within(point, around_m))
-            if entries := self.entries(point):
-                kept.add(entries[0])
-                used_regions.append(regions[entries[0]])
-        if not used_regions:
-            used_regions.append(np.bincount(regions).argmax())
-        kept.update(np.flatnonzero(~np.isin(regions, used_regions)).tolist())
-        return find_parking_spots(self.graph, kept, corridors=corridors)
-
-    def _point(self, waypoint: int) -> Point:
-        x, y = self.graph.points[waypoint].tolist()
-        return x, y
+        found: list[int] = []
+        for waypoint, distance_m in self._nearest_waypoints(point):
+            if found and distance_m > 2 * self.graph.spacing:
+                break
+            if (tight or self.graph.kinds[waypoint] != TIGHT) and is_wanted(waypoint):
+                found.append(waypoint)
+                if self.graph.is_route_graph:
+                    # With more than the nearest waypoint, a robot could skip one-way edges.
+                    break
+        return found
 
     def _best(self, a: Point, b: Point) -> _BestPath:
         if not (self.reaches(a) and self.reaches(b)):
@@ -168,9 +211,10 @@ class Roadmap:
         straight_m = math.dist(a, b)
         is_route_graph = self.graph.is_route_graph
         spacings = _ROUTE_GRAPH_SHORTCUT_SPACINGS if is_route_graph else _SHORTCUT_SPACINGS
-        if straight_m <= self.graph.spacing * spacings and self._is_drivable(a, b):
+        is_near = straight_m <= self.graph.spacing * spacings
+        if is_near and self._is_drivable(a, b) and self.can_turn_round(a):
             return _BestPath(straight_m, None)
-        remaining_m = self._towards(*b).remaining_m
+        remaining_m = self._towards(*b).lengths_m
         length_m, first_waypoint = min(
             (distance_m + float(remaining_m[waypoint]), waypoint)
             for waypoint, distance_m in self._entries(*a)
@@ -179,10 +223,10 @@ class Roadmap:
 
     def _is_drivable(self, a: Point, b: Point) -> bool:
         """Return whether the robot fits on a line, or is no nearer to a wall than at its ends."""
-        room_m = self.floor.clearance_along(a, b, self.radius) + _TOLERANCE_M
-        if room_m >= self.radius:
+        room_m = self.floor.clearance_along(a, b, self.drive_radius) + _TOLERANCE_M
+        if room_m >= self.drive_radius:
             return True
-        at_ends_m = min(self.floor.clearance(end, self.radius) for end in (a, b))
+        at_ends_m = min(self.floor.clearance(end, self.drive_radius) for end in (a, b))
         touches_wall = room_m <= _TOLERANCE_M
         is_short = math.dist(a, b) <= 2 * self.graph.spacing
         return room_m >= at_ends_m and is_short and not touches_wall
@@ -194,21 +238,20 @@ class Roadmap:
         start = self._out_of_wall(x, y)
         if start is None:
             return ()
-        is_route_graph = self.graph.is_route_graph
-        entries: list[_Entry] = []
-        for candidate in self._nearest_waypoints(x, y):
-            if entries and candidate.distance_m > 2 * self.graph.spacing:
-                break
-            if self._is_drivable(start, self._point(candidate.waypoint)):
-                entries.append(candidate)
-                if is_route_graph:
-                    # With more than the nearest waypoint, a robot could skip one-way edges.
-                    break
-        return tuple(entries)
 
-    def _nearest_waypoints(self, x: float, y: float) -> list[_Entry]:
-        count = _ROUTE_GRAPH_ENTRY_CANDIDATES if self.graph.is_route_graph else _ENTRY_CANDIDATES
-        distances_m, waypoints = self._tree.query((x, y), range(1, count + 1))
+        def is_in_reach(waypoint: int) -> bool:
+            return self._is_drivable(start, self.point(waypoint))
+
+        found = self.nearest_that((x, y), is_in_reach)
+        if not found and not self.can_turn_round(start):
+            # This is good for a distance. A route must consider the heading; see exits.py.
+            found = self.nearest_that((x, y), is_in_reach, tight=True)
+        return tuple(_Entry(each, math.dist((x, y), self.point(each))) for each in found)
+
+    def _nearest_waypoints(self, point: Point) -> list[_Entry]:
+        is_sparse = self.graph.is_route_graph or self.outline is not None
+        count = _SPARSE_ENTRY_CANDIDATES if is_sparse else _ENTRY_CANDIDATES
+        distances_m, waypoints = self._tree.query(point, range(1, count + 1))
         nearest_first = sorted(zip(distances_m.tolist(), waypoints.tolist(), strict=True))
         # If the graph has fewer waypoints, the tree fills the result with infinite distances.
         return [
@@ -231,15 +274,7 @@ class Roadmap:
     def _is_in_wall(self, point: Point) -> bool:
         return self.floor.clearance(point, _IN_WALL_M) < _IN_WALL_M
 
-    def _search(self, x: float, y: float) -> _PathsToGoal:
-        """Return the shortest paths from all waypoints to a goal that joins the graph."""
+    def _search(self, x: float, y: float) -> PathTree:
+        """Return the best paths from all waypoints to a goal that joins the graph."""
         waypoints, distances_m = zip(*self._entries(x, y), strict=True)
-        reverse = self._reverse
-        goal = len(self.graph.points)
-        # The goal is one more row of the matrix, with an edge for each of its entries.
-        lengths_m = np.append(reverse.data, distances_m)
-        columns = np.append(reverse.indices, waypoints)
-        row_starts = np.concatenate((reverse.indptr, [reverse.nnz + len(waypoints)]))
-        matrix = csr_matrix((lengths_m, columns, row_starts), shape=(goal + 1, goal + 1))
-        remaining_m, successors = dijkstra(matrix, indices=goal, return_predecessors=True)
-        return _PathsToGoal(remaining_m, successors)
+        return self._reverse.search(waypoints, distances_m)

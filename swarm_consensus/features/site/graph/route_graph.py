@@ -2,17 +2,21 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
+from collections.abc import Sequence
 from itertools import pairwise
 import math
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
 import numpy as np
 
+from swarm_consensus.core.base.typed_text import decoded
 from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.features.site.graph.build import classify
 from swarm_consensus.features.site.graph.clearance import ClearanceField
 from swarm_consensus.features.site.graph.grid import FloorGrid
+from swarm_consensus.features.site.graph.lanes import RouteEdge
 from swarm_consensus.features.site.graph.placement import CentreLines
 from swarm_consensus.features.site.graph.waypoints import MAP_ORIGIN, UM_PER_M, WaypointGraph, to_um
 
@@ -20,48 +24,139 @@ from swarm_consensus.features.site.graph.waypoints import MAP_ORIGIN, UM_PER_M, 
 _PointUm = tuple[int, int]
 # Rounding must not bring two waypoints of an edge nearer than the spacing.
 _ROUNDING_UM = 2
+# As in Nav2, features of other types are skipped.
+_NODE_TYPE = 'Point'
+_EDGE_TYPES = ('LineString', 'MultiLineString')
+_SPEED_KEYS = ('speed_limit', 'abs_speed_limit')
+# The site cannot transform coordinates.
+_MAP_FRAMES = ('', 'map')
 
 
 class _Geometry(msgspec.Struct):
     type: str
-    coordinates: list[Any] = []
+    coordinates: Any = None
 
 
 class _Properties(msgspec.Struct):
     id: int | None = None
     startid: int | None = None
     endid: int | None = None
+    frame: str | None = None
+    cost: float | None = None
+    overridable: bool | None = None
+    metadata: dict[str, Any] | None = None
+    operations: Any = None
 
 
 class _Feature(msgspec.Struct):
-    properties: _Properties
-    geometry: _Geometry
+    properties: Any = None
+    geometry: _Geometry | None = None
 
 
 class _Collection(msgspec.Struct):
     features: list[_Feature]
 
 
-def parse_route_graph(
-    text: bytes, floor: FloorGrid, radius_m: float, margin_m: float
+class RouteGraphFile(NamedTuple):
+    """
+    The content of a route graph.
+
+    :param ignored: for each property that the site cannot obey, the nodes and edges that have it.
+    """
+
+    edges: list[RouteEdge]
+    ignored: dict[str, list[str]]
+
+
+def read_route_graph(data: bytes, floor: FloorGrid) -> RouteGraphFile:
+    """Parse GeoJSON; raise ValueError if it is invalid, or does not belong to this floor."""
+    points: dict[int | None, Point] = {}
+    edges = []
+    ignored = defaultdict(list)
+    try:
+        for feature in msgspec.json.decode(decoded(data), type=_Collection).features:
+            if feature.geometry is None or feature.geometry.type not in (_NODE_TYPE, *_EDGE_TYPES):
+                continue
+            properties = msgspec.convert(feature.properties or {}, _Properties, strict=False)
+            is_node = feature.geometry.type == _NODE_TYPE
+            if not is_node:
+                edges.append(properties)
+            elif properties.id is None or properties.id in points:
+                raise ValueError(f'each node needs an `id` of its own, but one has {properties.id}')
+            else:
+                points[properties.id] = _point_of(properties.id, feature.geometry, floor)
+            for name in _ignored_properties(properties, is_node=is_node):
+                ignored[name].append(f'{"node" if is_node else "edge"} {properties.id}')
+    except (msgspec.DecodeError, UnicodeDecodeError) as error:
+        raise ValueError(f'invalid GeoJSON: {error}') from None
+    return RouteGraphFile([_edge_of(each, points) for each in edges], dict(ignored))
+
+
+def _point_of(number: int, geometry: _Geometry, floor: FloorGrid) -> Point:
+    x, y = msgspec.convert(msgspec.convert(geometry.coordinates, list)[:2], Point)
+    if not floor.contains((x, y)):
+        raise ValueError(f'node {number} at ({x:.2f}, {y:.2f}) is outside the map')
+    return x, y
+
+
+def _ignored_properties(properties: _Properties, *, is_node: bool) -> list[str]:
+    keys = [key for key in properties.metadata or () if is_node or key not in _SPEED_KEYS]
+    names = [f'metadata.{key}' for key in keys]
+    if properties.operations:
+        names.append('operations')
+    if is_node and (properties.frame or '').lstrip('/') not in _MAP_FRAMES:
+        names.append(f'frame: {properties.frame}')
+    return names
+
+
+def _edge_of(properties: _Properties, points: dict[int | None, Point]) -> RouteEdge:
+    for key, number in (('startid', properties.startid), ('endid', properties.endid)):
+        if number not in points:
+            raise ValueError(
+                f'the `{key}` of edge {properties.id} is {number}, which is not a node'
+            )
+    metadata = properties.metadata or {}
+    percent, speed_mps = (_amount(properties, key, metadata.get(key)) for key in _SPEED_KEYS)
+    cost = _amount(properties, 'cost', properties.cost)
+    return RouteEdge(
+        points[properties.startid],
+        points[properties.endid],
+        speed_share=min(1.0, percent / 100) or 1.0,
+        speed_mps=speed_mps or math.inf,
+        cost=0.0 if properties.overridable else cost,
+    )
+
+
+def _amount(edge: _Properties, key: str, given: object) -> float:
+    """Return a limit or a cost. As in Nav2, 0 stands for none."""
+    if given is None:
+        return 0.0
+    if not (isinstance(given, int | float) and (given == 0 or 1e-3 <= given <= 1e6)):
+        raise ValueError(f'the `{key}` of edge {edge.id} is {given!r}; give 0, or 0.001 to 1e6')
+    return float(given)
+
+
+def build_route_graph(
+    lines: Sequence[RouteEdge], floor: FloorGrid, radius_m: float, margin_m: float
 ) -> WaypointGraph:
     """
     Return a route graph, with waypoints along its edges. As in Nav2, each edge is one-way.
 
     Edges on which the robot would touch a wall or a keepout zone are left out.
 
-    :raises ValueError: the graph is invalid, or does not belong to this floor.
+    :raises ValueError: no edge is left.
     """
     field = ClearanceField(floor, radius_m, margin_m)
     spacing_um = to_um(2 * radius_m + margin_m)
-    blocked = set(blocked_edges(text, floor, radius_m))
+    blocked = set(blocked_edges(lines, floor, radius_m))
     # The waypoints are numbered in the order in which they first appear.
     numbers: dict[_PointUm, int] = {}
     edges: set[tuple[int, int]] = set()
-    for a, b in _lines(text, floor):
-        if (a, b) in blocked:
+    for line in lines:
+        if line in blocked:
             continue
-        chain = [numbers.setdefault(point, len(numbers)) for point in _divide(a, b, spacing_um)]
+        points = _divide(line.start, line.end, spacing_um)
+        chain = [numbers.setdefault(point, len(numbers)) for point in points]
         edges.update([(start, end) for start, end in pairwise(chain) if start != end])
     if not edges:
         raise ValueError(f'it has no edge with room for a robot with a radius of {radius_m:g} m')
@@ -76,10 +171,9 @@ def parse_route_graph(
     )
 
 
-def blocked_edges(text: bytes, floor: FloorGrid, radius_m: float) -> list[tuple[Point, Point]]:
-    """Return the ends of each edge of a route graph that has no room for the robot."""
-    lines = _lines(text, floor)
-    return [(a, b) for a, b in lines if floor.clearance_along(a, b, radius_m) < radius_m]
+def blocked_edges(lines: Sequence[RouteEdge], floor: FloorGrid, radius_m: float) -> list[RouteEdge]:
+    """Return the edges of a route graph that have no room for the robot."""
+    return [x for x in lines if floor.clearance_along(x.start, x.end, radius_m) < radius_m]
 
 
 def _divide(a: Point, b: Point, spacing_um: int) -> list[_PointUm]:
@@ -92,28 +186,3 @@ def _divide(a: Point, b: Point, spacing_um: int) -> list[_PointUm]:
         ((ax * (count - n) + bx * n) // count, (ay * (count - n) + by * n) // count)
         for n in range(count + 1)
     ]
-
-
-def _lines(text: bytes, floor: FloorGrid) -> list[tuple[Point, Point]]:
-    """Return the start and the end of each edge; raise ValueError if the graph is invalid."""
-    points: dict[int | None, Point] = {}
-    edges = []
-    try:
-        for feature in msgspec.json.decode(text, type=_Collection).features:
-            number = feature.properties.id
-            if feature.geometry.type != 'Point':
-                edges.append(feature.properties)
-                continue
-            if number is None or number in points:
-                raise ValueError(f'each node needs an `id` of its own, but one has {number}')
-            x, y = msgspec.convert(feature.geometry.coordinates[:2], Point)
-            if not floor.contains((x, y)):
-                raise ValueError(f'node {number} at ({x:.2f}, {y:.2f}) is outside the map')
-            points[number] = x, y
-    except msgspec.DecodeError as error:
-        raise ValueError(f'invalid GeoJSON: {error}') from None
-    for edge in edges:
-        for key, number in (('startid', edge.startid), ('endid', edge.endid)):
-            if number not in points:
-                raise ValueError(f'the `{key}` of edge {edge.id} is {number}, which is not a node')
-    return [(points[edge.startid], points[edge.endid]) for edge in edges]

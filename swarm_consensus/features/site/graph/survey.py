@@ -84,7 +84,7 @@ def narrow_passages(roadmap: Roadmap, start: Point | None = None) -> list[Narrow
 
 def _find_regions(roadmap: Roadmap, start: Point | None) -> _Regions:
     """Return the regions. The own one is that of `start`, or the one with most waypoints."""
-    field = ClearanceField(roadmap.floor, roadmap.radius, margin_m=0.0)
+    field = ClearanceField(roadmap.floor, roadmap.drive_radius, margin_m=0.0)
     fits = field.values.reshape(-1, field.width) >= field.radius
     labels, _ = ndimage.label(fits, _NEIGHBOURS)
     by_node = labels.ravel()

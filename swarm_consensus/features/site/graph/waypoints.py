@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import cmath
 from dataclasses import dataclass
 from functools import cached_property
 import math
@@ -9,7 +10,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.core.geometry.types import Pose
+from swarm_consensus.core.geometry.types import Point, Pose, bearing
 from swarm_consensus.features.site.graph.grid import digest_of
 
 # Waypoints are stored in whole micrometres (um), so that all processors have the same numbers.
@@ -24,6 +25,8 @@ BY_WALL = 1
 CORRIDOR = 2
 # In or before a passage that has one lane.
 PASSAGE = 3
+# A robot with a footprint cannot turn round here, and arrives with one heading; see turns.py.
+TIGHT = 4
 
 # The origin of a graph whose offsets are in the frame of the map.
 MAP_ORIGIN: Pose = (0.0, 0.0, 0.0)
@@ -46,7 +49,7 @@ class WaypointGraph:
 
     :param offsets: x and y of each waypoint in um, in the frame of `origin`.
     :param edges: start and end of each edge, sorted. A two-way edge is listed twice.
-    :param kinds: OPEN, BY_WALL, CORRIDOR or PASSAGE for each waypoint.
+    :param kinds: OPEN, BY_WALL, CORRIDOR, PASSAGE or TIGHT for each waypoint.
     :param spacing: waypoints that are less than this many metres apart exclude each other.
     :param is_route_graph: the user supplied the graph, so robots take no shortcuts beside it.
     """
@@ -73,6 +76,23 @@ class WaypointGraph:
         starts, ends = self.edges.T
         steps_um = self.offsets[ends] - self.offsets[starts]
         return np.asarray(np.sqrt((steps_um * steps_um).sum(axis=1)) / UM_PER_M)
+
+    @cached_property
+    def headings(self) -> dict[int, float]:
+        """The heading of a robot on each tight waypoint."""
+        arriving = self.edges[self.kinds[self.edges[:, 1]] == TIGHT].tolist()
+        points = self.points.tolist()
+        return {end: bearing(points[start], points[end]) for start, end in arriving}
+
+    def steps(self) -> list[tuple[Point, Point]]:
+        """Return the start and the end of each edge, in the frame of the map."""
+        return [((ax, ay), (bx, by)) for (ax, ay), (bx, by) in self.points[self.edges].tolist()]
+
+    def offset_of(self, point: Point) -> tuple[int, int]:
+        """Return a point of the map in the form of `offsets`."""
+        origin_x, origin_y, yaw = self.origin
+        offset = (complex(*point) - complex(origin_x, origin_y)) * cmath.rect(1.0, -yaw)
+        return to_um(offset.real), to_um(offset.imag)
 
     def to_bytes(self) -> bytes:
         """Return the stored form, which has the same bytes on every processor."""

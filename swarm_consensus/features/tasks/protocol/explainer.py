@@ -13,6 +13,7 @@ from swarm_consensus.features.tasks.protocol.allocation.distances import (
     STRAIGHT,
     DistancesPending,
     TaskDistances,
+    end_position,
     position,
     shown,
 )
@@ -276,8 +277,7 @@ class WorkExplainer:
         if obstacle := self._distances.obstacle(task):
             return _Cause(TaskCause.UNREACHABLE, f'unreachable: {obstacle}')
         capable = [worker for worker in self._described if worker.suits(task)]
-        goal = position(task)
-        cut_off = [each for each in capable if not self._distances.connected(position(each), goal)]
+        cut_off = [each for each in capable if not self._distances.has_path(each, task)]
         connected = [each for each in capable if each not in cut_off]
         undescribed = [each.robot for each in self.workers if not each.described]
         too_few_capable = len(capable) < task.robots
@@ -419,7 +419,8 @@ def _award_text(record: TaskRecord, award: DescribeAward | None) -> str:
 
 def _no_path(task: Task, cut_off: list[Worker]) -> _Cause:
     starts = _listed(f'{each.robot} at {shown(position(each))}' for each in cut_off)
-    text = f'unreachable: the site has no path to {shown(position(task))} from {starts}'
+    places = ' and '.join(dict.fromkeys(map(shown, (position(task), end_position(task)))))
+    text = f'unreachable: the site has no path to {places} from {starts}'
     return _Cause(TaskCause.UNREACHABLE, text, [each.robot for each in cut_off])
 
 

@@ -2,18 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from contextlib import contextmanager
+from dataclasses import dataclass
 from functools import lru_cache
 import math
 from typing import NamedTuple
 
 import numpy as np
-from scipy.sparse import csr_matrix
-from scipy.sparse.csgraph import connected_components, dijkstra
+from scipy.sparse.csgraph import connected_components
 
-from swarm_consensus.core.geometry.types import Point3
+from swarm_consensus.core.geometry.types import Point, Point3
+from swarm_consensus.features.site.graph.paths import EdgeMatrix
 from swarm_consensus.features.site.graph.roadmap import Roadmap
+from swarm_consensus.features.site.site import Site
 from swarm_consensus.features.tasks.protocol.allocation.distances import (
     NO_PATH_M,
     DistanceRow,
@@ -55,42 +57,72 @@ class _Links(NamedTuple):
     lengths_m: Floats
 
 
-class SiteDistances(TaskDistances):
-    """One search of the graph gives the distances between a position and all tasks."""
+@dataclass(slots=True)
+class _Budget:
+    """The work that is left. The distances for all sizes of robot share it."""
 
-    def __init__(self, roadmap: Roadmap) -> None:
+    work_left: float = math.inf
+
+
+class SiteDistances(TaskDistances):
+    """
+    One search of the graph gives the distances between a position and all tasks.
+
+    :param unusable: locations without room for the robot. It must not stand beside them instead.
+    """
+
+    def __init__(self, roadmap: Roadmap, unusable: Collection[Point] = ()) -> None:
         self.digest = roadmap.digest
         self._roadmap = roadmap
-        graph = roadmap.graph
-        self._size = len(graph.points)
-        edges = csr_matrix((graph.lengths, tuple(graph.edges.T)), shape=(self._size, self._size))
-        self._edges = edges
-        self._reversed_edges = edges.T.tocsr()
-        # The region of each waypoint. Within a region, each waypoint has a path to each other.
-        region_count, self._regions = connected_components(edges, connection='strong')
-        island_count, _ = connected_components(edges, connection='weak')
+        self._unusable = unusable
+        self._size = len(roadmap.graph.points)
+        self._edges = EdgeMatrix(roadmap.graph, roadmap.lanes, reverse=False)
+        self._reversed_edges = EdgeMatrix(roadmap.graph, roadmap.lanes, reverse=True)
+        self._regions = roadmap.regions
+        island_count, _ = connected_components(self._edges.lengths_m, connection='weak')
         # Whether a one-way edge leads from one region to another.
-        self._regions_joined = island_count < region_count
-        self._work_left = math.inf
+        self._regions_joined = island_count <= self._regions.max()
+        self._budget = _Budget()
+        # The distances for each robot with a size of its own, and for the others under ''.
+        self._by_robot: dict[str, SiteDistances] = {'': self}
         searches_max = min(SEARCHES_CACHED, SEARCH_BYTES_CACHED // _FLOAT_BYTES // self._size)
         self._links = lru_cache(POSITIONS_CACHED)(self._link)
         self._searches = lru_cache(searches_max)(self._search)
         self._distances = lru_cache(POSITIONS_CACHED)(self._distance)
 
+    @classmethod
+    def of_site(cls, site: Site) -> SiteDistances:
+        """Return the distances for the size of a site, which know those for its other sizes."""
+        by_size = {}
+        for sized in site.sizes():
+            unusable = {each.point for each in {*sized.locations} - {*sized.usable_locations}}
+            by_size[sized] = cls(sized.roadmap, unusable)
+        own = by_size[site]
+        by_robot = {robot: by_size[site.for_robot(robot)] for robot in ('', *site.roadmaps)}
+        for each in by_size.values():
+            each._by_robot = by_robot
+            each._budget = own._budget
+        return own
+
+    def of_robot(self, robot: str) -> SiteDistances:
+        """See `TaskDistances`."""
+        return self._by_robot.get(robot) or self._by_robot['']
+
     @contextmanager
     def limited(self, factor: int = 1) -> Iterator[None]:
         """See `TaskDistances`."""
-        self._work_left = factor * STEP_WORK
+        self._budget.work_left = factor * STEP_WORK
         try:
             yield
         finally:
-            self._work_left = math.inf
+            self._budget.work_left = math.inf
 
     def trim(self, tasks: int) -> None:
         """See `TaskDistances`."""
-        for cache in (self._links, self._distances):
-            if cache.cache_info().currsize > TRIM_ABOVE + TRIM_PER_TASK * tasks:
-                cache.cache_clear()
+        for sized in self._by_robot.values():
+            for cache in (sized._links, sized._distances):
+                if cache.cache_info().currsize > TRIM_ABOVE + TRIM_PER_TASK * tasks:
+                    cache.cache_clear()
 
     def between(self, start: Point3, goal: Point3) -> float:
         """See `TaskDistances`."""
@@ -125,6 +157,10 @@ class SiteDistances(TaskDistances):
 
     def obstacle(self, task: Task) -> str:
         """See `TaskDistances`."""
+        obstacles = [each._own_obstacle(task) for each in self._by_robot.values()]
+        return obstacles[0] if all(obstacles) else ''
+
+    def _own_obstacle(self, task: Task) -> str:
         start = position(task)
         end = end_position(task)
         for each in (start, end):
@@ -135,16 +171,16 @@ class SiteDistances(TaskDistances):
         return ''
 
     def _spend(self, work: int) -> None:
-        if self._work_left <= 0:
+        if self._budget.work_left <= 0:
             raise DistancesPending
-        self._work_left -= work
+        self._budget.work_left -= work
 
     def _distance(self, start: Point3, goal: Point3) -> float:
         return float(self.rows(np.array([goal]), inbound=False)(start)[0])
 
     def _link(self, point: Point3) -> _Links:
         self._spend(LINK_WORK)
-        place = standing_place(self._roadmap, point[:2])
+        place = None if point[:2] in self._unusable else standing_place(self._roadmap, point[:2])
         if place is None or not (entries := self._roadmap.entries(place)):
             return _Links(np.zeros(LINKS, np.intp), np.full(LINKS, NO_PATH_M))
         waypoints = np.resize(entries, LINKS)
@@ -155,12 +191,5 @@ class SiteDistances(TaskDistances):
         links = self._links(point)
         edges = self._reversed_edges if inbound else self._edges
         self._spend(self._size)
-        # The position becomes an additional waypoint: a last row of the matrix, with its links.
         waypoints, first_links = np.unique(links.waypoints, return_index=True)
-        lengths_m = np.append(edges.data, links.lengths_m[first_links])
-        targets = np.append(edges.indices, waypoints)
-        row_starts = np.concatenate((edges.indptr, [edges.nnz + len(waypoints)]))
-        size = self._size + 1
-        graph = csr_matrix((lengths_m, targets, row_starts), shape=(size, size))
-        found: Floats = dijkstra(graph, indices=self._size)
-        return found
+        return edges.search(waypoints.tolist(), links.lengths_m[first_links].tolist()).lengths_m

@@ -21,5 +21,5 @@ def distances_of(core: Core) -> TaskDistances:
         # Import lazily: SciPy is slow to load.
         from swarm_consensus.features.tasks.protocol.site_distances import SiteDistances
 
-        shared.distances = SiteDistances(site.roadmap)
+        shared.distances = SiteDistances.of_site(site)
     return shared.distances or STRAIGHT

@@ -103,7 +103,7 @@ class NavWorker(ManagedNode):
         values: Mapping[str, Any] = self._settings.values
         try:
             works = validate_worker(values)
-            site = SiteSettings.from_values(values).loaded()
+            site = SiteSettings.from_values(values).loaded(robot=self._robot)
         except ValueError as error:
             raise StartError(str(error)) from None
         settings = NavWorkerSettings.from_values(values)
@@ -131,6 +131,10 @@ class NavWorker(ManagedNode):
             on_start=self._step_timer.reset,
         )
 
+    @property
+    def _robot(self) -> str:
+        return str(self._settings.values['robot'] or self.get_namespace().rpartition('/')[2])
+
     def _create_core(
         self,
         navigator: Navigator,
@@ -141,16 +145,15 @@ class NavWorker(ManagedNode):
         values: Mapping[str, Any] = self._settings.values
         self._dock = WorkDock(self, group, values)
         self._entities.append(self._dock.destroy)
-        robot = settings.robot or self.get_namespace().rpartition('/')[2]
         self._shift_log: ShiftLog | None = None
         clients = None
         if site.site is not None:
             clients = RuntimeClients(self, group)
             self._entities.append(clients.destroy)
-            self._shift_log = ShiftLog(robot, clients, time.time)
+            self._shift_log = ShiftLog(self._robot, clients, time.time)
         return new_core(
             self._now_ns(),
-            robot,
+            self._robot,
             settings,
             site,
             driver=navigator.driver,

@@ -11,6 +11,7 @@ from action_msgs.msg import GoalStatus
 from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 from geometry_msgs.msg import PoseStamped, PoseWithCovarianceStamped, TransformStamped
 from nav2_msgs.action import NavigateToPose
+from nav2_msgs.msg import SpeedLimit
 import numpy as np
 import pytest
 from rclpy.action import ActionClient
@@ -18,7 +19,9 @@ from rclpy.node import Node
 from rclpy.parameter import Parameter
 from sensor_msgs.msg import LaserScan
 from std_srvs.srv import Trigger
+from swarm_testing.drawn_sites import both_ways, write_graph
 from swarm_testing.node_probe import NodeProbe
+from swarm_testing.sized_fleets import MIR100
 from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.core.decisions.types import Status
@@ -89,6 +92,42 @@ class Base:
 @pytest.fixture
 def floor_plan(repository):
     return repository / 'worlds' / 'two_rooms' / 'map.yaml'
+
+
+def test_speed_limit_of_the_route_graph_reaches_the_controller(
+    ros_environment, floor_plan, tmp_path
+):
+    lane = [WEST, (5.5, 4.0)]
+    graph = write_graph(
+        tmp_path / 'g.json', lane, both_ways((0, 1, {'metadata': {'speed_limit': 40}}))
+    )
+    values = {
+        'site_map': str(floor_plan),
+        'site_graph': str(graph),
+        'site_right_of_way': True,
+        'site_sizes': [f'robot_1 {MIR100}'],
+    }
+    overrides = [Parameter(name, value=each) for name, each in values.items()]
+    with NodeProbe('/robot_1') as probe:
+        base = Base(probe)
+        limits = probe.collect(SpeedLimit, 'speed_limit')
+        paths = probe.publisher(HeldPath, 'held_path')
+        x, y = zip(*lane, strict=True)
+        path = HeldPath(phase=HeldPath.PARKING, x=x, y=y, drive=True)
+        probe.node.create_timer(0.1, lambda: paths.publish(path))
+        options = {'namespace': '/robot_1', 'context': probe.context}
+        driver = RouteDriverNode(parameter_overrides=overrides, **options)
+        probe.add(driver)
+        driver.start()
+        assert driver._site.roadmap.shape.half_width_m == 0.295
+        probe.wait_for(lambda: limits and base.velocity[0] == pytest.approx(0.2))
+        assert (limits[-1].percentage, limits[-1].speed_limit) == (True, 40.0)
+        driver.trigger_deactivate()
+        probe.wait_for(lambda: limits[-1].speed_limit == 0.0)
+        driver.end()
+        driver.destroy_node()
+        base.kill_nav2()
+        base.destroy_nav2()
 
 
 def test_action_behaves_like_nav2(ros_environment, floor_plan, monkeypatch):

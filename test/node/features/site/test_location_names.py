@@ -27,6 +27,7 @@ from swarm_consensus.features.site.locations import Location
 WAIT = {'timeout': WAIT_S}
 SHELF = Location('shelf_b4', 6.0, 3.0, math.pi / 2)
 SITE = (Location('inbound', 1.0, 1.0), SHELF, Location('dock', 1.0, 3.0, 0.0, True))
+ROOMS = (Location('101', 3.0, 1.0), Location('Küche 2', 5.0, 1.0))
 HINT = 'did you mean "shelf_b4"'
 
 
@@ -70,7 +71,7 @@ def test_names_work_wherever_coordinates_do(processes, tmp_path, capsys):
     )
     parameters = {
         'site_map': str(tmp_path / 'floor.yaml'),
-        'site_locations': [each.text() for each in SITE],
+        'site_locations': [each.text() for each in (*SITE, *ROOMS)],
         **LONG_DUTY,
         'memory': True,
         'missions': ['swarm_testing.mission_code:locate'],
@@ -106,7 +107,12 @@ def test_names_work_wherever_coordinates_do(processes, tmp_path, capsys):
             assert HINT in await verb(f'{line} shelf_b5', 1)
         with pytest.raises(ToolError, match='shelf_b4'):
             await tools.add_task('x', at='inbound', to='shelf_b5')
-        assert len((await tools.read_locations())['locations']) == 3
+        assert len((await tools.read_locations())['locations']) == 5
+        await verb('tasks add rooms --at 101')
+        await tools.add_task('lunch', at='Küche 2', to='101')
+        for name, text in (('rooms', 'at 101'), ('lunch', 'from Küche 2 to 101')):
+            await listed(name, text)
+            await verb(f'tasks cancel {name}')
 
         for _ in range(2):
             added = await swarm.tasks.add('count', at='shelf_b4', request_id='once', **WAIT)

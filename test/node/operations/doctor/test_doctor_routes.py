@@ -72,7 +72,7 @@ def test_follow_path_map_and_parameters_of_nav2_are_checked(processes, repositor
     monkeypatch.setattr(parameter_reader, 'TIMEOUT_S', 2.0)
     RobotProcesses(processes, 1).start_all()
     path = repository / 'worlds' / 'two_rooms' / 'map.yaml'
-    cells, resolution, (x, y, _) = read_map_cells(path)
+    cells, resolution, (x, y, _), _ = read_map_cells(path)
     grid = OccupancyGrid(data=array('b', cells.tobytes()))
     info, origin = grid.info, grid.info.origin.position
     info.resolution, (info.height, info.width) = resolution, cells.shape

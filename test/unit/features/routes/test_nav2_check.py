@@ -16,18 +16,14 @@ from swarm_consensus.features.routes.nav2_check.sections import AMCL, NODES, Dri
 from swarm_consensus.features.routes.nav2_check.sections import CONTROLLER_SERVER as SERVER
 from swarm_consensus.features.routes.nav2_check.sections import LOCAL_COSTMAP as COSTMAP
 from swarm_consensus.features.routes.nav2_check.sections import VELOCITY_SMOOTHER as SMOOTHER
+from swarm_consensus.features.site.shape import RobotShape, footprint_from
 from swarm_consensus.operations.doctor.nav2 import examine_nav2
 from swarm_consensus.operations.doctor.statuses import NodeStatus
 
 SLOW = 'nav2-slow'
 ASSUMPTION = 'nav2-assumption'
-SETTINGS = {
-    'speed': 0.5,
-    'site_robot_radius': 0.2,
-    'controller_id': '',
-    'goal_checker_id': '',
-    'progress_checker_id': '',
-}
+DISC = RobotShape(0.2)
+SETTINGS = {'speed': 0.5, 'controller_id': '', 'goal_checker_id': '', 'progress_checker_id': ''}
 # The values of a stock Nav2 1.4.2 that the rules read, without those of the controller.
 STOCK = {
     AMCL: {'laser_model_type': 'likelihood_field'} | {f'alpha{n}': 0.2 for n in range(1, 6)},
@@ -117,13 +113,13 @@ def fleet(repository):
     return lay_over
 
 
-def check(nodes, **settings):
+def check(nodes, shape=DISC, **settings):
     """Check the values that route_driver would request."""
     readings = {
         node: each if isinstance(each, str) else {x: each[x] for x in needed_names(each)}
         for node, each in nodes.items()
     }
-    return check_nav2(readings, DrivingSettings.from_values(SETTINGS | settings))
+    return check_nav2(readings, DrivingSettings.from_values(SETTINGS | settings, shape))
 
 
 def fixes(nodes, **settings):
@@ -271,7 +267,19 @@ def test_robot_must_fit_the_radius_of_the_site(fleet, name, larger):
     nodes = fleet(MPPI)
     nodes[COSTMAP][name] = larger
     assert fixes(nodes) == [(ASSUMPTION, 'set site.robot_radius in swarm.yaml to 0.5')]
-    assert is_sound(nodes, site_robot_radius=0.5)
+    assert is_sound(nodes, shape=RobotShape(0.5))
+
+
+def test_nav2_must_check_the_footprint_of_the_site(fleet):
+    corners = '[[0.4, 0.3], [0.4, -0.3], [-0.4, -0.3], [-0.4, 0.3]]'
+    shape = footprint_from(corners)
+    nodes = fleet(MPPI)
+    nodes[SERVER]['FollowPath.CostCritic.consider_footprint'] = False
+    in_costmap, in_critic = check(nodes, shape).problems
+    assert 'same footprint' in in_costmap.fix and 'consider_footprint' in in_critic.fix
+    nodes[COSTMAP]['footprint'] = corners
+    nodes[SERVER]['FollowPath.CostCritic.consider_footprint'] = True
+    assert is_sound(nodes, shape=shape)
 
 
 def test_only_the_selected_plugin_is_checked(fleet):

@@ -1,5 +1,6 @@
 """The agent with the real table and planner, on a modelled log."""
 
+from dataclasses import replace
 from functools import cache, partial
 import math
 from random import Random
@@ -22,6 +23,7 @@ from swarm_consensus.features.routes.protocol.plans import FoundRoute, RoomQuery
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid
+from swarm_consensus.features.site.graph.parking import ParkingRules, SpotKind, plan_parking
 
 # Two rooms, joined by two doors; the right room has a dead end. A cell is 0.7 m wide.
 PLAN = """
@@ -51,7 +53,7 @@ def roadmap():
 
 
 def fleet(*starts, **options):
-    spots = [tuple(roadmap().graph.points[each]) for each in roadmap().parking_spots()]
+    spots = list(plan_parking(roadmap()).points(SpotKind.BY_WALL).values())
     starts = [spots[each] if isinstance(each, int) else each for each in starts]
     return RouteWorld(roadmap(), starts, **options)
 
@@ -227,14 +229,16 @@ def test_idle_robot_leaves_a_corridor_if_another_spot_is_free(others_taken):
     walls = np.ones((100, 240), bool)
     walls[2:98, 2:100] = walls[30:68, 100:238] = False
     site = load_roadmap(FloorGrid(walls, 0.05), 0.25)
-    in_room = site.parking_spots()
-    in_corridor = max(site.parking_spots(corridors=True), key=lambda x: site.graph.points[x][0])
-    starts = [tuple(site.graph.points[x]) for x in (in_corridor, *in_room * others_taken)]
+    spots = plan_parking(site).spots
+    in_room = [x for x, kind in spots.items() if kind is SpotKind.BY_WALL]
+    in_lanes = [x for x, kind in spots.items() if kind is SpotKind.CORRIDOR]
+    in_corridor = max(in_lanes, key=lambda x: site.graph.points[x][0])
+    starts = [site.point(x) for x in (in_corridor, *in_room * others_taken)]
     world = RouteWorld(site, starts).run(15)
-    assert world.planner.is_corridor_spot(row(world).points[-1])
+    assert world.planner.is_poor_spot(row(world).points[-1])
     world.run(60)
     assert phase(world) == RoutePhase.PARKED
-    assert world.planner.is_corridor_spot(row(world).points[-1]) == others_taken
+    assert world.planner.is_poor_spot(row(world).points[-1]) == others_taken
     assert world.entries['ProposeRoute'] == (not others_taken)
 
 
@@ -243,9 +247,10 @@ def test_route_after_long_work_keeps_clear_of_the_other_locations():
     walls[2:-2, 2:-2] = False
     site = load_roadmap(FloorGrid(walls, 0.05), 0.25)
     first, second = (0.7, 0.7), (2.5, 0.7)
-    planner = RoutePlanner(site, [first, second])
+    parking = plan_parking(site, ParkingRules((first, second)))
     # The straight way to the only parking spots leads over the second location.
-    planner.spots = planner.spots[(site.graph.points[planner.spots] * (1, -9)).sum(axis=1) > -2]
+    beyond = [spot for spot, (x, y) in parking.points(SpotKind.CORRIDOR).items() if x - 9 * y > -2]
+    planner = RoutePlanner(replace(parking, spots={x: parking.spots[x] for x in beyond}))
     world = RouteWorld(site, [(0.7, 2.2), (5.0, 2.2)], planner=planner)
     world.send(0, first, work=600)
     world.run(10).send(1, second, work=600)
@@ -463,7 +468,7 @@ def test_robot_beside_a_small_closed_area_leaves_around_it():
 
 
 def test_route_to_room_comes_no_nearer_to_any_robot_within_the_clearance():
-    random, planner, found = Random(1), RoutePlanner(roadmap()), 0
+    random, planner, found = Random(1), RoutePlanner(plan_parking(roadmap())), 0
     room = [each for each in planner.graph.points if each[0] < 4200]
     for _ in range(60):
         table = RouteTable()

@@ -18,7 +18,7 @@ from swarm_consensus.features.routes.listing import RouteListRequest, RouteListR
 from swarm_consensus.features.routes.protocol.operations import ClearRobot, CloseFloor, ReopenFloor
 from swarm_consensus.features.routes.searches import search
 from swarm_consensus.features.site.graph.grid import FloorGrid
-from swarm_consensus.features.site.problems import site_capacity
+from swarm_consensus.features.site.graph.parking import ParkingRules, plan_parking
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.views.findings import swarm_findings
 
@@ -190,7 +190,7 @@ def test_invalid_area_is_refused(settings, name, place, radius, problem):
 @pytest.mark.parametrize('verb', ['check', 'site'])
 def test_capacity_is_that_of_the_planner(settings, tmp_path, monkeypatch, capsys, verb):
     monkeypatch.chdir(tmp_path)
-    capacity = site_capacity(settings.site.roadmap, [(4.0, 2.0)])
+    capacity = len(plan_parking(settings.site.roadmap, ParkingRules(((4.0, 2.0),))).spots)
     for robots in (capacity, capacity + 1):
         (tmp_path / 'swarm.yaml').write_text(
             f'swarm: zoo\nrobots: {robots}\n'

@@ -11,14 +11,13 @@ from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol import planner_search
 from swarm_consensus.features.routes.protocol.parking import in_the_way
 from swarm_consensus.features.routes.protocol.planner import RoutePlanner
-from swarm_consensus.features.routes.protocol.planner_times import RouteEstimates
 from swarm_consensus.features.routes.protocol.plans import FoundRoute, NoRouteReason, RouteQuery
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid
+from swarm_consensus.features.site.graph.parking import ParkingRules, plan_parking
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.features.site.graph.waypoints import WaypointGraph
-from swarm_consensus.features.site.problems import site_capacity
 
 # Two rooms with a door at (7, 3), and a dead end from (13, 3) to (17, 3).
 ROOMS = ['.' * 7 + '#' + '.' * 6 + '####'] * 3
@@ -40,7 +39,7 @@ def roadmap_of(rows):
 
 class Floor:
     def __init__(self, roadmap=None, **cells):
-        self.planner = RoutePlanner(roadmap or roadmap_of(ROOMS))
+        self.planner = RoutePlanner(plan_parking(roadmap or roadmap_of(ROOMS)))
         self.table = RouteTable()
         for name, cell in cells.items():
             self.do(ops.ClaimFloor(name, self.view.version, 0, mm(cell), 597))
@@ -118,7 +117,7 @@ def test_fast_robot_uses_the_gap_before_a_slow_one_and_does_not_delay_it():
     floor = Floor(slow=(0, 0), fast=(10, 3))
     slow = floor.go('slow', (11, 1), speed=0.2)
     assert floor.go('fast', (6, 6)).arrival_s < 8
-    times = RouteEstimates(floor.view, lambda: None)
+    times = floor.planner.estimates(floor.view, floor.view.time_ms)
     assert times.arrivals_ms['slow'][slow.operation.goal] / 1000 == slow.arrival_s
 
 
@@ -205,11 +204,11 @@ def test_search_gives_up_at_its_limit(monkeypatch):
 def test_corridors_hold_as_many_robots_as_the_capacity_says():
     roadmap = roadmap_of(['.' * 12] * 2 + ['#' * 10 + '..'] + ['.' * 12] * 2)
     goals = [(0, 0), (0, 4)]
-    spots = roadmap.parking_spots(map(metres, goals), corridors=True)
-    assert site_capacity(roadmap, map(metres, goals)) == len(spots) > 4
-    cells = roadmap.graph.points[list(spots)] / 0.7 - 0.5
+    parking = plan_parking(roadmap, ParkingRules(tuple(map(metres, goals))))
+    assert len(parking.spots) > 4
+    cells = np.array(list(parking.points().values())) / 0.7 - 0.5
     floor = Floor(roadmap, **{f'r{i}': cell.tolist() for i, cell in enumerate(cells)})
-    floor.planner = RoutePlanner(roadmap, map(metres, goals))
+    floor.planner = RoutePlanner(parking)
     for name in list(floor.view.routes):
         for goal in goals:
             assert floor.planner.is_parking_spot(floor.go(name, goal).points[-1])
@@ -273,9 +272,9 @@ def test_urgent_routes_arrive_earlier_and_delay_only_the_robots_that_give_way():
             if isinstance(plan := floor.plan(name, goal, work_s=5), FoundRoute):
                 floor.do(plan.operation)
         if isinstance(plain := floor.plan('u', chosen[7]), FoundRoute):
-            before = RouteEstimates(floor.view, lambda: None).arrivals_ms
+            before = floor.planner.estimates(floor.view, floor.view.time_ms).arrivals_ms
             gains.append(plain.arrival_s - floor.go('u', chosen[7], passes=('a', 'b')).arrival_s)
-            after = RouteEstimates(floor.view, lambda: None).arrivals_ms
+            after = floor.planner.estimates(floor.view, floor.view.time_ms).arrivals_ms
             goal = floor.view.routes['c'].goal
             assert after['c'][goal] <= before['c'][goal] + 2000
             floor.finish()

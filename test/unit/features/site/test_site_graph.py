@@ -18,7 +18,8 @@ from swarm_consensus.features.site.graph import cache
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.clearance import ClearanceField
 from swarm_consensus.features.site.graph.grid import FloorGrid, read_floor
-from swarm_consensus.features.site.graph.route_graph import blocked_edges
+from swarm_consensus.features.site.graph.parking import ParkingRules, SpotKind, plan_parking
+from swarm_consensus.features.site.graph.route_graph import blocked_edges, read_route_graph
 from swarm_consensus.features.site.graph.survey import narrow_passages, unreachable_floor
 
 RADIUS = 0.25
@@ -125,7 +126,7 @@ def test_a_narrow_door_is_found_with_the_floor_behind_it():
     assert math.dist(passage.at, (5.05, 4.5)) < 0.1 and passage.width_m == pytest.approx(0.4)
     lost = unreachable_floor(roadmap, (1, 1))
     assert lost[:, 106:].all() and not lost[:, :100].any()
-    assert (roadmap.graph.points[list(roadmap.parking_spots([(9, 1)])), 0] > 5).all()
+    assert all(x > 5 for x, _ in plan_parking(roadmap, ParkingRules(((9, 1),))).points().values())
     roadmap = load_roadmap(rooms(), RADIUS)
     assert not narrow_passages(roadmap) and not unreachable_floor(roadmap).any()
 
@@ -134,7 +135,9 @@ def test_a_narrow_door_is_found_with_the_floor_behind_it():
 @pytest.mark.parametrize('floor', [rooms(), aisle(2, 28)])
 def test_all_parking_spots_can_be_used_at_once(floor, corridors):
     roadmap = load_roadmap(floor, RADIUS)
-    graph, spots = roadmap.graph, list(roadmap.parking_spots([(0.4, 3.0)], corridors=corridors))
+    graph = roadmap.graph
+    worst = SpotKind.CORRIDOR if corridors else SpotKind.BY_WALL
+    spots = list(plan_parking(roadmap, ParkingRules(((0.4, 3.0),))).points(worst))
     parked = KDTree(graph.points[spots])
     assert len(spots) >= 15 and not parked.query_pairs(0.599)
     assert parked.query((0.4, 3.0))[0] > 0.9
@@ -237,8 +240,9 @@ def test_a_route_graph_keeps_its_one_way_edges_and_loses_those_through_walls(tmp
         assert roadmap.distance((1, 1), (4, 1)) == pytest.approx(3)
         assert roadmap.distance((4, 1), (1, 1)) == pytest.approx(11)
         assert roadmap.distance((4, 1), (8, 1)) == math.inf
-        assert not roadmap.parking_spots(corridors=True)
-    assert blocked_edges(file.read_bytes(), rooms(), RADIUS) == [((4, 1), (8, 1))]
+        assert not plan_parking(roadmap).spots
+    (blocked,) = blocked_edges(read_route_graph(file.read_bytes(), rooms()).edges, rooms(), RADIUS)
+    assert (blocked.start, blocked.end) == ((4, 1), (8, 1))
 
 
 @pytest.mark.parametrize(

@@ -45,12 +45,6 @@ site:
 """
 
 
-@pytest.fixture(autouse=True)
-def own_directories(tmp_path, monkeypatch):
-    monkeypatch.setenv('XDG_CACHE_HOME', str(tmp_path / 'cache'))
-    monkeypatch.chdir(tmp_path)
-
-
 def write_map(path: Path, free: np.ndarray) -> None:
     Image.fromarray(free[::-1].astype(np.uint8) * 254).save(path.with_suffix('.png'))
     path.write_text(
@@ -122,7 +116,7 @@ def test_swarm_without_site_imports_nothing_heavy(tmp_path):
         (SITE.replace('charger', 'charge'), 1, 'did you mean "charger"?'),
         (SITE.replace('7.0, 2.0', '7.0'), 1, ':11: site.locations.east must be `[x, y]`'),
         (SITE.replace('7.0, 2.0', '7.0, up'), 1, "site.locations.east is 'up'"),
-        (SITE.replace('east', '2nd'), 1, "invalid location name '2nd'"),
+        (SITE.replace('east', 'a/b'), 1, "invalid location name 'a/b'"),
         ('site: {map: map.yaml, locations: [a]}', 1, 'site.locations must be a mapping'),
         (SITE.replace('7.0, 2.0', '4.0, 3.5'), 1, 'east at (4.00, 3.50) is in a wall'),
         (SITE.replace('7.0, 2.0', '-4.0, 3.5'), 1, 'east at (-4.00, 3.50) is outside the map'),

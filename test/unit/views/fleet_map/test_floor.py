@@ -82,7 +82,7 @@ def test_walls_are_rasterized_into_every_cell_they_touch():
 def test_map_file_is_read_like_nav2_map_server(tmp_path, changes, rows):
     floor = read_map_file(map_file(tmp_path, **changes))
     assert opacity(floor) == rows
-    assert (floor.origin, floor.height_m) == ((-1, 2, 0.25), 1)
+    assert (floor.origin, floor.height_m) == ((-1, 2, 0), 1)
 
 
 @pytest.mark.parametrize(
@@ -104,15 +104,16 @@ def test_a_png_may_have_16_bits_or_colour_and_transparency(tmp_path, pixels):
         ({'resolution': 0}, 'resolution is 0'),
         ({'origin': [0, 0]}, '`origin`'),
         ({'origin': [0, math.nan, 0]}, 'origin is not finite'),
-        ({'free_thresh': 0.7}, 'must be below'),
+        ({'free_thresh': 0.7}, 'must not be above'),
         ({'occupied_thresh': 65}, '`occupied_thresh`'),
         ({'mode': 'binary'}, '`mode`'),
         ({'image': 'none.pgm'}, 'none.pgm: No such file'),
         ({'image': 'floor.yaml'}, 'cannot read the map image'),
-        ({'free_thresh': 0, 'occupied_thresh': 1}, 'no free or occupied cell'),
+        ({'image': 'grey.pgm'}, 'no free or occupied cell'),
     ],
 )
 def test_an_invalid_map_file_names_the_cause(tmp_path, changes, reason):
+    (tmp_path / 'grey.pgm').write_bytes(b'P5 1 1 255 \x80')
     with pytest.raises(ValueError, match=f'cannot use the map .*floor.yaml: .*{reason}'):
         read_map_file(map_file(tmp_path, **changes))
 

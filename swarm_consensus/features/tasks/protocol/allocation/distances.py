@@ -41,6 +41,10 @@ class TaskDistances:
         """Return a context in which methods raise `DistancesPending` after too much work."""
         return nullcontext()
 
+    def of_robot(self, robot: str) -> TaskDistances:
+        """Return the distances for a robot, which may have another size than this one."""
+        return self
+
     def between(self, start: Point3, goal: Point3) -> float:
         """Return the distance in m, or NO_PATH_M."""
         return math.dist(start, goal)
@@ -62,10 +66,11 @@ class TaskDistances:
 
     def way_m(self, worker: Worker, task: Task) -> float:
         """Return the distance from a robot to the place where a task starts, or an estimate."""
+        own = self.of_robot(worker.robot)
         start = position(worker)
         goal = position(task)
         # A robot may hold a task to which its own map has no path.
-        return self.between(start, goal) if self.connected(start, goal) else math.dist(start, goal)
+        return own.between(start, goal) if own.connected(start, goal) else math.dist(start, goal)
 
     def trip_m(self, task: Task) -> float:
         """Return the distance from the start of a task to its end."""
@@ -75,11 +80,17 @@ class TaskDistances:
 
     def total_m(self, worker: Worker, task: Task) -> float:
         """Return the distance that a robot drives for a task."""
-        return self.way_m(worker, task) + self.trip_m(task)
+        return self.way_m(worker, task) + self.of_robot(worker.robot).trip_m(task)
+
+    def has_path(self, worker: Worker, task: Task) -> bool:
+        """Return whether a robot can get to the start of a task, and from there to its end."""
+        own = self.of_robot(worker.robot)
+        start = position(task)
+        return own.connected(position(worker), start) and own.connected(start, end_position(task))
 
     def in_range(self, worker: Worker, task: Task) -> bool:
         """Return whether a robot has a path to a task, and enough range."""
-        if not self.connected(position(worker), position(task)):
+        if not self.has_path(worker, task):
             return False
         if self.digest and worker.range_m >= NUMBER_MAX:
             # The range is unlimited, so the costly search for the path is not needed.
@@ -91,7 +102,8 @@ class TaskDistances:
         if not (task.closes_ms or task.deadline_ms):
             return True
         begin_ms = now_ms + MS_PER_S * self.way_m(worker, task) / worker.speed_mps
-        duration_s = task.work / worker.rate + self.trip_m(task) / worker.speed_mps
+        trip_m = self.of_robot(worker.robot).trip_m(task)
+        duration_s = task.work / worker.rate + trip_m / worker.speed_mps
         return task.allows(begin_ms, begin_ms + MS_PER_S * duration_s)
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.geometry.types import Point, Pose
 
 if TYPE_CHECKING:
     from swarm_consensus.features.site.graph.roadmap import Roadmap
@@ -20,7 +20,7 @@ def standing_place(roadmap: Roadmap, point: Point) -> Point | None:
     from scipy.ndimage import distance_transform_edt
 
     floor = roadmap.floor
-    radius_m = roadmap.radius
+    radius_m = roadmap.stand_radius
     if floor.clearance(point, 2 * radius_m) >= radius_m:
         return point
 
@@ -51,3 +51,24 @@ def standing_place(roadmap: Roadmap, point: Point) -> Point | None:
         if floor.in_sight(side, candidate):
             return candidate
     return None
+
+
+def trapped_text(roadmap: Roadmap, pose: Pose) -> str:
+    """Return why no task can begin where a robot stands, or ''."""
+    from swarm_consensus.features.site.graph.exits import departures
+
+    x_m, y_m, _ = pose
+    point = x_m, y_m
+    if roadmap.fits(point):
+        return ''
+    where = f'at ({x_m:.1f}, {y_m:.1f})'
+    remedy = 'localize it again, or drive it out by hand'
+    if roadmap.floor.is_keepout(point):
+        return f'it is in a keepout zone, {where}; {remedy}'
+    if roadmap.can_turn_round(point):
+        place = standing_place(roadmap, point)
+        if place is None or not roadmap.reaches(place):
+            return f'it is in a wall of the map or too near to one, {where}; {remedy}'
+    elif not departures(roadmap, pose):
+        return f'it has no room to turn or to drive on, {where}; {remedy}'
+    return ''

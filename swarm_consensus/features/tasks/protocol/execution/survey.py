@@ -7,7 +7,7 @@ from functools import partial
 from typing import Protocol
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.features.charging.protocol.ways import ClosedFloor
+from swarm_consensus.core.geometry.types import FloorRectangle
 from swarm_consensus.features.tasks.protocol.explainer import MISSION_CODE
 from swarm_consensus.features.tasks.protocol.explanations import WorkerSummary
 from swarm_consensus.features.tasks.protocol.itinerary import Itinerary
@@ -70,7 +70,7 @@ class WorkerSurvey:
 
     def __init__(self, robot: str, port: SurveyPort, *, has_routes: bool) -> None:
         self.lent = False
-        self.closed: tuple[ClosedFloor, ...] = ()
+        self.closed: tuple[FloorRectangle, ...] = ()
         self._robot = robot
         self._port = port
         self._has_routes = has_routes
@@ -102,15 +102,15 @@ class WorkerSurvey:
             unloaded(load)
 
     def _take_routes(self, areas: Iterable[ListedArea], routes: Iterable[ListedRoute]) -> None:
-        closed = [ClosedFloor(*each.corners) for each in areas if not each.edge]
+        closed = [FloorRectangle(*each.corners) for each in areas if not each.edge]
         for route in routes:
             if route.state == 'lost' and route.seconds >= LOST_S and route.robot != self._robot:
                 closed += _held_floor(route)
         self.closed = tuple(closed)
 
 
-def _held_floor(route: ListedRoute) -> Iterator[ClosedFloor]:
+def _held_floor(route: ListedRoute) -> Iterator[FloorRectangle]:
     """Yield a square around each held point. The clearance is between two centres."""
     half_m = route.clearance / 2
     for x_m, y_m in list(zip(route.x, route.y, strict=True))[: route.held + 1]:
-        yield ClosedFloor(x_m - half_m, y_m - half_m, x_m + half_m, y_m + half_m)
+        yield FloorRectangle(x_m - half_m, y_m - half_m, x_m + half_m, y_m + half_m)

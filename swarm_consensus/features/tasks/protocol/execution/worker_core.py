@@ -19,7 +19,7 @@ from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
 from swarm_consensus.features.shift.protocol import figures as shift
 from swarm_consensus.features.shift.protocol.log import ShiftSample
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
-from swarm_consensus.features.tasks.protocol.execution.arrival import standing_place
+from swarm_consensus.features.tasks.protocol.execution.arrival import standing_place, trapped_text
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     ROLL_OUT_NS,
@@ -48,6 +48,8 @@ AT_CHARGER_M = 0.45
 CHARGE_S = 600.0
 # A robot with a goal waits if it has neither moved nor turned for this long.
 STANDS_NS = 2 * SECOND
+# The period at which an idle robot checks whether it is on the site's floor.
+FLOOR_CHECK_NS = 2 * SECOND
 # The oldest outcomes are dropped if no shift log takes them.
 OUTCOMES_MAX = 100
 # Codes of the driver's refusals that mean that Nav2 is down.
@@ -126,6 +128,9 @@ class WorkerCore:
         self._runaway_ns = now_ns
         # How tasks have ended since the last sample for the shift log.
         self._outcomes: deque[str] = deque(maxlen=OUTCOMES_MAX)
+        # Why no task can begin where the idle robot stands, or ''; and when that is checked next.
+        self._trapped = ''
+        self._floor_due_ns = now_ns
         # These three describe the last step.
         self._stepped_ns = now_ns
         self._driver_was_available = False
@@ -224,7 +229,8 @@ class WorkerCore:
             # A pickup that is interrupted needs a person, so the battery waits for its end.
             return self._hindrance(now_ns)
         for_charging = self.charging.refusal() if self.charging else None
-        return self._hindrance(now_ns) or for_charging or self.duty.refusal(now_ns)
+        off_floor = TaskRefusal('off_floor', self._trapped) if self._trapped else None
+        return self._hindrance(now_ns) or off_floor or for_charging or self.duty.refusal(now_ns)
 
     @property
     def off_duty(self) -> bool:
@@ -285,6 +291,7 @@ class WorkerCore:
         self.duty.battery.step(now_ns, moved_ns=self._moved_ns, at_charger=at_charger)
         if self._survey is not None:
             self._survey.step(now_ns, self._load, self._forget_load)
+        self._check_floor(now_ns)
         run = self._select_run(now_ns)
         self._occupy_driver(run)
         self._observe_progress(now_ns, driving=run is not None and run.has_goal)
@@ -302,6 +309,16 @@ class WorkerCore:
     def _moved_ns(self) -> int:
         """When the robot last drove or turned."""
         return max(self._motion.moved_ns, self._motion.turned_ns)
+
+    def _check_floor(self, now_ns: int) -> None:
+        at = self.located
+        # A dock is meant to be at a wall, and a drive ends by its own errors.
+        is_docked = self.charging is not None and self.charging.visit.docked is not None
+        if self._roadmap is None or isinstance(at, str) or is_docked or self._task is not None:
+            self._trapped = ''
+        elif now_ns >= self._floor_due_ns:
+            self._floor_due_ns = now_ns + FLOOR_CHECK_NS
+            self._trapped = trapped_text(self._roadmap, (at.x_m, at.y_m, at.yaw))
 
     def _forget_load(self, task: str) -> None:
         if self._load == task:

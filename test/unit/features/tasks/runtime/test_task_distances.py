@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 from swarm_testing.scripted_workers import ScriptedWorkers
 
+from swarm_consensus.features.site.graph import paths
 from swarm_consensus.features.site.graph.cache import load_roadmap
 from swarm_consensus.features.site.graph.grid import FloorGrid
 from swarm_consensus.features.site.settings import SiteSettings
@@ -126,12 +127,10 @@ def test_the_gain_of_a_transport_is_the_change_of_the_whole_path(roadmap):
 
 
 def test_a_step_searches_a_limited_part_and_bidding_still_ends(roadmap, monkeypatch):
-    searches, search = [], site_distances.dijkstra
+    searches, search = [], paths.dijkstra
     monkeypatch.setattr(site_distances, 'LINK_WORK', 0)
     monkeypatch.setattr(site_distances, 'STEP_WORK', 3 * len(roadmap.graph.points))
-    monkeypatch.setattr(
-        site_distances, 'dijkstra', lambda *x, **y: searches.append(1) or search(*x, **y)
-    )
+    monkeypatch.setattr(paths, 'dijkstra', lambda *x, **y: searches.append(1) or search(*x, **y))
     tasks = [PlannedTask(f't{n}', 1, n / 5, destination=(8, n / 5, 0)) for n in range(30)]
     bidder = Bidder(BidderConfig('r', 1), SCORING, Random(1), None, SiteDistances(roadmap))
     bidder.set_worker(Worker('r', 2, 0))
