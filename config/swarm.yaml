@@ -191,6 +191,8 @@ topics:
   #scan: scan
   # Topic. Nav2's map, to compare with the site.
   #map: map
+  # Topic. The limit of the present edge.
+  #speed_limit: speed_limit
   # Topic. Whether the worker keeps the robot in place.
   #keep_place: keep_place
   # Topic. Why the robot stands.

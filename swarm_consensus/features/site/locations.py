@@ -33,7 +33,7 @@ class Location:
     A named pose in the frame of the map.
 
     :param heading: in rad; None if any heading will do.
-    :param parking: whether it is a parking spot. The clients do not report this.
+    :param parking: whether it is a parking spot; always False in a client's list.
     :raises ValueError: the name is invalid, or a number is not finite.
     """
 
