@@ -62,6 +62,8 @@ def check_parameters(probe, reports):
     assert (slow.code, slow.robots) == ('nav2-slow', ('robot_1',))
     assert any('on robot_1, the parameters of controller_server' in x for x in output.unexamined)
     probe.remove(amcl)
+    # The executor may have queued a request, which needs the node to exist.
+    next_status_with('unexamined', 'amcl: no response')
     amcl.destroy_node()
 
 
