@@ -79,6 +79,9 @@ def scripted(*things):
 class Pillar:
     """An obstacle of a robot's size that is neither on the floor plan nor detected."""
 
+    radius_m = 0.2
+    outline = None
+
     def __init__(self, x, y):
         self.at = x, y, 0.0
 

@@ -115,7 +115,8 @@ def test_lost_robot_names_its_passage_and_queue_until_it_is_cleared(settings):
     assert 'near door' in route_row(waiting) and 'waits for r1' in route_row(waiting)
 
     assert fleet.operate(ClearRobot('r1'), 'once').status is Status.DECIDED
-    fleet.poses['r1'] = (0.6, 3.4)
+    # A person puts r1 on the spot that r2 has left.
+    fleet.poses['r1'] = (0.6, 0.6)
     fleet.work(30)
     assert math.dist(fleet.poses['r2'], EAST) < 0.15 and not fleet.findings()
     assert fleet.operate(ClearRobot('r1'), 'once').status is Status.DECIDED

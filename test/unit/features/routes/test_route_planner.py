@@ -220,6 +220,9 @@ def test_corridors_hold_as_many_robots_as_the_capacity_says():
 def test_table_accepts_every_plan_in_dense_traffic(seed):
     rng = random.Random(seed)
     floor = Floor(**{f'r{i}': (i % 4 * 3 + 2, i // 4 * 4 + 1) for i in range(8)})
+    # No agent makes way here, so no robot may park in the dead end.
+    rules = ParkingRules(keep_free=(metres(DEAD_END),))
+    floor.planner = RoutePlanner(plan_parking(floor.planner.roadmap, rules))
     names = list(floor.view.routes)
     for name in names:
         floor.go(name, (3, 3), speed=0.4 + names.index(name) / 10)
