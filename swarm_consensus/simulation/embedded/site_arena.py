@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import astuple, replace
 from functools import cached_property
-import itertools
 import math
 from random import Random
 from typing import TYPE_CHECKING
@@ -134,7 +133,7 @@ def _start_places(
 
 def _empty_arena(site: Site) -> SiteArena:
     floor = site.floor
-    walls, corner = _aligned(floor, floor.walls, outside=True)
+    walls, corner = _with_border(floor, floor.walls, outside=True)
     size_m = floor.resolution
     area = Wall(*corner, corner[0] + walls.shape[1] * size_m, corner[1] + walls.shape[0] * size_m)
     parts = math.ceil(size_m / CELL_MAX_M - 1e-6)
@@ -144,32 +143,18 @@ def _empty_arena(site: Site) -> SiteArena:
             f'the map is too large to simulate: it needs {len(boxes)} boxes (at most {BOXES_MAX}) '
             f'and {walls.size * parts**2} cells (at most {CELLS_MAX}); crop it or remove its noise'
         )
-    keepout = () if floor.keepout is None else _boxes(*_aligned(floor, floor.keepout), size_m)
+    keepout = () if floor.keepout is None else _boxes(*_with_border(floor, floor.keepout), size_m)
     chargers = tuple((each.x, each.y) for each in site.locations if each.charger)
     return SiteArena(boxes, (), {}, area, size_m / parts, keepout, chargers)
 
 
-def _aligned(
+def _with_border(
     floor: FloorGrid, mask: NDArray[np.bool_], outside: bool = False
 ) -> tuple[NDArray[np.bool_], Point]:
-    """Return a mask along the axes of the map frame, with a border, and its lower left corner."""
-    x_m, y_m, yaw = floor.origin
-    cos = math.cos(yaw)
-    sin = math.sin(yaw)
-    corners = [(x, y) for x in (0, mask.shape[1]) for y in (0, mask.shape[0])]
-    turned = np.round(np.asarray(corners) @ ((cos, sin), (-sin, cos)), 3)
-    low = np.floor(turned.min(axis=0)) - 1
-    high = np.ceil(turned.max(axis=0)) + 1
-    xs = np.arange(low[0], high[0])
-    ys = np.arange(low[1], high[1])[:, None]
+    """Return a mask with a border of one cell, and its lower left corner."""
+    x_m, y_m, _ = floor.origin
     padded = np.pad(mask, 1, constant_values=outside)
-    found = np.zeros((len(ys), len(xs)), np.bool_)
-    # Four samples per cell keep a rotated wall of one cell closed.
-    for right, up in itertools.product((0.25, 0.75), repeat=2):
-        columns = np.clip((xs + right) * cos + (ys + up) * sin + 1, 0, mask.shape[1] + 1)
-        rows = np.clip((ys + up) * cos - (xs + right) * sin + 1, 0, mask.shape[0] + 1)
-        found |= padded[rows.astype(np.int32), columns.astype(np.int32)]
-    return found, (x_m + float(low[0]) * floor.resolution, y_m + float(low[1]) * floor.resolution)
+    return padded, (x_m - floor.resolution, y_m - floor.resolution)
 
 
 def _boxes(mask: NDArray[np.bool_], corner: Point, cell_m: float) -> tuple[Wall, ...]:
