@@ -8,7 +8,6 @@ from functools import partial
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import HOUR_S, SECOND
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.geometry.types import point_to_mm
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
@@ -31,7 +30,7 @@ from swarm_consensus.features.routes.protocol.agent_leader import (
     SILENCE_S,
     ProgressBatcher,
 )
-from swarm_consensus.features.routes.protocol.agent_position import DockLine
+from swarm_consensus.features.routes.protocol.agent_position import dock_lines
 from swarm_consensus.features.routes.protocol.agent_width import CRAMPED
 from swarm_consensus.features.routes.protocol.clearance import ClearanceRule
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
@@ -255,14 +254,6 @@ class RouteFeature(Feature):
         site = self._settings.site
         assert site is not None, 'the settings refuse right of way without a map'
         planner = planner_of(site)
-        lines = [
-            DockLine(
-                dock=point_to_mm(location.ahead(self._settings.dock_distance)),
-                charger=point_to_mm(location.point),
-            )
-            for location in site.locations
-            if location.charger
-        ]
         self._agent = RouteAgent(
             self._core.config.robot,
             planner,
@@ -271,7 +262,7 @@ class RouteFeature(Feature):
             rule=_clearance_rule(self._settings, planner.graph.clearance),
             graph=site.graph.digest[:12],
             tolerance_m=max(MARGIN_MIN_M, site.margin) / 2,
-            docks=tuple(line for line in lines if line.dock != line.charger),
+            docks=dock_lines(site.locations, self._settings.dock_distance),
         )
         self._pass_goal()
 

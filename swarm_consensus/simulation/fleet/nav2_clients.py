@@ -12,6 +12,7 @@ from swarm_consensus.features.driving.protocol.nav2_driver import Nav2Driver
 from swarm_consensus.features.routes.driving.controller import SpeedCap
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder
+from swarm_consensus.features.routes.protocol.agent_position import DockLine
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model, Nav2State
 
@@ -62,12 +63,16 @@ class ModelControllerClient:
         self,
         nav2: Nav2Model,
         put: Callable[[Input], None],
+        *,
         speed_mps: float,
         obstacles: ObstacleFinder,
         clear_costmap: Callable[[], None],
         roadmap: Roadmap,
+        docks: tuple[DockLine, ...],
     ) -> None:
-        self.driver = RouteDriver(put, self, speed_mps, obstacles, pose_ns=SECOND, roadmap=roadmap)
+        self.driver = RouteDriver(
+            put, self, speed_mps, obstacles, pose_ns=SECOND, roadmap=roadmap, docks=docks
+        )
         self._clear_costmap = clear_costmap
         self._nav2 = nav2
         self._now_ns = 0

@@ -17,6 +17,7 @@ from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder
+from swarm_consensus.features.routes.protocol.agent_position import dock_lines
 from swarm_consensus.features.shift.protocol.log import ShiftLog
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.stop.settings import VelocityGateSettings
@@ -86,7 +87,13 @@ class FleetRobot:
         if site.right_of_way:
             obstacles = ObstacleFinder(body.floor.walls, body.half_width_m, body.scan)
             self._client = ModelControllerClient(
-                self.nav2, put, settings.speed, obstacles, self.chassis.ghosts.clear, body.roadmap
+                self.nav2,
+                put,
+                speed_mps=settings.speed,
+                obstacles=obstacles,
+                clear_costmap=self.chassis.ghosts.clear,
+                roadmap=body.roadmap,
+                docks=dock_lines(site.named(), site.dock_distance),
             )
             self.routes = self._client.driver
         else:

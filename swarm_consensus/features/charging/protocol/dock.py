@@ -63,8 +63,8 @@ class DockBelief:
         self._gauge = gauge
         self._dock_m = dock_m
         self._is_calling = False
-        # Whether docking has succeeded, and the robot has not left since.
-        self._has_docked = False
+        # The pose at which docking has succeeded, until the robot has left.
+        self._docked_at: RobotLocation | None = None
         self._had_power = False
         # The last known pose, and the one at which the last call began.
         self._at: RobotLocation | None = None
@@ -76,7 +76,7 @@ class DockBelief:
         if self.charger is None:
             return False
         is_inside = self._place(self.charger) is DockPlace.INSIDE
-        return is_inside or self._has_docked or self._gauge.has_power
+        return is_inside or self._docked_at is not None or self._gauge.has_power
 
     def observe(self, at: RobotLocation, near: Location | None) -> None:
         """Update the belief; `near` is the charger within DOCKED_M, if there is one."""
@@ -85,12 +85,14 @@ class DockBelief:
         has_appeared = self._has_jumped(at) or (has_power and not self._had_power)
         self._had_power = has_power
         self._at = at
+        if self._has_backed_out(at):
+            self._docked_at = None
         if self.charger is None and has_appeared:
             self.charger = near
         if self.charger is not None and not self._is_calling and self._has_left(self.charger, at):
             self.charger = None
             self.answer = None
-            self._has_docked = False
+            self._docked_at = None
 
     def dock(self, charger: Location, told: EndCallback) -> Callable[[], object]:
         """Start docking, and return the function that cancels it."""
@@ -98,7 +100,7 @@ class DockBelief:
         def ended(end: CallEnd, reason: str) -> None:
             self._is_calling = False
             if end is CallEnd.SUCCEEDED:
-                self._has_docked = True
+                self._docked_at = self._at
             told(end, reason)
 
         self._begin_call(charger)
@@ -134,6 +136,13 @@ class DockBelief:
             return True
         on_map_m = math.dist((before.x_m, before.y_m), (at.x_m, at.y_m))
         return on_map_m > _driven_m(before, at) + JUMP_M
+
+    def _has_backed_out(self, at: RobotLocation) -> bool:
+        """Return whether the odometry shows that the robot has room to turn since it docked."""
+        needed_m = abs(self._dock_m) - self._gauge.settings.dock_turn_distance
+        if self._docked_at is None or needed_m <= 0.0:
+            return False
+        return _driven_m(self._docked_at, at) > max(needed_m, MOVED_M)
 
     def _has_left(self, charger: Location, at: RobotLocation) -> bool:
         if math.dist((at.x_m, at.y_m), charger.point) > AWAY_M:

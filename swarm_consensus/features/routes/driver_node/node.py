@@ -49,6 +49,7 @@ from swarm_consensus.features.routes.driving.scan import ObstacleFinder
 from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
 from swarm_consensus.features.routes.messages import DriverRequest, ObstacleReport, RouteGoal
 from swarm_consensus.features.routes.nav2_check.sections import DrivingSettings
+from swarm_consensus.features.routes.protocol.agent_position import dock_lines
 from swarm_consensus.features.site.graph.lanes import PLAIN_LANE
 from swarm_consensus.features.site.settings import SiteSettings
 
@@ -122,7 +123,13 @@ class RouteDriverNode(ManagedNode):
         roadmap = self._site.roadmap
         obstacles = ObstacleFinder(roadmap.floor, roadmap.shape.half_width_m, lidar.scan)
         self._driver = RouteDriver(
-            self._put, self._follower, values['speed'], obstacles, number=first, roadmap=roadmap
+            self._put,
+            self._follower,
+            values['speed'],
+            obstacles,
+            number=first,
+            roadmap=roadmap,
+            docks=dock_lines(self._site.locations, values['site_dock_distance']),
         )
         self._follower.ended = self._driver.controller.ended
         self._goals = ClientGoals(self._driver, values['stay'], values['has_worker'])

@@ -12,9 +12,9 @@ from enum import Enum, auto
 from itertools import pairwise
 import math
 
-from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.units import SECOND, to_mm
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import Point, Point3, Pose
+from swarm_consensus.core.geometry.types import Point, Point3, Pose, point_to_metres, point_to_mm
 from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
@@ -30,6 +30,7 @@ from swarm_consensus.features.routes.messages import (
     ObstacleQuery,
     RoutePose,
 )
+from swarm_consensus.features.routes.protocol.agent_position import DockLine, DockLines
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 
@@ -86,6 +87,7 @@ class RouteDriver:
     :param obstacles: examines the robot's laser scan.
     :param number: of the first goal; it must differ from those of an earlier driver.
     :param pose_ns: the longest interval between two poses.
+    :param docks: an occupied robot that is on one of these lines holds all of it.
     :ivar held: the runtime's newest output; set by the caller.
     :ivar stopped: whether a stop or the gate holds the robot; set by the caller.
     :ivar waiting: whether the robot may not drive, or waits for an obstacle to leave.
@@ -103,9 +105,11 @@ class RouteDriver:
         number: int = 1,
         pose_ns: int = 0,
         roadmap: Roadmap | None = None,
+        docks: tuple[DockLine, ...] = (),
     ) -> None:
         self.controller = PathController(port, speed, self._may_turn)
         self._roadmap = roadmap
+        self._docks = DockLines(docks)
         self._speed_mps = speed
         self.held = HeldPath()
         self.stopped = False
@@ -201,6 +205,7 @@ class RouteDriver:
         self._try_remedies(now_ns)
         self.controller.offset = lookout.sidestep
         here, uncertainty_m = self.corrected((at.x_m, at.y_m), uncertainty_m)
+        self._keep_dock_line(here)
         blocked = False
         if self._follow_held_path(now_ns, here, at.yaw):
             blocked = self._judge_stall(now_ns)
@@ -238,6 +243,18 @@ class RouteDriver:
             self._busy_ns = now_ns
         elif self._goals.goal.point is not None and self._activity(now_ns) is _Activity.IDLE:
             self._goals.send(None, self._work_s)
+
+    def _keep_dock_line(self, here: Point) -> None:
+        """
+        Make the charger the goal of a robot in its dock, after a restart or a cancelled goal.
+
+        A route to park would release the line as the robot backs out, but a docking server may
+        drive in again.
+        """
+        if not self._busy or self._goals.goal.point is not None:
+            return
+        if line := self._docks.under(point_to_mm(here), to_mm(self.held.leeway)):
+            self._goals.send(point_to_metres(line.charger), self._work_s)
 
     def _end(self, end: CallEnd, reason: str = '', code: int = 0) -> None:
         """End the drive, if there is one. After a success the goal stays, so the robot does."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from enum import Enum, auto
 import math
 
@@ -9,6 +10,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point, PointMm, point_to_mm
 from swarm_consensus.features.routes.protocol.agent_tracker import nearest
 from swarm_consensus.features.routes.protocol.operations import in_range_m
+from swarm_consensus.features.site.locations import Location
 
 # A robot is at rest if its position has stayed within the tolerance for this long.
 REST_S = 1.0
@@ -61,6 +63,16 @@ class DockLine:
     def points(self) -> tuple[PointMm, PointMm]:
         """The points of a claim of the line."""
         return self.dock, self.charger
+
+
+def dock_lines(locations: Iterable[Location], dock_m: float) -> tuple[DockLine, ...]:
+    """Return the lines of the chargers that have one; `dock_m` is `site.dock_distance`."""
+    lines = [
+        DockLine(dock=point_to_mm(each.ahead(dock_m)), charger=point_to_mm(each.point))
+        for each in locations
+        if each.charger
+    ]
+    return tuple(line for line in lines if line.dock != line.charger)
 
 
 class DockStage(Enum):

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from functools import partial
+
 import pytest
 from swarm_testing.dock_trial import DOCKS, PARTS, DockTrial
 
@@ -65,3 +67,34 @@ def test_a_turn_in_the_dock_is_counted():
     assert trial.run(200, lambda: robot.body.battery.level > 0.3)
     robot.worker.charging.dock.charger = None
     assert trial.run(200, lambda: trial.turns)
+
+
+@pytest.mark.slow
+def test_restarted_robot_holds_the_line_to_its_dock_until_it_has_undocked(monkeypatch):
+    trial = DockTrial('voltage', misses=0.0, **FAST)
+    body = trial.fleet.robots['robot_1'].body
+    assert trial.run(200, lambda: body.battery.charging)
+    trial.restart('robot_1', 'robot')
+    assert trial.run(300, lambda: body.speed_mps < 0.0)
+    trial.restart('robot_1', 'docking server')
+    # The robot must dock again to undock. That goal misses, and backs out between its tries.
+    server = trial.fleet.robots['robot_1'].dock
+    monkeypatch.setattr(server, '_misses', 1.0)
+    monkeypatch.setattr(server._random, 'random', partial(next, iter([0.5]), 1.0))
+    assert trial.run(100, lambda: depth_m(trial) < 0.1)
+    assert trial.run(60, lambda: depth_m(trial) > 0.5)
+    assert trial.run(400, lambda: trial.done)
+    assert_nothing_went_wrong(trial)
+
+
+@pytest.mark.slow
+def test_robot_that_has_backed_out_does_not_dock_again_after_a_restart_of_the_server():
+    trial = DockTrial('voltage', misses=0.0, **FAST)
+    body = trial.fleet.robots['robot_1'].body
+    assert trial.run(400, lambda: trial.charges and body.speed_mps < 0.0)
+    while depth_m(trial) > 0.1:
+        trial.swarm.run(0.1)
+    trial.restart('robot_1', 'docking server')
+    trial.run(200, lambda: trial.done or depth_m(trial) > 0.4)
+    assert trial.done
+    assert_nothing_went_wrong(trial)
