@@ -125,7 +125,7 @@ class RobotRuntime:
     :param commands: codec for the commands in the log.
     :param release_format: newest format whose frames are read; a replay passes that of the release
         that made the recording.
-    :param link_outages: see `Sender`; False only to replay an earlier release.
+    :param replays_older: see `Core`.
     :param arguments: arguments for features, as their manifests declare them.
     :ivar features: the robot's features.
     :ivar keyring: the valid keys and their roles; None if the swarm has no keys.
@@ -150,7 +150,7 @@ class RobotRuntime:
         codec: Codec[Any] = MESSAGES,
         commands: Codec[AnyCommand] = COMMANDS,
         release_format: int = NEWEST_FORMAT,
-        link_outages: bool = True,
+        replays_older: bool = False,
         **arguments: Any,
     ) -> None:
         now_ns = clock.now_ns()
@@ -240,7 +240,7 @@ class RobotRuntime:
             self._formats,
             lambda: self._state.index,
             now_ns,
-            link_outages=link_outages,
+            link_outages=not replays_older,
         )
         self._sender.links.probes = probes = release_format >= PROBES_FORMAT
         self._restored = self._state.ledger.newest_in_force() if probes else ()
@@ -268,6 +268,8 @@ class RobotRuntime:
             storage=storage,
             records=records,
             records_lost=records_lost,
+            disk_is_new=new or bool(restored.hard_state.lost),
+            replays_older=replays_older,
             keys=keys,
             keyring=keyring,
             verifier=verifier,

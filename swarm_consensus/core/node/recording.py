@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 KNOWN_FORMAT = 'known_format'
 # Recordings of release 0.2 lack it.
 _FORMAT_OF_0_2 = 12
-# See `RobotRuntime`. Format 24 exists with and without this behaviour, so it has its own key.
+# Recordings of release 0.4 and older lack this key.
 LINK_OUTAGES = 'link_outages'
 
 
@@ -134,7 +134,7 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
             before=begun.before,
             keys=keys,
             release_format=known,
-            link_outages=bool(values.get(LINK_OUTAGES)),
+            replays_older=not values.get(LINK_OUTAGES),
             **arguments,
         )
 

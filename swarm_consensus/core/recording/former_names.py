@@ -63,6 +63,8 @@ FORMER_QUALIFIED_NAMES = {
 
 # Texts in the status and in responses that were reworded; recordings hold the earlier wording.
 FORMER_TEXTS = {
+    # Release 0.4 had no such field in `ScoutNotification`.
+    ', blocked=None)': ')',
     'told how it fares, and does no longer': 'no longer publishes on inference_status',
     'none has come since this robot': 'none has come on the topic belief since this robot',
     'is no voter that is heard': 'is not a reachable voter',

@@ -63,6 +63,9 @@ class Core:
     :param random: shared random generator; `random_for` gives a feature its own.
     :param records: records restored from storage, which are persisted separately from the log.
     :param records_lost: whether some of the records were lost.
+    :param disk_is_new: whether the robot has no stored history: it is new, replaced or damaged.
+    :param replays_older: whether it replays a recording of release 0.4 or older, and so must behave
+        as that release did.
     :param keys: this robot's keys; None if the swarm has no keys.
     :param keyring: the valid keys and their roles; None if the swarm has no keys.
     :param verifier: signature verifier; None if the swarm has no keys.
@@ -85,6 +88,8 @@ class Core:
     storage: Storage
     records: Sequence[Record]
     records_lost: bool
+    disk_is_new: bool
+    replays_older: bool
     keys: Keys | None
     keyring: Keyring | None
     verifier: Verifier | None

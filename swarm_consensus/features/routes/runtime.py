@@ -16,6 +16,7 @@ from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.routes import messages
+from swarm_consensus.features.routes.blockage_watch import BlockageWatch
 from swarm_consensus.features.routes.fitness import lost_text
 from swarm_consensus.features.routes.freshness import LogFreshness
 from swarm_consensus.features.routes.listing import RouteListRequest, RouteListResponse
@@ -37,6 +38,7 @@ from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.plans import NoRouteReason
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.routes.protocol.view import RouteView
+from swarm_consensus.features.site.blockages import FloorState
 from swarm_consensus.features.site.settings import MARGIN_MIN_M, SiteSettings
 from swarm_consensus.features.tasks.protocol.priorities import giving_way
 
@@ -79,6 +81,8 @@ class RouteFeature(Feature):
         self._monitor = RouteMonitor(core)
         self._freshness = LogFreshness(core.now_ns)
         self._obstacles = ObstacleWatch(core.config.robot)
+        self._blockages = BlockageWatch(core.config.robot)
+        self._floor = core.shared(FloorState)
 
         # The newest inputs of the driver, and the time at which the pose was measured.
         self._goal = NO_GOAL
@@ -163,6 +167,7 @@ class RouteFeature(Feature):
         stopped = bool(self._core.interlock.stopped)
         if self._is_path_due(view, stopped, now_ns):
             self._publish(self._held_path(view, stopped, now_ns, outputs), now_ns, outputs)
+            self._share_floor(view, now_ns)
         if self._leading_term and ticked:
             for operation in self._batcher.step(now_ns / SECOND, view):
                 self._propose(operation)
@@ -193,6 +198,11 @@ class RouteFeature(Feature):
         if self._leading_term and self.view.routes:
             ticks = min(ticks, ticks_until(round(BATCH_S * SECOND), 0, tick_ns))
         return ticks
+
+    def _share_floor(self, view: RouteView, now_ns: int) -> None:
+        if not (self.refusal() or self._core.replays_older):
+            self._floor.blocked = self._blockages.observe(view, now_ns)
+            self._floor.lacks_route = self._agent is not None and self._agent.lacks_route
 
     def _on_obstacle(self, report: messages.ObstacleReport, now_ns: int) -> None:
         # A robot that does not know where it is cannot tell where an obstacle is.

@@ -7,6 +7,7 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.search.listing import QuestionState, SearchState
 from swarm_consensus.features.search.protocol import operations, rows
+from swarm_consensus.features.site.blockages import BlockedFloor
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 
 
@@ -78,6 +79,7 @@ class ScoutNotification(FeatureOutput):
     :param speed: the speed of this robot's worker in m/s if it is free to look, and otherwise 0.
     :param spent: the number of looks at questions in the last hour.
     :param leads: whether this robot is the leader.
+    :param blocked: the floor through which no route leads.
     """
 
     time_ms: int
@@ -89,6 +91,7 @@ class ScoutNotification(FeatureOutput):
     speed: float
     spent: int
     leads: bool
+    blocked: BlockedFloor | None = None
 
 
 @value

@@ -38,6 +38,7 @@ from swarm_consensus.features.search.protocol.table import (
     in_force,
 )
 from swarm_consensus.features.search.settings import SearchSettings
+from swarm_consensus.features.site.blockages import FloorState, titles_of
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 from swarm_consensus.features.tasks.protocol.roster_values import Availability
@@ -89,6 +90,7 @@ class SearchFeature(Feature):
         self._core = core
         self._settings = core.config.of(SearchSettings)
         self._site = searchable_site(core.config)
+        self._floor = core.shared(FloorState)
         self._due_ns = 0
         # The number of this robot's operations whose proposals have not ended.
         self._proposing = 0
@@ -197,6 +199,7 @@ class SearchFeature(Feature):
             speed=self._free_speed_mps(robot),
             spent=len(table.spent(self._now_ms)),
             leads=leads,
+            blocked=self._floor.blocked,
         )
 
     def _free_speed_mps(self, robot: str) -> float:
@@ -294,6 +297,9 @@ class SearchFeature(Feature):
             fix = (
                 'a search needs an idle worker on a robot with detections and `tracks_camera_info`'
             )
+            if (blocked := self._floor.blocked) is not None:
+                text += f'; {titles_of(blocked.blockages)} may block the way to the unseen floor'
+                fix = f'free that floor, or cancel the search; {fix}'
             yield Finding('search-stalled', text, fix, shared=True)
 
 

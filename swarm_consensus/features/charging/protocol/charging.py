@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.types import FloorRectangle
 from swarm_consensus.features.charging.protocol.battery import BatteryGauge
 from swarm_consensus.features.charging.protocol.board import (
     RANGE_MAX_M,
@@ -29,6 +28,7 @@ from swarm_consensus.features.charging.protocol.ways import ChargerWays
 from swarm_consensus.features.driving.protocol.calls import EndCallback
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
+from swarm_consensus.features.site.blockages import BlockedFloor
 
 if TYPE_CHECKING:
     from swarm_consensus.features.site.site import Site
@@ -58,7 +58,7 @@ class RobotSituation:
     :param can_drive: whether nothing keeps it from an errand.
     :param lent: whether a mission has it.
     :param loaded: whether it carries a load.
-    :param closed: the floor through which no route leads.
+    :param blocked: the floor through which no route leads.
     """
 
     located: RobotLocation | str
@@ -67,7 +67,7 @@ class RobotSituation:
     can_drive: bool
     lent: bool = False
     loaded: bool = False
-    closed: tuple[FloorRectangle, ...] = ()
+    blocked: BlockedFloor | None = None
 
 
 class ChargingStatus(NamedTuple):
@@ -162,7 +162,9 @@ class Charging:
         if has_none and self._need.urgency >= Urgency.URGENT:
             closed = ', '.join(sorted(self._ways.closed))
             text = 'it must charge, and can reach no charger that works'
-            return f'{text}; the floor at {closed} is closed or blocked' if closed else text
+            return (
+                f'{text}; the floor at or before {closed} is closed or blocked' if closed else text
+            )
         empty = EMPTY_SHARE * self.gauge.settings.battery_reserve
         if self._level < empty and not self.gauge.sag.is_unknown:
             return 'its battery is nearly empty, and it is not on a charger'
@@ -327,7 +329,7 @@ class Charging:
         queue = self.queue
         if self._usable is None:
             self._recall()
-        self._ways.close(robot.closed)
+        self._ways.block(robot.blocked)
         self._usable = self._usable_chargers(now_ns)
         claim = queue.claim
         queue.update(self._request(now_ns, robot, self._usable), self._need.room_level)

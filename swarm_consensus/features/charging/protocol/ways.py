@@ -6,10 +6,12 @@ from collections.abc import Collection, Iterable, Sequence
 import math
 from typing import TYPE_CHECKING
 
-from swarm_consensus.core.geometry.types import FloorRectangle, Point
+from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.features.site.blockages import BlockedFloor
 from swarm_consensus.features.site.locations import Location
 
 if TYPE_CHECKING:
+    from swarm_consensus.features.site.graph.open_floor import OpenFloor
     from swarm_consensus.features.site.site import Site
 
 # The distances are computed again after the robot has moved this far.
@@ -25,7 +27,7 @@ class ChargerWays:
     :param dock_m: the setting `site.dock_distance`.
     :ivar here: the robot's position; None while it is unknown.
     :ivar ways_m: the distance to each charger; empty before the first position.
-    :ivar closed: the chargers whose location or dock is on closed floor.
+    :ivar closed: the chargers that closed floor or a lost robot keeps this robot from.
     """
 
     def __init__(self, site: Site, dock_m: float) -> None:
@@ -35,6 +37,9 @@ class ChargerWays:
         self.closed: set[str] = set()
         self._site = site
         self._dock_m = dock_m
+        # Both are None while all floor is open.
+        self._blocked: BlockedFloor | None = None
+        self._open: OpenFloor | None = None
         # The position for which `ways_m` was computed; None if that must be repeated.
         self._ways_from: Point | None = None
         self._farthest_m: dict[tuple[str, ...], float] = {}
@@ -48,16 +53,32 @@ class ChargerWays:
         self.ways_m = {name: distance(here, each.point) for name, each in self.chargers.items()}
         # A pose in an obstacle has no path, and the next one may have.
         self._ways_from = None if math.inf in self.ways_m.values() else here
+        self.closed = set()
+        if self._open is not None:
+            self._go_around(self._open, here)
 
-    def close(self, floors: Sequence[FloorRectangle]) -> None:
-        """Record the floor that is closed now."""
-        radius_m = self._site.roadmap.radius
-        self.closed = {
-            name
-            for name, charger in self.chargers.items()
-            for point in (charger.point, charger.ahead(self._dock_m))
-            if any(each.distance_m(point) < radius_m for each in floors)
-        }
+    def block(self, blocked: BlockedFloor | None) -> None:
+        """Record the floor that is blocked now."""
+        if blocked == self._blocked:
+            return
+        # SciPy is slow to load, and a worker without a site needs none.
+        from swarm_consensus.features.site.graph.open_floor import open_floor
+
+        self._blocked = blocked
+        self._open = None if blocked is None else open_floor(self._site.roadmap, blocked)
+        self._farthest_m = {}
+        self._ways_from = None
+        self.update()
+
+    def _go_around(self, floor: OpenFloor, here: Point) -> None:
+        """Add the detours to the distances, and find the chargers that are closed."""
+        chargers = [each for each in self.chargers.values() if self.ways_m[each.name] < math.inf]
+        open_m = floor.distances(here, [each.point for each in chargers])
+        for charger, way_m in zip(chargers, open_m, strict=True):
+            if way_m == math.inf or floor.covering(charger.ahead(self._dock_m)):
+                self.closed.add(charger.name)
+            else:
+                self.ways_m[charger.name] = way_m
 
     def nearest(self, within_m: float) -> Location | None:
         """Return the nearest charger, if it is within a straight distance."""
@@ -92,5 +113,6 @@ class ChargerWays:
         key = tuple(names)
         if key not in self._farthest_m:
             points = [self.chargers[name].point for name in names]
-            self._farthest_m = {key: self._site.roadmap.farthest(points)}
+            floor = self._open or self._site.roadmap
+            self._farthest_m = {key: floor.farthest(points)}
         return self._farthest_m[key]

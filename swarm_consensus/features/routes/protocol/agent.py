@@ -62,6 +62,7 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.units import MM_PER_M, to_metres, to_mm
+from swarm_consensus.core.geometry.segments import Segment
 from swarm_consensus.core.geometry.types import Point, PointMm, point_to_metres
 from swarm_consensus.core.geometry.uncertainty import error_m
 from swarm_consensus.features.routes.protocol import operations as ops
@@ -93,7 +94,6 @@ from swarm_consensus.features.routes.protocol.agent_state import (
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker, nearest
 from swarm_consensus.features.routes.protocol.agent_width import CRAMPED, CRAMPED_S, FloorWidth
 from swarm_consensus.features.routes.protocol.clearance import ClearanceRule
-from swarm_consensus.features.routes.protocol.geometry import Segment
 from swarm_consensus.features.routes.protocol.parking import can_claim, in_the_way
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.plans import (
@@ -339,6 +339,11 @@ class RouteAgent:
         if self._goal.point:
             return self._status_with_goal(view, self._route)
         return self._status_without_goal(view, self._route)
+
+    @property
+    def lacks_route(self) -> bool:
+        """Whether the last search found no route to the goal."""
+        return self._goal.failure is not None
 
     @property
     def leeway_m(self) -> float:

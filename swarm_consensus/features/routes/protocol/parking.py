@@ -8,14 +8,10 @@ import math
 
 import numpy as np
 
+from swarm_consensus.core.geometry.segments import Segment, close_pairs, rows_of
 from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol.agent_tracker import nearest
-from swarm_consensus.features.routes.protocol.geometry import (
-    Segment,
-    close_pairs,
-    closed_by,
-    rows_of,
-)
+from swarm_consensus.features.routes.protocol.closures import closed_by
 from swarm_consensus.features.routes.protocol.operations import STEP_MAX_MM
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 

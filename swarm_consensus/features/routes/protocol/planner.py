@@ -18,8 +18,8 @@ from numpy.typing import NDArray
 from scipy.spatial import KDTree
 
 from swarm_consensus.core.base.units import HOUR_MS, MS_PER_S, to_mm
+from swarm_consensus.core.geometry.segments import Segment
 from swarm_consensus.core.geometry.types import PointMm, bearing, point_to_mm
-from swarm_consensus.features.routes.protocol.geometry import Segment
 from swarm_consensus.features.routes.protocol.operations import POINTS_MAX, RouteStatus
 from swarm_consensus.features.routes.protocol.ordering import propose_route
 from swarm_consensus.features.routes.protocol.planner_floor import QueryFloor

@@ -13,14 +13,9 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.units import to_metres
+from swarm_consensus.core.geometry.segments import Mask, Segment, close_pairs, rows_of
 from swarm_consensus.core.geometry.types import PointMm, point_to_metres, point_to_mm
-from swarm_consensus.features.routes.protocol.geometry import (
-    Mask,
-    Segment,
-    close_pairs,
-    closed_by,
-    rows_of,
-)
+from swarm_consensus.features.routes.protocol.closures import closed_by
 from swarm_consensus.features.routes.protocol.obstacles import axis_gaps_mm
 from swarm_consensus.features.routes.protocol.operations import (
     POINTS_MAX,

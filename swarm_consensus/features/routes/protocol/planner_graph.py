@@ -14,10 +14,10 @@ from scipy.sparse import csr_matrix
 from scipy.sparse.csgraph import dijkstra
 from scipy.spatial import KDTree
 
-from swarm_consensus.core.base.units import MM_PER_M, to_mm
+from swarm_consensus.core.base.units import MM_PER_M
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.segments import Segment, close_pairs
 from swarm_consensus.core.geometry.types import PointMm, point_to_metres
-from swarm_consensus.features.routes.protocol.geometry import Segment, close_pairs
 from swarm_consensus.features.site.graph.lanes import PLAIN_LANE, LaneRule
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 
@@ -26,8 +26,6 @@ Part = int | Segment
 # The cost in mm of driving over each numbered part. Infinity forbids the part.
 Weights = NDArray[np.float64]
 
-# Rounding to mm can bring two waypoints nearer than the spacing. They must not exclude each other.
-_ROUNDING_MM = 3
 # This keeps every weight positive, so that multiplying it by infinity gives infinity.
 _LENGTH_MIN_MM = 0.001
 # `near` computes all parts within this many clearances at once.
@@ -88,7 +86,7 @@ class PlannerGraph:
         edge_parts = edge_numbers.ravel() + count
 
         self._lanes = roadmap.lanes
-        self.site_clearance = to_mm(graph.spacing) - _ROUNDING_MM
+        self.site_clearance = graph.clearance_mm
         self.clearance = self.site_clearance
         self.points: list[PointMm] = [(x, y) for x, y in points.tolist()]
         self.segments = np.concatenate([np.tile(points, 2), points[two_way_edges].reshape(-1, 4)])

@@ -29,7 +29,7 @@ from swarm_consensus.features.routes.protocol.operations import (
 )
 
 if TYPE_CHECKING:
-    from swarm_consensus.features.routes.protocol.geometry import Ints
+    from swarm_consensus.core.geometry.segments import Ints
 
 # The distance between the keys of two slots. It is greater than the number of any step.
 STRIDE = 2 * POINTS_MAX

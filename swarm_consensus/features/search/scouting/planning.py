@@ -28,6 +28,8 @@ from swarm_consensus.features.search.scouting.visibility import (
     RobotCamera,
     ViewpointChoices,
 )
+from swarm_consensus.features.site.blockages import BlockedFloor
+from swarm_consensus.features.site.graph.open_floor import open_floor
 from swarm_consensus.features.site.site import Site
 
 # A robot stays at a viewpoint until it has enough images, but within these limits.
@@ -78,7 +80,7 @@ class LookPlanner:
         self._state = state
         self._stay_ms = stay_ms
         self._budget = budget
-        self._choices = self._free_waypoints(camera)
+        self._choices = self._free_waypoints(camera, state.blocked)
 
     def operations(
         self, searches: Sequence[SeenFloor], questions: QuestionScout | None, *, may_finish: bool
@@ -106,11 +108,17 @@ class LookPlanner:
     def _has_budget(self) -> bool:
         return self._state.spent < self._budget
 
-    def _free_waypoints(self, camera: RobotCamera) -> ViewpointChoices:
+    def _free_waypoints(
+        self, camera: RobotCamera, blocked: BlockedFloor | None
+    ) -> ViewpointChoices:
         """Return the time for a look from each waypoint that is reachable and not occupied."""
         site = self._site
         x_m, y_m = camera.position.tolist()
-        drive_s = site.roadmap.distances_to((x_m, y_m)) / self._state.speed
+        if blocked is None:
+            distances_m = site.roadmap.distances_to((x_m, y_m))
+        else:
+            distances_m = open_floor(site.roadmap, blocked).distances_from((x_m, y_m))
+        drive_s = distances_m / self._state.speed
         durations_s = drive_s + self._stay_ms / MS_PER_S + AWARD_S
 
         def exclude(x_m: float, y_m: float, radius_m: float) -> None:
@@ -139,7 +147,14 @@ class LookPlanner:
         )
         if has_open_question and self._has_budget:
             return False
-        return not coverage.unreported_runs()
+        return not (coverage.unreported_runs() or self._awaits_floor(coverage))
+
+    def _awaits_floor(self, coverage: SeenFloor) -> bool:
+        """Return whether a viewpoint on or behind blocked floor may show more."""
+        if self._state.blocked is None:
+            return False
+        coverage.plan(self._free_waypoints(self._choices.camera, blocked=None), others=())
+        return not coverage.exhausted
 
     def _second_look(self, questions: QuestionScout) -> Iterator[op.RobotOperation]:
         """Yield the end of each question without a viewpoint, and then the best look."""

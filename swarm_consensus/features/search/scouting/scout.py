@@ -32,6 +32,7 @@ from swarm_consensus.features.search.scouting.questions import QuestionScout
 from swarm_consensus.features.search.scouting.tracks import Crop, tracks_at
 from swarm_consensus.features.search.scouting.visibility import IMAGES_MIN, RobotCamera
 from swarm_consensus.features.search.settings import SearchSettings
+from swarm_consensus.features.site.graph.open_floor import open_floor
 from swarm_consensus.features.site.site import Site
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 
@@ -214,6 +215,9 @@ class Scout:
         """Return the end of this robot's look; None if it has none, or if the look goes on."""
         if state.look is None:
             return None
+        if state.look_status is TaskStatus.OPEN and self._is_closed_off(state, state.look):
+            # It has not failed, so its viewpoint can be taken again when the floor is free.
+            return op.EndLook(state.look.task, LookResult.DROPPED)
         if self._progress.task != state.look.task:
             self._progress = LookProgress(state.look.task)
         result = self._progress.result(state.look_status, self._live_image_ns(now_ns), now_ns)
@@ -224,6 +228,14 @@ class Scout:
         elif state.look_status is TaskStatus.DONE and result is not LookResult.DROPPED:
             self._failures.clear()
         return None if result is None else op.EndLook(state.look.task, result)
+
+    def _is_closed_off(self, state: ScoutNotification, look: PendingLook) -> bool:
+        if state.blocked is None or self._camera is None:
+            return False
+        x_m, y_m = self._camera.position.tolist()
+        place = look.viewpoint.place
+        floor = open_floor(self._site.roadmap, state.blocked)
+        return math.inf in floor.distances((x_m, y_m), [(place.x, place.y)])
 
     def _reports(self, state: ScoutNotification) -> Iterator[op.ReportFloor]:
         """Yield the new floor of each search. The leader also reports if only objects changed."""

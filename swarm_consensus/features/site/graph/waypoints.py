@@ -10,6 +10,7 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.units import to_mm
 from swarm_consensus.core.geometry.types import Point, Pose, bearing
 from swarm_consensus.features.site.graph.grid import digest_of
 
@@ -35,6 +36,8 @@ MAP_ORIGIN: Pose = (0.0, 0.0, 0.0)
 _STORED_INTEGER = '<i8'
 # The header has the number of waypoints, and the spacing in um.
 _HEADER_LENGTH = 2
+# Rounding to mm can bring two waypoints nearer than the spacing. They must not exclude each other.
+_ROUNDING_MM = 3
 
 
 def to_um(length_m: float) -> int:
@@ -83,6 +86,11 @@ class WaypointGraph:
         arriving = self.edges[self.kinds[self.edges[:, 1]] == TIGHT].tolist()
         points = self.points.tolist()
         return {end: bearing(points[start], points[end]) for start, end in arriving}
+
+    @property
+    def clearance_mm(self) -> int:
+        """The distance between two robots for which the waypoints are placed."""
+        return to_mm(self.spacing) - _ROUNDING_MM
 
     def steps(self) -> list[tuple[Point, Point]]:
         """Return the start and the end of each edge, in the frame of the map."""

@@ -46,6 +46,7 @@ MISSION_CODE = 'mission'
 # A text lists at most this many names.
 NAMED_MAX = 5
 
+_PENDING = 'its path is not computed yet'
 # Reason codes of a robot that charges, or is about to.
 _CHARGING = ('charger_queue', 'to_charger', 'charging')
 
@@ -213,11 +214,19 @@ class WorkExplainer:
             last = f'on {robot}' if trip.carried else f'at {place}'
             text = f'the load may have moved before a restore or a recovery; it was last {last}'
             return _Cause(TaskCause.LOAD_WAITING, text, (robot,) if trip.carried else ())
+        row = self._roster.rows.get(robot)
+        worker = None if row is None else row.description.worker
+        if record.holders and worker is not None and trip.step != PICKUP:
+            try:
+                blockage = self._distances.blockage(worker, record.task)
+            except DistancesPending:
+                return _Cause(TaskCause.UNKNOWN, f'{robot} has the load; {_PENDING}', (robot,))
+            if blockage:
+                text = f'{robot} has the load for {place}, but {blockage}'
+                return _Cause(TaskCause.CLOSED_OFF, text, (robot,))
         if record.holders:
             doing = 'picks up the load at' if trip.step == PICKUP else 'carries the load to'
             return _Cause(TaskCause.AWARDED, f'{robot} {doing} {place}', (robot,))
-        row = self._roster.rows.get(robot)
-        worker = None if row is None else row.description.worker
         if worker is None:
             where = 'whose place is unknown'
         else:
@@ -237,7 +246,7 @@ class WorkExplainer:
         try:
             cause = self._wait(record)
         except DistancesPending:
-            cause = _Cause(TaskCause.UNKNOWN, 'its path is not computed yet')
+            cause = _Cause(TaskCause.UNKNOWN, _PENDING)
         text = cause.text
         if cause.code in (TaskCause.BUSY, TaskCause.BIDDING):
             text += self._queue_text(record.name)
@@ -277,7 +286,7 @@ class WorkExplainer:
         if obstacle := self._distances.obstacle(task):
             return _Cause(TaskCause.UNREACHABLE, f'unreachable: {obstacle}')
         capable = [worker for worker in self._described if worker.suits(task)]
-        cut_off = [each for each in capable if not self._distances.has_path(each, task)]
+        cut_off = [each for each in capable if not self._distances.unblocked.has_path(each, task)]
         connected = [each for each in capable if each not in cut_off]
         undescribed = [each.robot for each in self.workers if not each.described]
         too_few_capable = len(capable) < task.robots
@@ -295,7 +304,12 @@ class WorkExplainer:
             )
         if too_few_capable:
             return self._undescribed(task, capable, undescribed)
-        return self._wait_for(task, self._preferred(record, connected))
+        blockages = {each.robot: self._distances.blockage(each, task) for each in connected}
+        closed_off = [robot for robot, text in blockages.items() if text and robot in self._alive]
+        on_open_floor = [each for each in connected if each.robot not in closed_off]
+        if closed_off and sum(each.robot in self._alive for each in on_open_floor) < task.robots:
+            return _Cause(TaskCause.CLOSED_OFF, blockages[closed_off[0]], closed_off)
+        return self._wait_for(task, self._preferred(record, on_open_floor))
 
     def _not_due(self, task: Task) -> _Cause | None:
         """Return why no robot may start a task yet, or None."""

@@ -41,6 +41,7 @@ class TaskCause(StrEnum):
     BLOCKED = 'blocked'
     NOT_OPEN = 'not_open'
     UNREACHABLE = 'unreachable'
+    CLOSED_OFF = 'closed_off'
     OUT_OF_RANGE = 'out_of_range'
     TOO_LATE = 'too_late'
     UNAVAILABLE = 'unavailable'

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 from contextlib import contextmanager
+from copy import copy
 from dataclasses import dataclass
 from functools import lru_cache
 import math
@@ -13,6 +14,8 @@ import numpy as np
 from scipy.sparse.csgraph import connected_components
 
 from swarm_consensus.core.geometry.types import Point, Point3
+from swarm_consensus.features.site.blockages import BlockedFloor, titles_of
+from swarm_consensus.features.site.graph.open_floor import OpenFloor, open_floor
 from swarm_consensus.features.site.graph.paths import EdgeMatrix
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.features.site.site import Site
@@ -26,13 +29,15 @@ from swarm_consensus.features.tasks.protocol.allocation.distances import (
     shown,
 )
 from swarm_consensus.features.tasks.protocol.allocation.field import Floats, Indexes
-from swarm_consensus.features.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.execution.arrival import standing_place
 
 # Work is counted in searched waypoints. One step of bidding may do this much.
 STEP_WORK = 60_000
 # Linking a position to the graph takes as long as searching this many waypoints.
 LINK_WORK = 5_000
+# The same for testing the links of a position against one blockage.
+BLOCKAGE_WORK = 300
 # Each position has this many links to waypoints; they repeat if there are fewer.
 LINKS = 8
 # Maximum number of entries in the cache of links, and in that of distances.
@@ -46,11 +51,18 @@ TRIM_ABOVE = 2000
 TRIM_PER_TASK = 20
 
 
+class _Entries(NamedTuple):
+    """Where a robot stands for a position, and the waypoints that it reaches from there."""
+
+    place: Point
+    waypoints: list[int]
+
+
 class _Links(NamedTuple):
     """
     The waypoints at which a position enters the graph, nearest first, and its distances from them.
 
-    All distances are NO_PATH_M if the position is not on the floor.
+    All distances are NO_PATH_M if the position is not on open floor.
     """
 
     waypoints: Indexes
@@ -85,6 +97,15 @@ class SiteDistances(TaskDistances):
         self._budget = _Budget()
         # The distances for each robot with a size of its own, and for the others under ''.
         self._by_robot: dict[str, SiteDistances] = {'': self}
+        self._entries = lru_cache(POSITIONS_CACHED)(self._find_entries)
+        self._blocked: BlockedFloor | None = None
+        # None while no floor is blocked.
+        self._open: OpenFloor | None = None
+        # None until floor is first blocked.
+        self._unblocked: SiteDistances | None = None
+        self._reset_caches()
+
+    def _reset_caches(self) -> None:
         searches_max = min(SEARCHES_CACHED, SEARCH_BYTES_CACHED // _FLOAT_BYTES // self._size)
         self._links = lru_cache(POSITIONS_CACHED)(self._link)
         self._searches = lru_cache(searches_max)(self._search)
@@ -108,6 +129,48 @@ class SiteDistances(TaskDistances):
         """See `TaskDistances`."""
         return self._by_robot.get(robot) or self._by_robot['']
 
+    @property
+    def unblocked(self) -> SiteDistances:
+        """See `TaskDistances`."""
+        return self._unblocked or self
+
+    def block(self, blocked: BlockedFloor | None) -> bool:
+        """See `TaskDistances`."""
+        if blocked == self._blocked:
+            return False
+        self._blocked = blocked
+        sizes = dict.fromkeys(self._by_robot.values())
+        if self._unblocked is None:
+            self._keep_unblocked_copies(sizes)
+        for sized in sizes:
+            if blocked is None:
+                sized._open = None
+            else:
+                # The clearance in `blocked` is for this robot's size only.
+                for_size = blocked if sized is self else BlockedFloor(blocked.blockages)
+                sized._open = open_floor(sized._roadmap, for_size)
+            sized._reset_caches()
+        return True
+
+    def _keep_unblocked_copies(self, sizes: Collection[SiteDistances]) -> None:
+        copies = {sized: copy(sized) for sized in sizes}
+        by_robot = {robot: copies[sized] for robot, sized in self._by_robot.items()}
+        for sized, unblocked in copies.items():
+            unblocked._by_robot = by_robot
+            unblocked._reset_caches()
+            sized._unblocked = unblocked
+
+    def blockage(self, worker: Worker, task: Task) -> str:
+        """See `TaskDistances`."""
+        own = self.of_robot(worker.robot)
+        floor = own._open
+        if floor is None or self.has_path(worker, task) or not own.unblocked.has_path(worker, task):
+            return ''
+        reaches_start = own.connected(position(worker), position(task))
+        place = end_position(task) if reaches_start else position(task)
+        causes = floor.covering(place[:2]) or floor.blockages
+        return f'{titles_of(causes)} blocks the way to {shown(place)}'
+
     @contextmanager
     def limited(self, factor: int = 1) -> Iterator[None]:
         """See `TaskDistances`."""
@@ -120,7 +183,7 @@ class SiteDistances(TaskDistances):
     def trim(self, tasks: int) -> None:
         """See `TaskDistances`."""
         for sized in self._by_robot.values():
-            for cache in (sized._links, sized._distances):
+            for cache in (sized._entries, sized._links, sized._distances):
                 if cache.cache_info().currsize > TRIM_ABOVE + TRIM_PER_TASK * tasks:
                     cache.cache_clear()
 
@@ -129,25 +192,27 @@ class SiteDistances(TaskDistances):
         return self._distances(start, goal)
 
     def connected(self, start: Point3, goal: Point3) -> bool:
-        """See `TaskDistances`; only one-way edges may need a search."""
-        here = self._links(start)
-        there = self._links(goal)
+        """See `TaskDistances`; only one-way edges and blockages may need a search."""
+        here = self._links(start, leaving=True)
+        there = self._links(goal, leaving=False)
         if max(here.lengths_m[0], there.lengths_m[0]) >= NO_PATH_M:
             return False
-        if self._regions[here.waypoints[0]] == self._regions[there.waypoints[0]]:
+        regions = self._regions if self._open is None else self._open.regions
+        if regions[here.waypoints[0]] == regions[there.waypoints[0]]:
             return True
-        return self._regions_joined and self.between(start, goal) < NO_PATH_M
+        may_have_path = self._regions_joined or self._open is not None
+        return may_have_path and self.between(start, goal) < NO_PATH_M
 
     def rows(self, positions: Floats, inbound: bool) -> DistanceRow:
         """See `TaskDistances`."""
-        links = [self._links(tuple(each)) for each in positions.tolist()]
+        links = [self._links(tuple(each), leaving=inbound) for each in positions.tolist()]
         waypoints = np.array([each.waypoints for each in links], np.intp).reshape(-1, LINKS)
         lengths_m = np.array([each.lengths_m for each in links]).reshape(-1, LINKS)
 
         def row(point: Point3) -> Floats:
             found_m = (self._searches(point, inbound)[waypoints] + lengths_m).min(axis=1)
             # Positions with the same nearest waypoint need no detour over it.
-            nearest = self._links(point).waypoints[0]
+            nearest = self._links(point, leaving=not inbound).waypoints[0]
             near = (waypoints[:, 0] == nearest) & (found_m < NO_PATH_M)
             found_m[near] = np.hypot(*(positions[near, :2] - point[:2]).T)
             result: Floats = np.minimum(found_m, NO_PATH_M)
@@ -157,7 +222,7 @@ class SiteDistances(TaskDistances):
 
     def obstacle(self, task: Task) -> str:
         """See `TaskDistances`."""
-        obstacles = [each._own_obstacle(task) for each in self._by_robot.values()]
+        obstacles = [each.unblocked._own_obstacle(task) for each in self._by_robot.values()]
         return obstacles[0] if all(obstacles) else ''
 
     def _own_obstacle(self, task: Task) -> str:
@@ -178,18 +243,30 @@ class SiteDistances(TaskDistances):
     def _distance(self, start: Point3, goal: Point3) -> float:
         return float(self.rows(np.array([goal]), inbound=False)(start)[0])
 
-    def _link(self, point: Point3) -> _Links:
+    def _find_entries(self, point: Point) -> _Entries:
         self._spend(LINK_WORK)
-        place = None if point[:2] in self._unusable else standing_place(self._roadmap, point[:2])
-        if place is None or not (entries := self._roadmap.entries(place)):
+        place = None if point in self._unusable else standing_place(self._roadmap, point)
+        if place is None:
+            return _Entries(point, [])
+        return _Entries(place, self._roadmap.entries(place))
+
+    def _link(self, point: Point3, *, leaving: bool) -> _Links:
+        place, entries = self._entries(point[:2])
+        if entries and self._open is not None:
+            self._spend(BLOCKAGE_WORK * len(self._open.blockages))
+            entries = self._open.usable(place, entries, leaving=leaving)
+        if not entries:
             return _Links(np.zeros(LINKS, np.intp), np.full(LINKS, NO_PATH_M))
         waypoints = np.resize(entries, LINKS)
         return _Links(waypoints, np.hypot(*(self._roadmap.graph.points[waypoints] - place).T))
 
     def _search(self, point: Point3, inbound: bool) -> Floats:
         """Return the distances from a position to all waypoints, or from them if `inbound`."""
-        links = self._links(point)
-        edges = self._reversed_edges if inbound else self._edges
+        links = self._links(point, leaving=not inbound)
+        if self._open is None:
+            edges = self._reversed_edges if inbound else self._edges
+        else:
+            edges = self._open.reversed_edges if inbound else self._open.edges
         self._spend(self._size)
         waypoints, first_links = np.unique(links.waypoints, return_index=True)
         return edges.search(waypoints.tolist(), links.lengths_m[first_links].tolist()).lengths_m

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime_types.events import Notice, Output
+from swarm_consensus.features.site.blockages import FloorState
 from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
 from swarm_consensus.features.tasks.protocol.allocation.errors import ScoringError
 from swarm_consensus.features.tasks.protocol.allocation.messages import Bids, BidsHash, Message
@@ -31,6 +32,7 @@ class TaskBidding:
         self._core = core
         self._robot = core.config.robot
         self._searches = core.shared(RobotSearches)
+        self._floor = core.shared(FloorState)
         self.bidder = Bidder(
             settings.bidder(self._robot, core.incarnation, core.config.tick_ns),
             scoring,
@@ -58,7 +60,8 @@ class TaskBidding:
         return settled and self._searches.idle and withdrawn == self._held_back
 
     def follow_log(self, now_ns: int, outputs: list[Output]) -> None:
-        """Update the ranks and reservations of the tasks, and this robot's suspension."""
+        """Update the blocked floor, the ranks and reservations, and this robot's suspension."""
+        self.bidder.set_blocked(self._floor.blocked)
         self.offers.refresh()
         suspended = self._core.state.roster.suspended(self._robot)
         if suspended and not self._suspended:

@@ -20,6 +20,7 @@ their outcomes.
 - offers.py and bidding.py: the tasks for which the robot bids, and its bids
 - claims.py: the proposal of an award
 - work.py: the tasks that the robot holds
+- closed_off.py: those of them that it cannot reach
 - late_reports.py and loads.py: outcomes and loads that outlive an award
 """
 
@@ -52,6 +53,7 @@ from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.features.tasks.protocol.roster import ROSTER_FORMAT
 from swarm_consensus.features.tasks.runtime.bidding import TaskBidding
 from swarm_consensus.features.tasks.runtime.claims import TaskClaims
+from swarm_consensus.features.tasks.runtime.closed_off import ClosedOffTasks
 from swarm_consensus.features.tasks.runtime.descriptions import WorkerDescriptions
 from swarm_consensus.features.tasks.runtime.distances import distances_of
 from swarm_consensus.features.tasks.runtime.duty import TaskDuty
@@ -86,6 +88,7 @@ class TaskFeature(Feature):
         self._duty = TaskDuty(core)
         self._late = LateReports(core)
         self._work = TaskWork(core, self._duty, self._late, self._descriptions)
+        self._closed_off = ClosedOffTasks(core, self._work)
         self._loads = LoadRecovery(core, self._late)
         self._local = LocalWorker(
             core,
@@ -279,6 +282,7 @@ class TaskFeature(Feature):
         self._descriptions.step(now_ns < self._duty.until_ns, now_ns)
         self._bidding.follow_log(now_ns, outputs)
         self._duty.keep(worker_alive, worker is not None, self._work.held.values(), now_ns)
+        self._closed_off.step(worker, now_ns, outputs)
         self._work.report(now_ns)
         self._work.begin_next(worker, now_ns, outputs)
         self._work.renew(clock_s, now_ns, outputs)
@@ -292,8 +296,8 @@ class TaskFeature(Feature):
         self._searches.on_duty = self._local.worker is not None
         to_do = [held for held in self._work.held.values() if held.former_boot is None]
         worker = worker_to_come(self._local.worker, to_do, now_ns, self._distances)
-        if self._loads.task and not to_do:
-            # The robot waits with a load, for an unknown time.
+        if self._closed_off.waits or (self._loads.task and not to_do):
+            # The robot waits for an unknown time.
             worker = None
         self._bidding.step(worker, clock_s, now_ns, outputs)
 

@@ -153,7 +153,7 @@ class TaskFindings:
                 causes[_Watched('task-impossible', record.name)] = _Cause(
                     why.text, _IMPOSSIBLE_S[why.code]
                 )
-            elif why.code in stalling:
+            elif why.code in stalling or why.code == TaskCause.CLOSED_OFF:
                 causes[_Watched('tasks-stalled', record.name)] = _Cause(why.text, STALLED_S)
         return causes
 

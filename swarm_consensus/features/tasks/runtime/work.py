@@ -20,7 +20,12 @@ from swarm_consensus.features.tasks.messages import (
 )
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
 from swarm_consensus.features.tasks.protocol.itinerary import APPROACH, PICKUP
-from swarm_consensus.features.tasks.protocol.operations import Report, ReportKind, TaskResult
+from swarm_consensus.features.tasks.protocol.operations import (
+    REASON_CHARACTERS_MAX,
+    Report,
+    ReportKind,
+    TaskResult,
+)
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 from swarm_consensus.features.tasks.protocol.roster_values import STOP_CODE, CountHandBack
 from swarm_consensus.features.tasks.runtime.commands import TASKS
@@ -100,14 +105,14 @@ class TaskWork:
                 held.former_boot = boot
                 held.going = True
                 held.start_reported = True
-                self._stop(held, FORMER, outputs)
+                self.stop(held, FORMER, outputs)
         if held.record.task != record.task:
             # The worker must learn at once that the task has moved.
             self._renew_at_ns = 0
         held.record = record
         held.planned = self._state.tasks.planned(record)
         if record.status is TaskStatus.STOPPING:
-            self._stop(held, record.reason, outputs)
+            self.stop(held, record.reason, outputs)
 
     def lose(self, name: str, reason: str, outputs: list[Output]) -> None:
         """Stop a held task that the log no longer assigns to this robot."""
@@ -130,7 +135,7 @@ class TaskWork:
         held = min(self.held.values(), key=lambda each: each.record.award)
         carried_task = self._state.tasks.loads.get(self._robot)
         if carried_task is not None and carried_task != held.record.name:
-            self._stop(held, 'the robot carries a load', outputs)
+            self.stop(held, 'the robot carries a load', outputs)
         if held.going or held.report is not None or self._searches.won:
             return
         if self._searches.holder:
@@ -174,7 +179,7 @@ class TaskWork:
         """
         for held in self.held.values():
             if held.going or not begun:
-                self._stop(held, reason, outputs)
+                self.stop(held, reason, outputs)
 
     def repeat_stops(self, appeared: bool, outputs: list[Output]) -> None:
         """
@@ -188,12 +193,14 @@ class TaskWork:
             if unanswered and (appeared or held.former_boot is not None):
                 outputs.append(TaskStop(held.record.name, held.record.award, held.stop_reason))
 
-    def _stop(self, held: HeldTask, reason: str, outputs: list[Output]) -> None:
+    def stop(self, held: HeldTask, reason: str, outputs: list[Output]) -> None:
+        """Stop a task, and hand it back without using an attempt."""
         if held.stopping or held.report is not None:
             return
         by_worker = reason in _CAUSED_BY_WORKER
         if by_worker:
             reason = self._descriptions.given_reason or reason
+        reason = reason[:REASON_CHARACTERS_MAX]
         held.stopping = True
         held.stop_reason = reason
         held.stop_imposed = not by_worker or bool(self._interlock.stopped)

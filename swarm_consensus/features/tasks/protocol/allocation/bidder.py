@@ -23,6 +23,7 @@ from random import Random
 
 import numpy as np
 
+from swarm_consensus.features.site.blockages import BlockedFloor
 from swarm_consensus.features.tasks.protocol.allocation.backoff import TeamBackoff
 from swarm_consensus.features.tasks.protocol.allocation.board import EVERY_TASK, Board
 from swarm_consensus.features.tasks.protocol.allocation.bundle import Bend, Bundle, first_missing
@@ -231,6 +232,12 @@ class Bidder:
         """Ignore the bids of these robots, which are dead or have left."""
         self.board.set_absent(robots - {self._config.robot})
         self._stale = True
+
+    def set_blocked(self, blocked: BlockedFloor | None) -> None:
+        """Bid again if the closed floor or the lost robots have changed."""
+        if self.distances.block(blocked):
+            self._field.forget_distances()
+            self.rebid()
 
     def rebid(self) -> None:
         """Release all bids and bid again from the robot's current position."""

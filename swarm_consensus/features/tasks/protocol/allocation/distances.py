@@ -11,6 +11,7 @@ from numpy.typing import NDArray
 
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.geometry.types import Point3
+from swarm_consensus.features.site.blockages import BlockedFloor
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     NUMBER_MAX,
     Task,
@@ -44,6 +45,19 @@ class TaskDistances:
     def of_robot(self, robot: str) -> TaskDistances:
         """Return the distances for a robot, which may have another size than this one."""
         return self
+
+    @property
+    def unblocked(self) -> TaskDistances:
+        """The distances that ignore closed floor and lost robots."""
+        return self
+
+    def block(self, blocked: BlockedFloor | None) -> bool:
+        """Lead all paths around some floor; return whether that is a change."""
+        return False
+
+    def blockage(self, worker: Worker, task: Task) -> str:
+        """Return why blocked floor keeps a robot from a task that it could reach, or ''."""
+        return ''
 
     def between(self, start: Point3, goal: Point3) -> float:
         """Return the distance in m, or NO_PATH_M."""

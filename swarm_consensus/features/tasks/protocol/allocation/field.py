@@ -131,6 +131,13 @@ class OpenTasks:
         field._fill(tasks, names, carried_over(self._columns, origins, _columns(added)))
         return field, origins
 
+    def forget_distances(self) -> None:
+        """Measure all distances again when they are next used."""
+        self._from_task = {}
+        self._to_task = {}
+        for name in ('trip_m', 'from_point', '_to_point'):
+            vars(self).pop(name, None)
+
     def __len__(self) -> int:
         return len(self.tasks)
 

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from functools import partial
 from typing import Protocol
 
-from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.types import FloorRectangle
+from swarm_consensus.core.base.units import SECOND, to_mm
+from swarm_consensus.core.geometry.types import point_to_mm
+from swarm_consensus.features.site.blockages import Blockage, BlockageKind, BlockedFloor
 from swarm_consensus.features.tasks.protocol.explainer import MISSION_CODE
 from swarm_consensus.features.tasks.protocol.explanations import WorkerSummary
 from swarm_consensus.features.tasks.protocol.itinerary import Itinerary
@@ -20,6 +21,8 @@ LOST_S = 120.0
 class ListedArea(Protocol):
     """The fields of msg/ClosedArea.msg that matter here."""
 
+    @property
+    def name(self) -> str: ...
     @property
     def edge(self) -> bool: ...
     @property
@@ -65,12 +68,12 @@ class WorkerSurvey:
 
     :param has_routes: whether the site has right of way.
     :ivar lent: whether a mission has the robot.
-    :ivar closed: the floor that is closed, or that a lost robot holds.
+    :ivar blocked: the floor that is closed, or that a lost robot holds; None if there is none.
     """
 
     def __init__(self, robot: str, port: SurveyPort, *, has_routes: bool) -> None:
         self.lent = False
-        self.closed: tuple[FloorRectangle, ...] = ()
+        self.blocked: BlockedFloor | None = None
         self._robot = robot
         self._port = port
         self._has_routes = has_routes
@@ -102,15 +105,23 @@ class WorkerSurvey:
             unloaded(load)
 
     def _take_routes(self, areas: Iterable[ListedArea], routes: Iterable[ListedRoute]) -> None:
-        closed = [FloorRectangle(*each.corners) for each in areas if not each.edge]
+        blockages = [_closed_floor(each) for each in areas]
+        clearance_mm = 0
         for route in routes:
-            if route.state == 'lost' and route.seconds >= LOST_S and route.robot != self._robot:
-                closed += _held_floor(route)
-        self.closed = tuple(closed)
+            if route.robot == self._robot:
+                clearance_mm = to_mm(route.clearance)
+            elif route.state in ('lost', 'conflict') and route.seconds >= LOST_S:
+                blockages.append(_held_floor(route))
+        self.blocked = BlockedFloor(tuple(blockages), clearance_mm) if blockages else None
 
 
-def _held_floor(route: ListedRoute) -> Iterator[FloorRectangle]:
-    """Yield a square around each held point. The clearance is between two centres."""
-    half_m = route.clearance / 2
-    for x_m, y_m in list(zip(route.x, route.y, strict=True))[: route.held + 1]:
-        yield FloorRectangle(x_m - half_m, y_m - half_m, x_m + half_m, y_m + half_m)
+def _closed_floor(area: ListedArea) -> Blockage:
+    x_a, y_a, x_b, y_b = area.corners
+    kind = BlockageKind.EDGE if area.edge else BlockageKind.AREA
+    return Blockage(kind, area.name, (point_to_mm((x_a, y_a)), point_to_mm((x_b, y_b))))
+
+
+def _held_floor(route: ListedRoute) -> Blockage:
+    points = tuple(map(point_to_mm, zip(route.x, route.y, strict=True)))
+    held = points[: route.held + 1]
+    return Blockage(BlockageKind.ROBOT, route.robot, held, to_mm(route.clearance))

@@ -181,14 +181,14 @@ class WorkerCore:
         """Return a sample for the shift log."""
         outcomes = tuple(self._outcomes)
         self._outcomes.clear()
-        return ShiftSample(self._activity(), self.position, outcomes)
+        return ShiftSample(self.activity(), self.position, outcomes)
 
     @property
     def _is_lent(self) -> bool:
         """Whether a mission has the robot."""
         return self._survey is not None and self._survey.lent
 
-    def _activity(self) -> str:
+    def activity(self) -> str:
         """Return what the robot did in the last step."""
         now_ns = self._stepped_ns
         charging_code = self._charging_code()
@@ -350,7 +350,7 @@ class WorkerCore:
             can_drive=not hindered,
             lent=self._is_lent,
             loaded=bool(self._load),
-            closed=() if self._survey is None else self._survey.closed,
+            blocked=None if self._survey is None else self._survey.blocked,
         )
         charging.step(now_ns, situation)
         if self._errand is None and charging.errand is not None:

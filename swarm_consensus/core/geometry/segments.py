@@ -14,7 +14,6 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.geometry.types import PointMm
-from swarm_consensus.features.routes.protocol.operations import FloorClosure
 
 Ints = NDArray[np.int64]
 Mask = NDArray[np.bool_]
@@ -108,23 +107,17 @@ def close_pairs(a: Ints, b: Ints, clearance_mm: Ints | int) -> tuple[Ints, Ints]
     return in_a[close], in_b[close]
 
 
-def closed_by(closures: Iterable[FloorClosure], segments: Ints, clearance_mm: int) -> Mask:
-    """Return which segments (rows) are a closed edge, or take the robot into a closed area."""
-    closed = np.zeros(len(segments), bool)
-    for closure in closures:
-        if closure.area:
-            # The centre of a robot must stay half a clearance away from the area.
-            low = np.minimum(closure.a, closure.b) - clearance_mm // 2
-            high = np.maximum(closure.a, closure.b) + clearance_mm // 2
-            closed |= _touch_box(segments, low, high)
-        else:
-            closed |= (segments == (*closure.a, *closure.b)).all(axis=1)
-            closed |= (segments == (*closure.b, *closure.a)).all(axis=1)
-    return closed
+def same_as(segments: Ints, a: PointMm, b: PointMm) -> Mask:
+    """Return which segments (rows) join two points, in either direction."""
+    same: Mask = (segments == (*a, *b)).all(axis=1) | (segments == (*b, *a)).all(axis=1)
+    return same
 
 
-def _touch_box(segments: Ints, low: Ints, high: Ints) -> Mask:
-    """Return which segments (rows) touch a box: neither x, y nor their normal separates them."""
+def near_box(segments: Ints, a: PointMm, b: PointMm, margin_mm: int) -> Mask:
+    """Return which segments (rows) touch the box with the corners a and b, grown by a margin."""
+    low = np.minimum(a, b) - margin_mm
+    high = np.maximum(a, b) + margin_mm
+    # A segment touches it if neither x, y nor its normal separates them.
     start = segments[:, :2]
     end = segments[:, 2:]
     boxes_overlap = ((np.minimum(start, end) <= high) & (np.maximum(start, end) >= low)).all(axis=1)

@@ -1,0 +1,70 @@
+"""Floor that robots cannot use for now. graph/open_floor.py finds the paths around it."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from enum import Enum, auto
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.types import PointMm
+
+# A text names at most this many blockages.
+_NAMED_MAX = 3
+
+
+class BlockageKind(Enum):
+    """What the points of a blockage mean."""
+
+    # Two opposite corners. A robot that is inside may leave.
+    AREA = auto()
+    # The ends of one edge of the graph.
+    EDGE = auto()
+    # The path that a robot holds, and does not leave.
+    ROBOT = auto()
+
+
+@value
+class Blockage:
+    """A closed area or edge, or a robot with the clearance of its route."""
+
+    kind: BlockageKind
+    name: str
+    points: tuple[PointMm, ...]
+    clearance_mm: int = 0
+
+    @property
+    def title(self) -> str:
+        """The blockage as a message names it."""
+        if self.kind is BlockageKind.ROBOT:
+            return f'the floor that {self.name} holds'
+        return f"the closed {self.kind.name.lower()} '{self.name}'"
+
+
+@value
+class BlockedFloor:
+    """The blockages for one robot, and its own clearance; 0 stands for that of the site."""
+
+    blockages: tuple[Blockage, ...]
+    clearance_mm: int = 0
+
+
+@dataclass(slots=True)
+class FloorState:
+    """
+    What right of way tells the other features of its robot; get it from `Core.shared`.
+
+    :param blocked: None if all floor is open.
+    :param lacks_route: whether the planner has found no route to the robot's goal.
+    """
+
+    blocked: BlockedFloor | None = None
+    lacks_route: bool = False
+
+
+def titles_of(blockages: Iterable[Blockage]) -> str:
+    """Return a text that names some blockages as the possible causes of something."""
+    titles = [each.title for each in blockages]
+    if len(titles) > _NAMED_MAX:
+        titles[_NAMED_MAX:] = [f'{len(titles) - _NAMED_MAX} more']
+    return ' or '.join(titles)
