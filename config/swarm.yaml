@@ -203,6 +203,8 @@ topics:
   #route_goal: route_goal
   # Topic. Where this robot may drive.
   #held_path: held_path
+  # Topic. Who needs this robot's place.
+  #place_demand: place_demand
   # Topic. An obstacle to look for.
   #obstacle_query: obstacle_query
   # Topic. What the driver sees.
@@ -623,6 +625,9 @@ consensus:
   #metrics_port: 0
   # IP address on which the endpoint listens. It replaces `metrics.address`.
   #metrics_address: "127.0.0.1"
+  # A run that keeps its schedule from two occurrences, and lasts this long, is a finding. Between 1
+  # and 31622400 s.
+  #schedules_stuck_after: 1200.0
   # Send idle robots to look at uncertain objects from new angles. Needs `site` and `objects`. See
   # search.md.
   #second_look: false
@@ -1201,7 +1206,8 @@ schedules:
     # Interval in whole seconds, counted from 1970 in UTC. 0: `cron` gives the times. Between 0 and
     # 31622400 s.
     #every: 0.0
-    # Minute, hour, day of the month, month and day of the week, such as `0 6 * * 1-5`.
+    # Minute, hour, day of the month, month and day of the week, such as `0 6 * * 1-5`; or
+    # `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`.
     #cron: ""
     # Time zone of `cron`, such as `Europe/Berlin`.
     #time_zone: UTC

@@ -190,6 +190,10 @@ def _syntax_problem(error: yaml.MarkedYAMLError, text: str, kind: str) -> Proble
                 return Problem(number, 'indented with a tab; YAML requires spaces')
     if (error.context or '').startswith('expected a single document'):
         return Problem(line, f'a second document (`---`); a {kind} has one')
+    if error.context == 'while scanning an alias':
+        return Problem(line, "a value that begins with * needs quotes, as in '*/5 * * * *'")
+    if "character '@'" in (error.problem or ''):
+        return Problem(line, "a value that begins with @ needs quotes, as in '@daily'")
     # Indentation does not matter inside brackets.
     if 'flow' not in (error.context or '') and (slipped := slip(lines, line)):
         return slipped

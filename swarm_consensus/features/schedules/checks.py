@@ -1,7 +1,15 @@
 """The section `schedules` of swarm.yaml."""
 
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
 from swarm_consensus.core.settings.schema import NamedSection, ParameterTable, YamlSchema
 from swarm_consensus.features.schedules.entry import ScheduleSettings
+
+if TYPE_CHECKING:
+    from swarm_consensus.core.settings.swarm import Swarm
 
 _SECTION = NamedSection(
     'schedules',
@@ -14,4 +22,15 @@ _SECTION = NamedSection(
 )
 _TITLE = 'Schedules (`schedules.<name>`; in the node `schedule.<name>.<key>`)'
 _TABLE = ParameterTable(_TITLE, _SECTION.parameters, 'See schedules.md.', rank=72)
-SCHEMA = YamlSchema(sections=(_SECTION,), tables=(_TABLE,))
+
+
+def _warnings(swarm: Swarm) -> Iterator[str]:
+    for name, values in getattr(swarm, _SECTION.key).items():
+        from swarm_consensus.features.schedules.cron import surprises
+
+        entry = ScheduleSettings.from_values(values)
+        for text in surprises(entry.cron, entry.time_zone):
+            yield f'schedules.{name}: {text}'
+
+
+SCHEMA = YamlSchema(sections=(_SECTION,), tables=(_TABLE,), warnings=_warnings)

@@ -10,6 +10,7 @@ from typing import Any
 from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.features.schedules.cron import surprises
 from swarm_consensus.features.schedules.entry import ScheduleSettings
 from swarm_consensus.features.schedules.listing import ScheduleState
 
@@ -82,6 +83,8 @@ def run(arguments: argparse.Namespace) -> int:
             'give a name with every action but list, and settings only with create', file=sys.stderr
         )
         return 2
+    for text in surprises(definition.get('cron', ''), definition.get('time_zone', '')):
+        print(f'warning: {text}', file=sys.stderr)
 
     async def request(client: Any) -> int:
         if action == 'list':

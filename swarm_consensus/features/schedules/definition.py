@@ -12,6 +12,7 @@ from swarm_consensus.core.settings.problems import did_you_mean
 from swarm_consensus.core.settings.scalars import read_value
 from swarm_consensus.core.settings.yaml_tree import Text, YamlList
 from swarm_consensus.features.missions.engine.payload import pack, unpack
+from swarm_consensus.features.schedules.cron import normalized, without_ranges, zone_name
 from swarm_consensus.features.schedules.entry import ScheduleSettings
 from swarm_consensus.features.schedules.protocol import table
 from swarm_consensus.features.site.settings import SiteSettings
@@ -72,7 +73,7 @@ def _check_keys(name: str, settings: ScheduleSettings) -> None:
         raise ValueError(f'a name has 1 to {table.NAME_CHARACTERS_MAX} characters, no / or @')
     if bool(settings.every) == bool(settings.cron) or settings.every % 1 != 0:
         raise ValueError('give either `every` in whole seconds, or `cron`')
-    if settings.every and settings.time_zone != 'UTC':
+    if settings.every and settings.time_zone.upper() != 'UTC':
         raise ValueError('`time_zone` needs `cron`')
     has_task_keys = any((settings.to, settings.work, settings.capabilities, settings.priority))
     if bool(settings.mission) == bool(settings.at) or (settings.mission and has_task_keys):
@@ -99,8 +100,8 @@ def _spec(name: str, settings: ScheduleSettings, site: SiteSettings) -> table.Sc
         mission_input = pack(unpack(settings.input.encode() or b'null', 'input'), 'input')
     return table.ScheduleSpec(
         every_ms=round(settings.every * MS_PER_S),
-        cron=settings.cron,
-        time_zone=settings.time_zone,
+        cron=normalized(settings.cron),
+        time_zone=zone_name(settings.time_zone),
         overlap=table.OverlapPolicy[settings.overlap.upper()],
         catch_up_ms=round(settings.catch_up * MS_PER_S),
         mission=settings.mission,
@@ -134,7 +135,7 @@ def _next_cron(cron: str, time_zone: str, after_s: int) -> int:
     fields = cron.split()
     # R and H are croniter's random fields, which would differ between leaders.
     if len(fields) != 5 or re.search(r'(?i)\b[rh]\b', cron):
-        raise ValueError(f'cron is "{cron}"; give five fields, such as "0 6 * * 1-5"')
+        raise ValueError(f'cron is "{cron}"; give five fields, such as "0 6 * * 1-5", or @daily')
     try:
         from croniter import croniter
 
@@ -153,7 +154,7 @@ def _next_cron(cron: str, time_zone: str, after_s: int) -> int:
     offsets = [_utc_offset(start + timedelta(days=days), zone) for days in (-1, 1)]
     found_s: list[int] = []
     try:
-        local_times = croniter(cron, start.replace(tzinfo=None) + min(offsets))
+        local_times = croniter(without_ranges(cron), start.replace(tzinfo=None) + min(offsets))
         while True:
             local = local_times.get_next(datetime)
             found_s += [each for each in _instants_s(local, zone, is_hourly) if each > after_s]

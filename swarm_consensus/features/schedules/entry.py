@@ -13,7 +13,8 @@ class ScheduleSettings(SettingsGroup):
     every: Annotated[float, Option(0.0, 31_622_400.0, 's')] = 0.0
     """Interval in whole seconds, counted from 1970 in UTC. 0: `cron` gives the times."""
     cron: str = ''
-    """Minute, hour, day of the month, month and day of the week, such as `0 6 * * 1-5`."""
+    """Minute, hour, day of the month, month and day of the week, such as `0 6 * * 1-5`; or
+    `@hourly`, `@daily`, `@weekly`, `@monthly` or `@yearly`."""
     time_zone: str = 'UTC'
     """Time zone of `cron`, such as `Europe/Berlin`."""
     overlap: Literal['skip', 'buffer_one', 'cancel_other', 'allow_all'] = 'skip'

@@ -34,6 +34,7 @@ from swarm_consensus.features.schedules.protocol.table import (
     ScheduleStatus,
 )
 from swarm_consensus.features.schedules.settings import SchedulesSettings
+from swarm_consensus.features.schedules.stuck_runs import StuckRuns
 
 # A robot reads its wall clock at this interval, and a voter also sends it.
 READING_INTERVAL_NS = 2 * SECOND
@@ -71,6 +72,7 @@ class ScheduleFeature(Feature):
     def __init__(self, core: Core) -> None:
         settings = core.config.of(SchedulesSettings)
         self._core = core
+        self._stuck_runs = StuckRuns(core)
         # The schedules of this robot's swarm.yaml by name, and their checksum.
         self._file_specs: dict[str, table.ScheduleSpec] = dict(settings.specs)
         self._file_digest = settings.digest
@@ -240,8 +242,10 @@ class ScheduleFeature(Feature):
         for finding in problems:
             if now_ns - self._problem_since_ns[finding.code] >= PATIENCE_NS:
                 yield finding
+        unknown_times = {row.name: _upcoming(row, row.passed_ms, count=2).problem for row in rows}
+        yield from self._stuck_runs.findings([row for row in rows if not unknown_times[row.name]])
         for row in rows:
-            if problem := _upcoming(row, row.passed_ms, count=1).problem or row.problem:
+            if problem := unknown_times[row.name] or row.problem:
                 yield Finding('schedule-failed', f'schedule {row.name}: {problem}')
 
     def _file_findings(self) -> Iterator[Finding]:

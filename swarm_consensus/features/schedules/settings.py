@@ -7,6 +7,7 @@ from typing import Annotated, Any, ClassVar, Self
 import zlib
 
 from swarm_consensus.core.base.parameter import DERIVED, Option
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.settings.consensus import FeatureSettings
 from swarm_consensus.features.schedules.entry import ScheduleSettings
@@ -20,6 +21,8 @@ class SchedulesSettings(FeatureSettings):
 
     schedules: Annotated[tuple[str, ...], Option(entries=('schedule', ScheduleSettings))] = ()
     """Names of the schedules; `schedule.<name>.<key>` sets the settings of each."""
+    schedules_stuck_after_ns: Annotated[int, Option(1.0, 31_622_400.0, 's')] = 1200 * SECOND
+    """A run that keeps its schedule from two occurrences, and lasts this long, is a finding."""
     # Pairs of a name and a `ScheduleSpec`, sorted.
     specs: Annotated[tuple[tuple[str, Any], ...], DERIVED] = ()
 
@@ -29,7 +32,7 @@ class SchedulesSettings(FeatureSettings):
     ) -> Self:
         """Also validate the schedules."""
         if not (names := sorted(values.get('schedules', ()))):
-            return cls()
+            return cls.from_values(values)
         from swarm_consensus.features.schedules.definition import spec_of
         from swarm_consensus.features.schedules.protocol.table import SCHEDULES_MAX
 

@@ -7,6 +7,11 @@ import sys
 
 import pytest
 
+from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.settings.problems import SwarmFileError
+from swarm_consensus.core.settings.swarm_file import parse_swarm
+from swarm_consensus.features.schedules.checks import SCHEMA
+from swarm_consensus.features.schedules.cron import without_ranges
 from swarm_consensus.features.schedules.definition import next_after, settings_from_json, spec_of
 from swarm_consensus.features.site.settings import SiteSettings
 
@@ -89,3 +94,57 @@ def test_a_swarm_without_schedules_loads_neither_their_runtime_nor_cron():
             assert not [x for x in sys.modules if x.endswith(name)], name
     """
     subprocess.run([sys.executable, '-c', code], check=True)
+
+
+@pytest.mark.parametrize(
+    ('given', 'meant'),
+    [
+        ('0 6-6 * * 1-1', '0 6 * * 1'),
+        ('59/5 06-6/2 3-3,9 JAN-1 *', '59 6 3,9 1 *'),
+        ('0 6 * * 7-7', '0 6 * * 0'),
+        ('0 6 * * 7-sun', '0 6 * * 0'),
+        ('0  6-8 * * 5-7', '0  6-8 * * 5-7'),
+        ('@Daily', '0 0 * * *'),
+    ],
+)
+def test_cron_is_stored_so_that_older_releases_read_it_correctly(given, meant):
+    assert spec(cron=given, mission='m').cron == meant
+
+
+def test_stored_range_of_one_value_occurs_once():
+    stored = replace(spec(cron='@weekly', mission='m'), cron='0 6-6 * * 1-1')
+    first_ms = next_after(stored, 0)
+    assert next_after(stored, first_ms) - first_ms == 7 * 86_400_000
+
+
+def test_croniter_gets_no_ranges():
+    assert without_ranges('40/10 22-2 L nov-jan fri-7') == '40,50 22,23,0,1,2 L 11,12,1 5,6,0'
+
+
+@pytest.mark.parametrize('zone', ['Europe/Berlin', 'UTC'])
+def test_time_zone_may_have_any_case(zone):
+    assert spec(cron='@daily', time_zone=zone.lower(), mission='m').time_zone == zone
+
+
+def file_with(lines):
+    return parse_swarm(
+        f'swarm: a\nrobots: 1\nschedules:\n  x:\n    at: 1, 2\n    {lines}', 'a.yaml'
+    )
+
+
+@pytest.mark.parametrize(
+    ('lines', 'warning'),
+    [
+        ("cron: '*/90 * * * *'", '/90 exceeds the 60 values of the minute'),
+        ("cron: '*/30 * * * *'\n    time_zone: localtime", 'whichever robot leads'),
+    ],
+)
+def test_surprising_schedule_gets_a_warning(lines, warning):
+    (found,) = SCHEMA.warnings(file_with(lines))
+    assert warning in found
+
+
+@pytest.mark.parametrize('cron', ['*/5 * * * *', '* * * * *', '@daily'])
+def test_unquoted_cron_is_explained(cron):
+    with pytest.raises(SwarmFileError, match=f'begins with [{cron[0]}] needs quotes'):
+        file_with(f'cron: {cron}')
