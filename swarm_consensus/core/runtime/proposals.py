@@ -301,6 +301,15 @@ class Proposals:
             if waiting.ended is not None:
                 waiting.ended(None)
 
+    def withdraw(self, kind: CommandKind, is_settled: Callable[[Any], bool]) -> list[Any]:
+        """Return the keys of the requests that the caller answers itself; they get no response."""
+        settled = []
+        for waiting in self._waiting.values():
+            if waiting.kind is kind:
+                settled += [key for key in waiting.keys if is_settled(key)]
+                waiting.keys[:] = [key for key in waiting.keys if not is_settled(key)]
+        return settled
+
     def installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Respond to the pending requests whose outcomes are in an installed snapshot."""
         for request_id in tuple(self._waiting):

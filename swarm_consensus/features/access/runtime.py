@@ -255,6 +255,7 @@ class AccessFeature(Feature):
             for change in [each for each in self._undecided if each.number <= history.count]:
                 del self._undecided[change]
             self._exclude_revoked()
+            self._answer_settled(outputs)
         if not (ticked or changed):
             return
         self._store()
@@ -265,6 +266,12 @@ class AccessFeature(Feature):
         problems = self._find_problems(alive)
         outputs += [Notice(each, error=True) for each in problems if each not in self._problems]
         self._problems = problems
+
+    def _answer_settled(self, outputs: list[Output]) -> None:
+        """Answer for changes that came by gossip. A revoked leader cannot report their commit."""
+        if not self._core.replays_older:
+            settled = self._core.proposals.withdraw(self, lambda each: self._holds(each.change))
+            outputs += [KeyChangeResponse(each.key, Status.DECIDED) for each in settled]
 
     def _exclude_revoked(self) -> None:
         """Stop counting robots without a valid key, and drop the evidence of revoked keys."""

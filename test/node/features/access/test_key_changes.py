@@ -63,8 +63,7 @@ def test_keys_are_admitted_and_revoked_without_a_restart(link, tmp_path):
         assert code == 0 and 'as scout knows them' in text and key in text, text
         code, text = as_operator('--revoke', 'robot_2')
         assert code == 1 and 'this costs the quorum' in text, text
-        # If robot_2 leads, the response comes only at the timeout.
-        code, text = keys('--revoke', 'robot_2', '--force', '--as', OPERATOR, '--timeout', '60')
+        code, text = as_operator('--revoke', 'robot_2', '--force')
         assert code == 0 and 'change 2 holds on: robot_1, scout\n' in text, text
         robots['robot_2'].wait_for_output('the key of this robot was revoked')
 

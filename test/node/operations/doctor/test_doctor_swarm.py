@@ -16,6 +16,7 @@ from swarm_testing.commands import swarm
 from swarm_testing.doctor_fleet import SUBJECTS, Fleet
 from swarm_testing.doctor_verdict import Verdict
 from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
+from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import Process
 from swarm_testing.released import SECOND_RELEASE, sources_of
 from swarm_testing.robot_processes import LABELS, names
@@ -165,8 +166,7 @@ def test_doctor_reports_a_revoked_key(fleet: Fleet) -> None:
     fleet.write(2, SUBJECTS + write_keys_section(fleet.directory, 'ward', names(2)))
     fleet.start(1, 2)
     node(fleet, 1).wait_for_output(FORMAT_IN_USE)
-    # If robot_2 leads, the response comes only at the timeout.
-    revoke = ('--revoke', 'robot_2', '--force', '--as', OPERATOR, '--timeout', '60')
+    revoke = ('--revoke', 'robot_2', '--force', '--as', OPERATOR, '--timeout', str(WAIT_S))
     code, *output = swarm('keys', str(fleet.file), *revoke)
     assert code == 0, output
     expect(fleet, verdicts.revoked_key)

@@ -332,3 +332,12 @@ def test_retried_key_change_is_unknown_while_first_request_is_pending():
     swarm.run(5.0)
     assert keyring_of(swarm, leader).is_robot('scout')
     assert await_change(swarm, submit_change(swarm, leader, change)).status is Status.DECIDED
+
+
+@pytest.mark.parametrize('robots', [2, 3])
+def test_revocation_of_the_leader_is_answered_before_the_timeout(robots):
+    swarm = start_with_keys(robots)
+    leader = swarm.elect()
+    asked_s = swarm.now_s
+    revoke(swarm, next(each for each in swarm.robots if each != leader), leader)
+    assert swarm.now_s - asked_s < 0.5
