@@ -22,6 +22,7 @@ import msgspec
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.transport.errors import EncodeError, MalformedError
+from swarm_consensus.core.transport.field_paths import readable
 from swarm_consensus.core.transport.schema import Limits, SchemaBuilder, bounded, subscript
 
 MessageT = TypeVar('MessageT')
@@ -174,7 +175,7 @@ class Codec(Generic[MessageT]):
             data = self._encoder.encode((kind, values, to) if to else (kind, values))
             self._one.decode(data)
         except (*_MALFORMED, TypeError, AttributeError) as error:
-            raise EncodeError(f'{type(message).__name__}: {_short(error)}') from error
+            raise EncodeError(f'{type(message).__name__}: {_short(error, message)}') from error
         return data
 
     def _first_outgoing(self, cls: type) -> tuple[int, Any]:
@@ -315,6 +316,6 @@ def array_header(length: int) -> bytes:
     raise EncodeError(f'an array of {length} items is longer than any batch')
 
 
-def _short(error: Exception) -> str:
+def _short(error: Exception, message: object = None) -> str:
     """Return an error's text, truncated because a peer can make it very long."""
-    return str(error)[:_REASON_CHARACTERS_MAX]
+    return readable(error, message)[:_REASON_CHARACTERS_MAX]

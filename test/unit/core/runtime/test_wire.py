@@ -76,7 +76,7 @@ def test_a_deferred_class_is_decoded_in_a_batch_with_unknown_kinds(codec: Codec[
 
 def test_an_invalid_first_message_is_reported_like_a_later_one(codec: Codec[object]) -> None:
     for _ in range(2):
-        with pytest.raises(MalformedError, match=r'Expected `int`, got `str` - at `\$\[1\]'):
+        with pytest.raises(MalformedError, match=r'Expected `int`, got `str`$'):
             codec.decode_batch(codec.join([PRESENCE, INVALID_NOTE]))
 
 
