@@ -55,7 +55,23 @@ class ModelDamaged(FeatureInput):
     blob: Blob
 
 
-ModelInput = ModelContributed | ModelMergeRequest | ModelMade | ModelDamaged
+@value
+class ModelCheckRequest(FeatureInput):
+    """Asks whether the robot has the parameters that its log has in force."""
+
+    key: int
+    model: str
+
+
+@value
+class ModelCheckResponse(FeatureOutput):
+    """Response to the ModelCheckRequest with the same `key`; `reason` is '' if it has them."""
+
+    key: int
+    reason: str
+
+
+ModelInput = ModelCheckRequest | ModelContributed | ModelMergeRequest | ModelMade | ModelDamaged
 
 
 @value

@@ -18,6 +18,7 @@ from rclpy.task import Future
 
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
 from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.node_part import NodePart, PartContext
@@ -25,9 +26,14 @@ from swarm_consensus.core.ros import convert
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parking import YieldingFuture
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
-from swarm_consensus.core.subjects.messages import ProposeRequest, ProposeResponse
+from swarm_consensus.core.subjects.messages import (
+    DecisionReadRequest,
+    ProposeRequest,
+    ProposeResponse,
+)
 from swarm_consensus.features.models.messages import (
     ModelApplied,
+    ModelCheckRequest,
     ModelChunksUsed,
     ModelJob,
     ModelMergeRequest,
@@ -45,6 +51,8 @@ from swarm_consensus.srv import ContributeModel, MergeModel, ReadModel
 
 # Decision timeout for automatic merges.
 MERGE_TIMEOUT_S = 10.0
+# The first read of a model waits this long for a quorum.
+CONFIRM_NS = 5 * SECOND
 TRIAL_RESEND_S = 1.0
 CHOICE_CHARACTERS = 16
 # Maximum number of concurrent contributions; each may take megabytes.
@@ -89,6 +97,8 @@ class ModelServices(NodePart):
         # Callers waiting for the merge in progress, by model; a request may be retried.
         self._merging: dict[str, list[Future[MergeModel.Response]]] = {}
         self._newest: dict[str, ModelVersion] = {}
+        # The models whose parameters have been current at some time since the activation.
+        self._confirmed: set[str] = set()
         reliable = reliable_qos(10)
         # One message per model. All are republished when one changes, so none drops out of the
         # history.
@@ -107,6 +117,7 @@ class ModelServices(NodePart):
         """Start the model worker."""
         super().begin(driver)
         self._newest.clear()
+        self._confirmed.clear()
         self._worker.begin(driver.put)
 
     def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
@@ -269,16 +280,41 @@ class ModelServices(NodePart):
         try:
             if self._driver is None:
                 raise ParametersError(INACTIVE)
+            if request.model not in self._confirmed:
+                await self._confirm(request.model)
             ready, data, architecture = await self._in_worker(lambda: self._read(request.model))
         except ParametersError as error:
             response.reason = str(error)
             return response
+        self._confirmed.add(request.model)
         response.found = True
         response.revision = ready.revision
         response.parameters_hash = ready.result.root.hex()
         response.architecture_hash = architecture
         response.arrays = array('B', data)
         return response
+
+    async def _confirm(self, model: str) -> None:
+        """
+        Catch up with the swarm. A robot starts with the file's parameters, whatever was decided.
+
+        :raises ParametersError: the robot does not know the current parameters.
+        """
+        read = await self._ask(
+            lambda key: DecisionReadRequest(
+                key,
+                SUBJECT_PREFIX + model,
+                from_index=0,
+                count_max=1,
+                linearizable=True,
+                timeout_ns=CONFIRM_NS,
+            )
+        )
+        if read is not None and read.status is not Status.DECIDED:
+            raise ParametersError(f'the current revision is not known yet: {read.reason}')
+        checked = await self._ask(lambda key: ModelCheckRequest(key, model))
+        if reason := INACTIVE if checked is None else checked.reason:
+            raise ParametersError(reason)
 
     def _read(self, model: str) -> tuple[Any, bytes, str]:
         ready, file, architecture = self._worker.in_force(model)

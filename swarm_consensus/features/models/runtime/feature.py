@@ -22,6 +22,8 @@ from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.models.chunks import Chunks, MemoryChunks
 from swarm_consensus.features.models.messages import (
     ModelApplied,
+    ModelCheckRequest,
+    ModelCheckResponse,
     ModelChunksUsed,
     ModelContributed,
     ModelDamaged,
@@ -260,6 +262,11 @@ class ModelFeature(Feature):
     def handle(self, request: ModelInput, now_ns: int, outputs: list[Output]) -> None:
         """Process an input from a local user or the workshop."""
         model = self._models.get(request.model)
+        if isinstance(request, ModelCheckRequest):
+            is_missing = model is not None and not model.exchange.ready
+            reason = 'the current parameters have not arrived yet' if is_missing else ''
+            outputs.append(ModelCheckResponse(request.key, reason))
+            return
         if model is None:
             if isinstance(request, ModelMergeRequest):
                 reason = f'there is no model {request.model!r}'

@@ -176,7 +176,9 @@ async def check_restored(acknowledged: set[tuple[str, str]], model: str) -> None
             (await client.log.append('orders', b'more')).raise_for_status()
 
             async def has_model(client=client):
-                return (await client.read_model('net')).parameters_hash == model
+                read = await client.read_model('net')
+                assert not read.found or read.parameters_hash == model
+                return read.found
 
             await until(has_model)
         one = clients['r1']

@@ -246,6 +246,17 @@ def test_all_robots_adopt_the_decided_model_without_dropping_frames(fleet: Fleet
     assert [process.interrupt() for process in fleet.robots.nodes.values()] == [0] * 6
 
 
+def test_started_robot_reports_no_revision_before_it_has_reached_a_quorum(fleet: Fleet):
+    fleet.robots.start('robot_1')
+    fleet.probe.wait_for(lambda: fleet.version('robot_1'))
+    client = fleet.clients['robot_1']
+    alone = fleet.ask(client.read_model('signs', timeout=WAIT_S))
+    assert not alone.found and 'not known yet' in alone.reason
+    fleet.robots.start('robot_2')
+    fleet.robots.wait_for_quorum(ROBOTS[:2])
+    fleet.probe.wait_for(lambda: fleet.ask(client.read_model('signs')).found)
+
+
 def test_restarted_robot_fetches_the_current_model_version(fleet: Fleet):
     probe = fleet.probe
     fleet.robots.start_all()
