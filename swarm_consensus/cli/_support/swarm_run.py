@@ -83,6 +83,8 @@ class SwarmRun:
         self._standing: ReadinessState | None = None
         self._ready_timeout = ready_timeout
         self._signals = 0
+        # The systemd unit sends SIGHUP for a restart, through which voters keep their votes.
+        self._is_restart = False
         # Not an Event: a signal handler that sets one deadlocks if it interrupts a wait on it.
         self._wake: queue.SimpleQueue[None] = queue.SimpleQueue()
         self._failed = False
@@ -124,6 +126,7 @@ class SwarmRun:
             self._wake.get(timeout=_LOOK)
 
     def _on_signal(self, number: int, frame: object) -> None:
+        self._is_restart = number == signal.SIGHUP
         self._signals += 1
         self._wake.put(None)
 
@@ -256,7 +259,8 @@ class SwarmRun:
             return
         self._console.say('ending all')
         seen = self._signals
-        ending = threading.Thread(target=self._supervisor.stop)
+        restarting = list(self._plan.consensus.values()) if self._is_restart else []
+        ending = threading.Thread(target=self._supervisor.stop, kwargs={'restarting': restarting})
         ending.start()
         while ending.is_alive():
             ending.join(0.1)

@@ -18,6 +18,9 @@ from swarm_consensus.core.base.values import value
 RECORDS_LOST_KEY = 'records_lost'
 # Key of the generation of a recovered or restored swarm (core/recovery/generation.py).
 GENERATION_KEY = 'generation'
+# The old generation may have used later indexes as fencing tokens. The new one starts this far
+# above them, like `etcdutl snapshot restore --bump-revision`.
+INDEX_GAP = 10**9
 
 
 @value
@@ -36,3 +39,8 @@ class Record:
 def has_generation(records: Iterable[Record]) -> bool:
     """Return whether the records are those of a recovered or restored swarm."""
     return any(each.key == GENERATION_KEY for each in records)
+
+
+def generation_start(index: int) -> int:
+    """Return a number above the log indexes of earlier generations, and at most `index`."""
+    return index - index % INDEX_GAP

@@ -126,3 +126,8 @@ class _Example(msgspec.Struct):
 def is_immutable(cls: Any) -> bool:
     """Return whether a dataclass is frozen, or a `value`."""
     return issubclass(cls, msgspec.Struct) or cls.__dataclass_params__.frozen
+
+
+def fields_of(instance: Any) -> dict[str, Any]:
+    """Return the fields of a value, without the slow deep copy of `dataclasses.asdict`."""
+    return msgspec.structs.asdict(instance)

@@ -88,7 +88,9 @@ class FeatureSet:
         self._hooked: dict[str, list[Feature]] = {}
         for manifest, part in parts:
             self.idle_status |= part.status(core.config)
-            needed = part.needed(core) or bool(manifest.own_records(core.records))
+            # The first part of a feature owns its records.
+            has_records = part is manifest.runtime[0] and bool(manifest.own_records(core.records))
+            needed = part.needed(core) or has_records
             if needed or part.on_demand:
                 kind = manifest.load(part.standby) if part.standby else Standby
                 standby = kind(core, manifest, part, self._replace)

@@ -16,15 +16,18 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.comparison.exchange import ProfileExchange
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
+from swarm_consensus.core.loop.departures import Departures
 from swarm_consensus.core.loop.disk_wait import AttendedStorage
 from swarm_consensus.core.loop.feature_loader import FeatureSet, request_types
 from swarm_consensus.core.loop.leadership_transfers import LeadershipTransfers
 from swarm_consensus.core.loop.message_dispatcher import MessageDispatcher
+from swarm_consensus.core.loop.quorum_advice import QuorumAdvice
 from swarm_consensus.core.loop.raft_driver import RaftDriver
 from swarm_consensus.core.loop.reporting import Reporter
 from swarm_consensus.core.loop.request_dispatcher import RequestDispatcher
 from swarm_consensus.core.loop.roaming import Roaming
 from swarm_consensus.core.loop.subject_requests import SubjectRequests
+from swarm_consensus.core.loop.usual_voters import UsualVoters
 from swarm_consensus.core.loop.voter_changes import VoterChanges, begin
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.membership.admission import Admission
@@ -100,7 +103,7 @@ PROBES_FORMAT = 18
 def input_types() -> list[type[Any]]:
     """Import and return all input types of the runtime."""
     found: list[type[Any]] = [FrameArrived, FrameUnreadable, FramesOutOfReach, Tuned]
-    for own in (SubjectRequests, VoterChanges, LeadershipTransfers):
+    for own in (SubjectRequests, VoterChanges, LeadershipTransfers, Departures):
         found += own.requests + own.requests_at_boot
     for manifest in manifests():
         for part in manifest.runtime:
@@ -306,7 +309,8 @@ class RobotRuntime:
         self._profiles = ProfileExchange(core, self._formats, self._swim)
         features.add(MEMBERSHIP_ORDER, self._profiles, voter_changes, self._transfers)
         roaming = Roaming(core, self._evidence, self._agreed)
-        features.add(MEMBERSHIP_ORDER, roaming)
+        features.add(MEMBERSHIP_ORDER, roaming, Departures(core, self._formats), QuorumAdvice(core))
+        features.add(MEMBERSHIP_ORDER, UsualVoters(core, features.having('put_reserved')))
         self._stepping = features.having('step')
         self._timed = features.having('pass_time')
         self._on_ticks = features.having('on_tick')

@@ -2,12 +2,20 @@
 
 from __future__ import annotations
 
+from typing import Annotated
+
+from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.protocol.effects import News
+from swarm_consensus.core.raft.changes import ROBOTS_MAX
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 
 RESYNC_FORMAT = 24
+# First format with `Leaving` and `KnownVoters`, and in which votes return to the usual voters.
+VOTES_FORMAT = 25
+
+_Voters = Annotated[tuple[str, ...], Bounds(length_max=ROBOTS_MAX)]
 
 
 @value
@@ -133,3 +141,33 @@ class MemberChanged(FeatureOutput):
     robot: str
     incarnation: int
     accuser: str
+
+
+@value
+class Leaving:
+    """Notification that the sender shuts down, and should neither keep nor get a vote."""
+
+
+@value
+class KnownVoters:
+    """The voters in the log of a robot without a quorum; `outgoing` as in a joint membership."""
+
+    last_term: int
+    last_index: int
+    voters: _Voters
+    outgoing: _Voters
+
+    @property
+    def log_end(self) -> tuple[int, int]:
+        """Compares logs as an election does."""
+        return self.last_term, self.last_index
+
+
+@value
+class DepartureRequest(FeatureInput):
+    """Request to hand over this robot's vote, because it shuts down."""
+
+
+@value
+class DepartureResponse(FeatureOutput):
+    """The robot may leave: it has no vote, or cannot hand it over."""

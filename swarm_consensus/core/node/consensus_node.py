@@ -349,12 +349,14 @@ class ConsensusNode(ManagedNode):
 
     def leave(self) -> Callable[[], bool]:
         """Let the parts finish their pending work while the user's nodes can still report."""
-        return self._leave(heard=True)
+        return self._leave(heard=True, keeps_vote=self.anew or self.is_restarted)
 
-    def _leave(self, *, heard: bool) -> Callable[[], bool]:
+    def _leave(self, *, heard: bool, keeps_vote: bool = True) -> Callable[[], bool]:
         if self._driver is None or self._runtime_ended:
             return lambda: True
         left = [part.leave(heard=heard) for part in self._parts]
+        if not keeps_vote:
+            left += [x.hand_over_vote() for x in self._parts if isinstance(x, MembershipServices)]
         return lambda: self._runtime_ended or all(each() for each in left)
 
     def deactivate(self) -> None:

@@ -1,9 +1,9 @@
 """
 Detects that DDS has stopped reading one of its sockets.
 
-The receive threads of Fast DDS can deadlock, for example when a reader leaves while a message is
-resent to it (Fast-DDS#6463). The node then still sends, but never receives again. Unlike a radio
-outage, this leaves the same datagram at the head of a socket's queue.
+A node with Fast DDS 3.2.2 was seen to send, but never to receive again. The cause is unknown, so
+the node saves its stacks before it restarts. Unlike a radio outage, a blocked receive thread leaves
+the same datagram at the head of a socket's queue.
 """
 
 from __future__ import annotations

@@ -3,11 +3,14 @@
 from __future__ import annotations
 
 from enum import Enum
+import signal
 
 from swarm_consensus.core.base.values import value
 
 # Exit code by which a program signals that a restart will not help.
 EXIT_CONFIGURATION = 2
+# Stops a node like SIGINT, and tells it that it will be started again at once.
+RESTART_SIGNAL = signal.SIGUSR1
 
 
 @value

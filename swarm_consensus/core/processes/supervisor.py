@@ -23,6 +23,7 @@ from swarm_consensus.core.processes.hosted import HostedOutput, SharedOutput
 from swarm_consensus.core.processes.supervision import (
     EXIT_CONFIGURATION,
     FINAL_EVENTS,
+    RESTART_SIGNAL,
     Patience,
     Phase,
     ProcessEvent,
@@ -124,13 +125,14 @@ class Supervisor:
 
         self._ask(want)
 
-    def stop(self, robots: Collection[str] | None = None) -> None:
+    def stop(self, robots: Collection[str] | None = None, restarting: Collection[str] = ()) -> None:
         """
         Stop processes with SIGINT, then SIGTERM, then SIGKILL, and wait until they exit.
 
         They stay down until `start`.
 
         :param robots: as for `start`.
+        :param restarting: the labels of the nodes that get RESTART_SIGNAL instead of SIGINT.
         :raises TimeoutError: a process survived even SIGKILL.
         """
         patience = self._patience
@@ -141,6 +143,7 @@ class Supervisor:
                 (signal.SIGTERM, patience.terminate),
                 (signal.SIGKILL, patience.kill),
             ),
+            restarting,
         )
 
     def kill(self, robots: Collection[str] | None = None) -> None:
@@ -203,13 +206,18 @@ class Supervisor:
         ]
 
     def _end(
-        self, robots: Collection[str] | None, signals: tuple[tuple[signal.Signals, float], ...]
+        self,
+        robots: Collection[str] | None,
+        signals: tuple[tuple[signal.Signals, float], ...],
+        restarting: Collection[str] = (),
     ) -> None:
         labels = self._labels(robots)
 
         def unwant() -> None:
+            (_, first_s), *later = signals
             for label in labels:
-                self._unwant(self._slots[label], signals)
+                own = ((RESTART_SIGNAL, first_s), *later) if label in restarting else signals
+                self._unwant(self._slots[label], own)
 
         self._ask(unwant)
         limit = sum(seconds for _, seconds in signals) + 1.0

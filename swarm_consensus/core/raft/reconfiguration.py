@@ -43,7 +43,7 @@ from swarm_consensus.core.raft.entry import Entry, EntryKind, Membership
 from swarm_consensus.core.raft.messages import ChangeReply, ChangeRequest, Heartbeat, TimeoutNow
 from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.raft.replication import LogReplicator
-from swarm_consensus.core.raft.state import RaftState
+from swarm_consensus.core.raft.state import RaftHost, RaftState
 from swarm_consensus.core.raft.status import Drop, Role
 from swarm_consensus.core.raft.transfer import LeaderTransfer
 
@@ -80,8 +80,9 @@ class Reconfigurer:
     """
 
     def __init__(
-        self, state: RaftState, replicator: LogReplicator, transfer: LeaderTransfer
+        self, state: RaftState, replicator: LogReplicator, transfer: LeaderTransfer, host: RaftHost
     ) -> None:
+        self._host = host
         self._state, self._config, self._log = state, state.config, state.log
         self._replicator = replicator
         self._transfer = transfer
@@ -209,6 +210,8 @@ class Reconfigurer:
         reason = fault(state.membership, voters, learners) or self._unfit(tuple(voters))
         if reason:
             return ChangeEnd.ILLEGAL, reason
+        if set(voters) != set(state.membership.voters):
+            self._host.on_voters_chosen(tuple(voters))
         self._change = key
         self.begin(voters, learners)
         return None

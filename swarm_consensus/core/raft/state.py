@@ -7,7 +7,7 @@ that `Raft` has connected. The exceptions are `dirty`, `timer` and the lists of 
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Sequence
+from collections.abc import Callable, Collection, Container, Sequence
 from dataclasses import dataclass
 
 from swarm_consensus.core.raft.changes import decode_membership
@@ -42,6 +42,9 @@ class RaftHost:
     :ivar may_succeed: returns whether a voter with higher priority may take over now; if not, it is
         called again at the next heartbeat.
     :ivar skips_repeated_replies: False only in the replay of an earlier release.
+    :ivar leaving: the voters that must be replaced at once, and the learners that cannot do that.
+    :ivar usual_voters: the robots that get their votes back once they are stable.
+    :ivar on_voters_chosen: is called on the leader when a request changes the voters.
     """
 
     in_transit: Callable[[str, bool], bool] = lambda robot, snapshot: False
@@ -52,6 +55,9 @@ class RaftHost:
     chunks_paused: bool = False
     skips_repeated_replies: bool = True
     direct: bool = False
+    leaving: Container[str] = ()
+    usual_voters: Collection[str] = ()
+    on_voters_chosen: Callable[[tuple[str, ...]], None] = lambda voters: None
 
 
 class RaftState:

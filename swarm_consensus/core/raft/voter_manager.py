@@ -5,22 +5,24 @@ The leader makes one change at a time, most urgent first:
 
 1. A robot that lost its log is demoted to learner so that it can recover. An eligible learner
    replaces it, if there is one.
-2. Voters beyond voters_max are demoted, silent and low-priority ones first.
-3. A voter that is silent for replace_ticks is swapped with the best learner.
-4. With fewer than voters_max voters, learners are promoted, but only to an odd total: a second or
+2. Voters that shut down are swapped with learners that are up to date.
+3. Voters beyond voters_max are demoted, silent and low-priority ones first.
+4. A voter that is silent for replace_ticks is swapped with the best learner.
+5. With fewer than voters_max voters, learners are promoted, but only to an odd total: a second or
    fourth voter adds no fault tolerance and makes each commit wait for one more robot.
+6. Usual voters that have been stable for two replacement timeouts get their votes back.
 
 A change that would leave no live majority is skipped. A silent voter stays a voter if no learner
 can replace it, because removing it would not improve fault tolerance.
 
 To limit churn, a learner is eligible only after being continuously reachable for the replacement
-timeout, and at most one change per timeout is made, except for log losses. A flapping robot is thus
-demoted once and stays a learner while others are more stable.
+timeout, and at most one change per timeout is made, except for the first two cases. A flapping
+robot is thus demoted once and stays a learner while others are more stable.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.raft.entry import Membership
@@ -28,7 +30,7 @@ from swarm_consensus.core.raft.progress import Flow, FollowerProgress
 from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.raft.reconfiguration import Reconfigurer
 from swarm_consensus.core.raft.replication import LogReplicator
-from swarm_consensus.core.raft.state import RaftState
+from swarm_consensus.core.raft.state import RaftHost, RaftState
 from swarm_consensus.core.raft.transfer import LeaderTransfer
 
 
@@ -44,6 +46,9 @@ class Health:
     :param silent: whether it has been silent for replace_ticks.
     :param lost: whether it lost its log and has not been readmitted.
     :param fit: whether it can be promoted: continuously reachable for replace_ticks and caught up.
+    :param current: whether it is live and caught up, however briefly.
+    :param stable: whether it is fit, and has been reachable for twice as long.
+    :param leaving: whether it shuts down.
     """
 
     robot: str
@@ -53,6 +58,9 @@ class Health:
     silent: bool = False
     lost: bool = False
     fit: bool = False
+    current: bool = False
+    stable: bool = False
+    leaving: bool = False
 
 
 def plan(
@@ -60,14 +68,16 @@ def plan(
     healths: Mapping[str, Health],
     leader: str,
     voters_max: int,
-    lost_only: bool,
+    urgent_only: bool,
+    usual: Collection[str] = (),
 ) -> tuple[tuple[str, ...], tuple[str, ...]] | None:
     """
     Return the voters and learners of the most urgent change, or None if none is needed.
 
     :param membership: the current membership, which must not be joint.
     :param healths: health of each member.
-    :param lost_only: whether to consider only changes required by a lost log.
+    :param urgent_only: whether to consider only lost logs and voters that shut down.
+    :param usual: the robots that should vote while they are stable.
     """
     voters, learners = membership.voters, membership.learners
     fit = [healths[name] for name in learners if healths[name].fit]
@@ -76,7 +86,9 @@ def plan(
     wanted: list[str] = list(voters)
     if lost:
         wanted = _without(voters, lost[0], fit if len(voters) <= voters_max else [])
-    elif lost_only:
+    elif (handed_over := _after_departures(membership, healths, usual)) != wanted:
+        wanted = handed_over
+    elif urgent_only:
         return None
     elif len(voters) > voters_max:
         wanted = _best(voters, healths, leader)[:voters_max]
@@ -87,11 +99,38 @@ def plan(
         elif len(voters) < voters_max:
             more = 1 if len(voters) % 2 == 0 else 2
             wanted += [health.robot for health in fit[:more]] if len(fit) >= more else []
+        if wanted == list(voters):
+            wanted = _after_returns(membership, healths, usual, leader)
     live = [name for name in wanted if healths[name].live]
     if len(live) < majority(len(wanted)) or (not lost and set(wanted) == set(voters)):
         return None
     rest = [name for name in voters + learners if name not in wanted]
     return tuple(wanted), tuple(rest)
+
+
+def _after_departures(
+    membership: Membership, healths: Mapping[str, Health], usual: Collection[str]
+) -> list[str]:
+    """Return the voters, with a learner for each one that shuts down."""
+    leaving = [name for name in membership.voters if healths[name].leaving]
+    heirs = [healths[name] for name in membership.learners if healths[name].current]
+    heirs.sort(key=lambda x: (not x.fit, x.robot not in usual, -x.priority, -x.match, x.robot))
+    return _swapped(membership.voters, leaving, [each.robot for each in heirs])
+
+
+def _after_returns(
+    membership: Membership, healths: Mapping[str, Health], usual: Collection[str], leader: str
+) -> list[str]:
+    """Return the voters, with the stable usual ones in place of their substitutes."""
+    worst_first = reversed(_best(membership.voters, healths, leader))
+    substitutes = [name for name in worst_first if name not in usual]
+    returned = [name for name in membership.learners if name in usual and healths[name].stable]
+    return _swapped(membership.voters, substitutes, returned)
+
+
+def _swapped(voters: tuple[str, ...], old: list[str], new: list[str]) -> list[str]:
+    successors = dict(zip(old, new, strict=False))
+    return [successors.get(name, name) for name in voters]
 
 
 def _without(voters: tuple[str, ...], gone: str, fit: list[Health]) -> list[str]:
@@ -113,7 +152,7 @@ class VoterManager:
     """
     The leader's schedule for automatic changes.
 
-    :ivar _change_at: earliest tick for a change that is not required by a log loss.
+    :ivar _change_at: earliest tick for a change that is not urgent.
     :ivar _old_commit: the commit index one to two election timeouts ago; a member that has it
         counts as caught up. `_next_commit` replaces it at `_sample_at`.
     """
@@ -124,7 +163,9 @@ class VoterManager:
         replicator: LogReplicator,
         transfer: LeaderTransfer,
         changes: Reconfigurer,
+        host: RaftHost,
     ) -> None:
+        self._host = host
         self._state, self._config, self._log = state, state.config, state.log
         self._replicator = replicator
         self._transfer = transfer
@@ -150,9 +191,18 @@ class VoterManager:
         if self._changes.settling or state.membership.joint or self._transfer.active:
             return
         healths = {p.robot: self._health(p) for p in self._replicator.followers}
-        healths[state.robot] = Health(state.robot, priority=self._config.priority)
-        lost_only = state.now < self._change_at
-        planned = plan(state.membership, healths, state.robot, self._config.voters_max, lost_only)
+        healths[state.robot] = Health(
+            state.robot, priority=self._config.priority, leaving=state.robot in self._host.leaving
+        )
+        urgent_only = state.now < self._change_at
+        planned = plan(
+            state.membership,
+            healths,
+            state.robot,
+            self._config.voters_max,
+            urgent_only,
+            self._host.usual_voters,
+        )
         if planned is not None:
             self._change_at = state.now + self._config.give_up_ticks
             self._changes.begin(*planned)
@@ -160,8 +210,10 @@ class VoterManager:
     def _health(self, p: FollowerProgress) -> Health:
         state, config = self._state, self._config
         live = self._replicator.is_live(p)
-        steady = state.now - p.steady_since >= config.give_up_ticks
+        steady_ticks = state.now - p.steady_since
+        leaving = p.robot in self._host.leaving
         level = p.flow is Flow.REPLICATE and p.match >= self._old_commit
+        current = live and level and not leaving
         return Health(
             p.robot,
             p.match,
@@ -169,5 +221,8 @@ class VoterManager:
             live=live,
             silent=state.now - p.heard >= config.give_up_ticks,
             lost=bool(p.lost) and p.lost not in state.membership.readmitted,
-            fit=live and steady and level,
+            fit=current and steady_ticks >= config.give_up_ticks,
+            current=current,
+            stable=current and steady_ticks >= 2 * config.give_up_ticks,
+            leaving=leaving,
         )

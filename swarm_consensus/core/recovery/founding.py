@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.base.records import INDEX_GAP, Record
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import HardState, Membership, Snapshot, SnapshotMark
 from swarm_consensus.core.recovery.generation import GENERATION_FORMAT, Generation, GenerationRecord
@@ -13,9 +13,7 @@ from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state
 from swarm_consensus.core.storage.port import Storage
 
-# The old generation may have used later indexes as fencing tokens, and later terms. The new one
-# starts far above both, like `etcdutl snapshot restore --bump-revision`.
-INDEX_GAP = 10**9
+# The old generation may have used later terms.
 TERM_GAP = 10**6
 
 

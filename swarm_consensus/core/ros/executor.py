@@ -32,6 +32,8 @@ from swarm_consensus.core.processes.interface_imports import import_type_support
 from swarm_consensus.core.processes.receive_watch import ReceiveWatch
 from swarm_consensus.core.processes.ros_home import NoLogFolderError
 from swarm_consensus.core.processes.shared_memory import SegmentWatch, resume_udp
+from swarm_consensus.core.processes.stacks import save_stacks
+from swarm_consensus.core.processes.supervision import RESTART_SIGNAL
 from swarm_consensus.core.processes.watchdog_timer import Watchdog, WatchdogTimer
 from swarm_consensus.core.ros.context import SPIN_PERIOD, init_ros, make_executor
 from swarm_consensus.core.ros.exit_deadline import ExitDeadline, skip_cleanup
@@ -88,17 +90,19 @@ class StopOnSignal:
 
     :ivar event: the stop event; other code may set it too.
     :ivar signalled: whether a signal was received.
+    :ivar is_restart: whether that was RESTART_SIGNAL.
     """
 
     def __init__(self) -> None:
         self.event = threading.Event()
         self.signalled = False
+        self.is_restart = False
         self._wake: Callable[[], object] = lambda: None
         self._lock = threading.Lock()
         self._read, self._write = os.pipe()
         os.set_blocking(self._write, False)
         signal.set_wakeup_fd(self._write, warn_on_full_buffer=False)
-        for number in (signal.SIGINT, signal.SIGTERM):
+        for number in (signal.SIGINT, signal.SIGTERM, RESTART_SIGNAL):
             # The pipe is written only if a Python handler is installed.
             signal.signal(number, lambda *_: None)
         # The parent may have blocked these signals until now (processes/child_process.py).
@@ -119,9 +123,10 @@ class StopOnSignal:
 
     def _wait(self) -> None:
         # Launchers often send SIGINT twice and then SIGTERM; treat them all the same.
-        while os.read(self._read, 64):
+        while numbers := os.read(self._read, 64):
             with self._lock:
                 self.signalled = True
+                self.is_restart |= RESTART_SIGNAL in numbers
                 self.event.set()
                 self._wake()
         os.close(self._read)
@@ -218,12 +223,14 @@ def _run_node(
         node.when_finalized(stop.event.set)
         if node.autostart and not stop.event.is_set():
             node.start()
-        blocked = partial(executor.create_task, _restart_blocked, node, stop, deadline)
+        restart = partial(executor.create_task, _restart_blocked, node, stop, deadline)
+        blocked = partial(_report_blocked, node.get_fully_qualified_name(), restart)
         receiving = ReceiveWatch(node.context.get_domain_id(), blocked)
         with tamed_garbage_collector():
             spinning = True
             with _watched(node, executor, receiving):
                 spin(executor, stop.event)
+            node.is_restarted = stop.is_restart
             leave(executor, node)
     except (*NO_STARTS, rclpy_implementation.RCLError) as error:
         if spinning:
@@ -254,6 +261,15 @@ def _watched(node: ManagedNode, executor: Executor, receiving: ReceiveWatch) -> 
         watchdogs.append(segments)
     with closing(segments), closing(WatchdogTimer(watchdogs)):
         yield
+
+
+def _report_blocked(name: str, restart: Callable[[str], object], reason: str) -> None:
+    """Save the stacks in the watchdog's thread, since the executor may hang too."""
+    try:
+        saved = f'its stacks are in {save_stacks(f"{name}: {reason}")}'
+    except OSError as error:
+        saved = f'its stacks cannot be saved: {error}'
+    restart(f'{reason} ({saved})')
 
 
 def _restart_blocked(

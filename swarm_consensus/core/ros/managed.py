@@ -82,6 +82,8 @@ class ManagedNode(LifecycleNode):
         self.exit_code = 0
         # Whether to restart the process after shutdown.
         self.anew = False
+        # Whether the launcher stops the node only to start it again.
+        self.is_restarted = False
         self._finished: Callable[[], object] = lambda: None
         self._finalized: Callable[[], object] = lambda: None
 

@@ -83,6 +83,9 @@ class Feature:
     def propose_format(self, format_: int, now_ns: int, outputs: list[Output]) -> None:
         """Propose a format that all members support, if this feature stores the format in use."""
 
+    def put_reserved(self, key: str, value: bytes) -> None:
+        """Propose a reserved key for the core, if this feature stores keys; it may be lost."""
+
     def needs_time(self) -> bool:
         """Return whether committed time must advance because replicated state can expire."""
         return False

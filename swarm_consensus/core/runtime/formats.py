@@ -19,7 +19,7 @@ from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.manifest import Manifest, manifests
-from swarm_consensus.core.membership.messages import RESYNC_FORMAT
+from swarm_consensus.core.membership.messages import RESYNC_FORMAT, VOTES_FORMAT
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
@@ -41,7 +41,7 @@ _CLOSED = {
     ('message', 16): (82, *range(91, 96)),
 }
 # Owners of the formats that no single feature's manifest declares.
-_SHARED = {22: ('schedules', 'tasks', 'routes'), RESYNC_FORMAT: ('core',)}
+_SHARED = {22: ('schedules', 'tasks', 'routes'), RESYNC_FORMAT: ('core',), VOTES_FORMAT: ('core',)}
 
 
 def newest_format(features: Iterable[Manifest]) -> int:

@@ -23,8 +23,11 @@ from swarm_consensus.core.manifest import Manifest, MessageKind, check_unique, m
 from swarm_consensus.core.membership.admission import NotNamed
 from swarm_consensus.core.membership.messages import (
     RESYNC_FORMAT,
+    VOTES_FORMAT,
     HandoverReply,
     HandoverRequest,
+    KnownVoters,
+    Leaving,
     Resync,
 )
 from swarm_consensus.core.membership.overlay import Reachability
@@ -117,6 +120,8 @@ _CORE: tuple[tuple[int, type, MessageRules], ...] = (
     (60, NotNamed, MessageRules(_ELECTION, format=6)),
     (61, Reachability, MessageRules(_ELECTION, format=DIRECT_FORMAT, any_time=True)),
     (62, Resync, MessageRules(_ELECTION, format=RESYNC_FORMAT)),
+    (46, Leaving, MessageRules(_ELECTION, format=VOTES_FORMAT)),
+    (47, KnownVoters, MessageRules(_ELECTION, format=VOTES_FORMAT, any_time=True)),
     *[
         (number, cls, MessageRules(format=DIRECT_FORMAT))
         for number, cls in enumerate(LINK_MESSAGES, 84)

@@ -152,6 +152,7 @@ class RobotStatus:
     :param key_problems: why changes of keys may not hold on this robot.
     :param handover: whether `has_quorum` is false only because the leader changes in good order.
     :param findings: problems that no other field shows; the node logs each once.
+    :param newest_voters: the voters in the newest log in reach; two groups during a change.
     """
 
     swarm: str
@@ -195,6 +196,7 @@ class RobotStatus:
     key_problems: tuple[str, ...] = field(default=(), repr=False)
     handover: bool = field(default=False, repr=False)
     findings: tuple[Finding, ...] = field(default=(), repr=False)
+    newest_voters: tuple[tuple[str, ...], ...] = field(default=(), repr=False)
 
 
 @value

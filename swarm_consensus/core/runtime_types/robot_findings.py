@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.raft.quorum import majority
 from swarm_consensus.core.runtime_types.events import RobotStatus
 
 
@@ -40,9 +41,13 @@ def quorum_finding(status: RobotStatus) -> Finding | None:
     """Return why the robot cannot commit, or None if it can, is a guest or awaits a handover."""
     if status.guest or status.handover or status.has_quorum:
         return None
-    fix = 'start or reconnect the voters; if most are gone for good, see `swarm recover`'
-    if len(set(status.voters) & set(status.alive)) >= status.quorum_size:
-        fix = 'enough voters are in reach, but none leads; if this lasts, check `election_ticks`'
+    fix = 'enough voters are in reach, but none leads; if this lasts, check `election_ticks`'
+    groups = status.newest_voters or (status.voters,)
+    if needed := [text for each in groups if (text := _voters_to_start(status, each))]:
+        fix = (
+            f'start or reconnect {", and ".join(dict.fromkeys(needed))}; '
+            'if most are gone for good, see `swarm recover`'
+        )
     return Finding(
         'no-quorum',
         f'no quorum: {len(status.alive)} of {len(status.peers) + 1} robots heard, '
@@ -50,6 +55,13 @@ def quorum_finding(status: RobotStatus) -> Finding | None:
         fix,
         Severity.ERROR,
     )
+
+
+def _voters_to_start(status: RobotStatus, voters: tuple[str, ...]) -> str:
+    """Return which of some voters a majority still needs, or ''."""
+    away = sorted(set(voters) - {status.robot, *status.alive})
+    count = majority(len(voters)) - (len(voters) - len(away))
+    return f'{count} of the voters {", ".join(away)}' if away and count > 0 else ''
 
 
 def _of_log(status: RobotStatus) -> Iterator[Finding]:

@@ -147,6 +147,10 @@ class KeyValueRequests(Feature):
         request = KeyValueRequest(FORMAT_PROPOSAL, put, '', PROPOSAL_TIMEOUT_NS)
         self._proposals.request(KEY_VALUE, request, now_ns, outputs)
 
+    def put_reserved(self, key: str, value: bytes) -> None:
+        """See `Feature`."""
+        self._proposals.propose(KEY_VALUE, Put(key, value), lambda outcome: None)
+
     def _key_refusal(self, operation: Operation | KeyOperation, own: bool = False) -> str:
         """Return why an operation is refused, or ''; `own` marks internal operations."""
         if isinstance(operation, Put) and len(operation.value) > self._config.value_bytes_max:

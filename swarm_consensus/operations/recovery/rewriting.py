@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
+from swarm_consensus.core.base.records import INDEX_GAP, RECORDS_LOST_KEY, Record
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.raft.entry import EntryKind
-from swarm_consensus.core.recovery.founding import INDEX_GAP, TERM_GAP, found_generation
+from swarm_consensus.core.recovery.founding import TERM_GAP, found_generation
 from swarm_consensus.core.recovery.generation import (
     Generation,
     GenerationRecord,
@@ -21,9 +21,9 @@ from swarm_consensus.core.storage.recovery import StorageLocation
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.operations.recovery.plan import RecoveryError, RecoveryPlan
 
-# A joining robot stays bound by what it said in agreements, and keeps the changes of keys. Its
-# shared state and stops go, since it may have them from the old generation alone.
-_FEATURES_KEPT = ('agreed', 'access')
+# A joining robot stays bound by what it said in agreements, and keeps the changes of keys and its
+# load. Its shared state and stops go, since it may have them from the old generation alone.
+_FEATURES_KEPT = ('agreed', 'access', 'tasks')
 
 
 def recover(storage: Storage, stored: Recovered, plan: RecoveryPlan) -> None:

@@ -17,6 +17,7 @@ import yaml
 
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.processes.log_file import log_files
+from swarm_consensus.core.processes.stacks import stack_files
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.yaml_tree import read_text
 from swarm_consensus.operations.doctor.diagnosis import Diagnosis
@@ -100,7 +101,7 @@ def report_files(
     paths = [*(log_files(diagnosis.swarm) if diagnosis.swarm else ()), *logs]
     if not paths:
         missing.append('logs: `swarm up` has left none on this machine; add files with --log')
-    for number, path in enumerate(paths, 1):
+    for number, path in enumerate([*paths, *stack_files()], 1):
         try:
             files.append(text(f'logs/{number}-{path.name}', f'the end of {path}', [_tail(path)]))
         except OSError as error:

@@ -133,6 +133,8 @@ def unit_text(unit: ServiceUnit) -> str:
         '# `swarm up` stops its nodes, and restarts one that the kernel killed for its memory.',
         'KillMode=mixed',
         'OOMPolicy=continue',
+        '# A voter hands over its vote when it stops, but not when it restarts.',
+        'RestartKillSignal=SIGHUP',
         f'TimeoutStopSec={math.ceil(patience.before_kill + patience.kill)}',
         '',
         '[Install]',

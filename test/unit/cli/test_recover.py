@@ -12,7 +12,7 @@ import re
 import pytest
 from swarm_testing.commands import swarm
 
-from swarm_consensus.core.base.records import Record
+from swarm_consensus.core.base.records import INDEX_GAP, Record
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import (
     Entry,
@@ -22,7 +22,6 @@ from swarm_consensus.core.raft.entry import (
     Snapshot,
     SnapshotMark,
 )
-from swarm_consensus.core.recovery.founding import INDEX_GAP
 from swarm_consensus.core.recovery.generation import (
     Generation,
     GenerationRecord,

@@ -16,6 +16,7 @@ from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop.driver import Driver
+from swarm_consensus.core.node.departure import DepartureDeadline
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.tasks.messages import (
@@ -36,7 +37,6 @@ from swarm_consensus.features.tasks.messages import (
     WorkerUpdate,
 )
 from swarm_consensus.features.tasks.node import convert as task_convert
-from swarm_consensus.features.tasks.node.departure import DepartureDeadline
 from swarm_consensus.features.tasks.protocol.operations import AddTaskAtObject
 from swarm_consensus.features.tasks.settings import TaskSettings
 from swarm_consensus.msg import TaskExplanation, WorkerCondition, WorkerState, WorkerSummary

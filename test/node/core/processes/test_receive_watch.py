@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from functools import partial
+import shutil
 import socket
 import subprocess
 
@@ -11,6 +12,7 @@ from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 
 from swarm_consensus.core.processes.receive_watch import CHECKS, ReceiveWatch
+from swarm_consensus.core.processes.stacks import stack_files
 
 # A receive thread of Fast DDS that finds the file `block` never returns, as in a deadlock.
 BLOCKER = """
@@ -38,6 +40,8 @@ def test_robot_restarts_and_commits_each_time_a_receive_thread_blocks(
     processes, tmp_path, monkeypatch
 ):
     monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv('ROS_LOG_DIR', str(tmp_path / 'log'))
+    processes.environment['ROS_LOG_DIR'] = str(tmp_path / 'log')
     (tmp_path / 'quick.py').write_text(ROBOT)
     (tmp_path / 'blocker.cpp').write_text(BLOCKER)
     subprocess.run(['c++', '-shared', '-fPIC', '-o', 'blocker.so', 'blocker.cpp'], check=True)
@@ -59,6 +63,11 @@ def test_robot_restarts_and_commits_each_time_a_receive_thread_blocks(
             asked = partial(probe.propose, victim, 'round', str(times))
             assert probe.insist(asked).decision.status == DECIDED
     assert robots[victim].interrupt() == 0
+    _, second = stack_files()
+    python, native = second.read_text().split('Native stacks:')
+    assert str(second) in robots[victim].output and ' in spin' in python
+    has_tool = shutil.which('eu-stack') or shutil.which('gdb')
+    assert ('eprosima' if has_tool else 'install elfutils') in native
 
 
 @pytest.mark.parametrize('case', ['unread', 'backlog', 'idle', 'other domain', 'other protocol'])

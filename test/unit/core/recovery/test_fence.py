@@ -12,11 +12,12 @@ from swarm_testing.seeds import seeds
 from swarm_testing.virtual_stations import StationDriver
 from swarm_testing.virtual_swarm import VirtualSwarm, names
 
+from swarm_consensus.core.base.records import INDEX_GAP
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.messages import VoterChangeResponse
 from swarm_consensus.core.raft.entry import Membership
-from swarm_consensus.core.recovery.founding import INDEX_GAP, found_generation
+from swarm_consensus.core.recovery.founding import found_generation
 from swarm_consensus.core.recovery.generation import (
     Generation,
     restored_generation,

@@ -4,7 +4,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from swarm_consensus.features.tasks.node import departure as task_departure
+from swarm_consensus.core.node import departure
 from swarm_consensus.features.tasks.node.services import TaskServices
 from swarm_consensus.features.tasks.settings import TaskSettings
 
@@ -14,7 +14,7 @@ def test_shutdown_wait_ends_early_when_clock_stops(
     monkeypatch: pytest.MonkeyPatch, clock_stops_s: float, left_s: float
 ) -> None:
     now_s = 0.0
-    monkeypatch.setattr(task_departure, 'time', Mock(monotonic=lambda: now_s))
+    monkeypatch.setattr(departure, 'time', Mock(monotonic=lambda: now_s))
     context = Mock(config=Mock(of=lambda group: TaskSettings()))
     context.node.get_clock().now = lambda: min(now_s, clock_stops_s)
     services = TaskServices(context, Mock(), Mock(), Mock())

@@ -1,4 +1,4 @@
-"""Deadline for handing back tasks during shutdown."""
+"""Deadline for handing over tasks and votes during shutdown."""
 
 from __future__ import annotations
 
