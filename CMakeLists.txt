@@ -78,6 +78,7 @@ set(interface_files
   msg/ClosedArea.msg
   msg/Decision.msg
   msg/FloorObstacle.msg
+  msg/PlaceDemand.msg
   msg/FlowControl.msg
   msg/Frame.msg
   msg/FrameCounters.msg

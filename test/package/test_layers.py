@@ -76,8 +76,9 @@ PROTOCOL = re.compile(r'core\.raft\b|inference\.parameters\b|.*\.protocol\b')
 # Values and pure functions that a protocol may import besides other protocols.
 PURE = re.compile(
     r'core\.(base|decisions|state\.replicated_type|runtime_types\.feature_values)\b'
-    r'|core\.(geometry\.(types|uncertainty)|settings\.size_limits)\b|features\.\w+\.settings'
-    r'|features\.site\.(locations|site|graph\.(exits|lanes|parking|paths|roadmap|waypoints))\b'
+    r'|core\.(geometry\.(segments|types|uncertainty)|settings\.size_limits)\b|features\.\w+\.settings'
+    r'|features\.site\.(blockages|locations|site)\b'
+    r'|features\.site\.graph\.(exits|lanes|open_floor|parking|paths|roadmap|waypoints)\b'
     r'|core\.transport\.(budget|chunks|errors|frame|pieces)\b|features\.stations\.messages'
 )
 # Modules that may import ROS or each other.

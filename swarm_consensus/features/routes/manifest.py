@@ -11,6 +11,7 @@ from swarm_consensus.core.manifest import (
     Manifest,
     MessageKind,
     Part,
+    RecordKind,
     RuntimePart,
     Verb,
 )
@@ -25,6 +26,7 @@ _MANUAL = Right('drive_by_hand', Use.CHANGE, 'Take a robot out of right of way, 
 
 # The number of RouteCommand in the log, and of the route table in snapshots.
 _TABLE = 19
+NEW_DISK_KEY = 'floor_unchecked'
 
 # The names of route_driver stay on the robot.
 _DRIVER: dict[str, Any] = {'ends': (), 'overridable': False, 'stations': LOCAL}
@@ -84,6 +86,7 @@ MANIFEST = Manifest(
         MessageKind(128, 'protocol.operations:RouteProgress', format=FORMAT, coalescing=('robot',)),
     ),
     commands=(LogCommandKind(_TABLE, 'protocol.table:RouteTable', format=FORMAT),),
+    records=(RecordKind(NEW_DISK_KEY, 1, 'predecessor:FloorUnchecked'),),
     runtime=(
         RuntimePart(
             'runtime:RouteFeature',
@@ -110,6 +113,7 @@ MANIFEST = Manifest(
             ),
             subscribes=(
                 'held_path',
+                'place_demand',
                 'stop_state',
                 'keep_place',
                 'route_goal_pose',
@@ -135,6 +139,7 @@ MANIFEST = Manifest(
         topic('route_pose', 'RoutePose', 'The pose, from the driver.', IN, stations=LOCAL),
         topic('route_goal', 'RouteGoal', 'The goal, from the driver.', IN, stations=LOCAL),
         topic('held_path', 'HeldPath', 'Where this robot may drive.', OUT, stations=LOCAL),
+        topic('place_demand', 'PlaceDemand', "Who needs this robot's place.", OUT, stations=LOCAL),
         topic('obstacle_query', 'FloorObstacle', 'An obstacle to look for.', OUT, stations=LOCAL),
         topic('obstacle_report', 'FloorObstacle', 'What the driver sees.', IN, stations=LOCAL),
     ),

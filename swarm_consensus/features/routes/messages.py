@@ -89,6 +89,14 @@ class HeldPath(FeatureOutput):
 
 
 @value
+class PlaceDemand(FeatureOutput):
+    """The mission that uses the robot, and the robots that wait for it; see msg/PlaceDemand.msg."""
+
+    mission: str = ''
+    waiting: tuple[str, ...] = ()
+
+
+@value
 class ObstacleQuery(FeatureOutput):
     """Asks the driver whether a near obstacle is still there. It answers only if it can see."""
 
@@ -144,5 +152,6 @@ class RouteResponse(FeatureOutput):
     outcome: RouteOutcome | None = None
 
 
+DriverOutput = HeldPath | ObstacleQuery | PlaceDemand
 DriverRequest = RoutePose | RouteGoal | ObstacleReport
 RouteInput = DriverRequest | RouteSearched | RouteRequest

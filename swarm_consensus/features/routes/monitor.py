@@ -137,7 +137,7 @@ class RouteMonitor:
             fix = '`swarm routes` lists the closed areas; reopen one, or cancel the goal'
             yield Finding('goal-closed-off', text, fix)
         if self._duration_s(WaitCause.CRAMPED, now_ns) >= CRAMPED_S:
-            text = 'the uncertain pose needs wider floor, and the robot has no way to more room'
+            text = 'the margin or an uncertain pose needs wider floor, and no way leads to room'
             fix = 'move a robot that it waits for, or improve its localization (nav2-parameters.md)'
             yield Finding('floor-too-narrow', text, fix)
         if lost := self._lost_finding(view, observed, now_ns):

@@ -13,6 +13,7 @@ from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.routes import messages, wire
 from swarm_consensus.features.routes.areas import closure_of
@@ -31,7 +32,12 @@ _AUDITED_NAME_MAX = 128
 class RouteServices(NodePart):
     """Node part for right of way."""
 
-    outputs = (messages.RouteSearch, messages.HeldPath, messages.ObstacleQuery)
+    outputs = (
+        messages.RouteSearch,
+        messages.HeldPath,
+        messages.ObstacleQuery,
+        messages.PlaceDemand,
+    )
 
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
@@ -45,9 +51,11 @@ class RouteServices(NodePart):
         self._serve(SetManual, 'set_manual', self._on_manual)
         self._paths = None
         self._queries = None
+        self._demands = None
         if self._settings.right_of_way:
             self._paths = self._advertise(msg.HeldPath, 'held_path', wire.QOS)
             self._queries = self._advertise(msg.FloorObstacle, 'obstacle_query', wire.QOS)
+            self._demands = self._advertise(msg.PlaceDemand, 'place_demand', latched_qos(1))
             on_pose = partial(self._on_input, wire.pose_of)
             on_goal = partial(self._on_input, wire.goal_of)
             on_report = partial(self._on_input, wire.report_of)
@@ -70,9 +78,7 @@ class RouteServices(NodePart):
             self._searches.close()
             self._searches = None
 
-    def deliver(
-        self, output: messages.RouteSearch | messages.HeldPath | messages.ObstacleQuery
-    ) -> None:
+    def deliver(self, output: messages.RouteSearch | messages.DriverOutput) -> None:
         """Start a search, or publish an output for the driver."""
         if isinstance(output, messages.RouteSearch):
             if self._searches is not None:
@@ -80,6 +86,9 @@ class RouteServices(NodePart):
         elif isinstance(output, messages.ObstacleQuery):
             if self._queries is not None:
                 self._queries.publish(wire.obstacle_message(output))
+        elif isinstance(output, messages.PlaceDemand):
+            if self._demands is not None:
+                self._demands.publish(to_message(msg.PlaceDemand(), output))
         elif self._paths is not None:
             message = wire.path_message(output)
             message.stamp = self._node.get_clock().now().to_msg()

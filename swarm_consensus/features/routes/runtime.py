@@ -23,6 +23,11 @@ from swarm_consensus.features.routes.listing import RouteListRequest, RouteListR
 from swarm_consensus.features.routes.manifest import FORMAT
 from swarm_consensus.features.routes.monitor import RouteMonitor, WaitCause
 from swarm_consensus.features.routes.obstacle_watch import ObstacleWatch
+from swarm_consensus.features.routes.predecessor import (
+    NewDiskMark,
+    floor_to_close,
+    predecessor_findings,
+)
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent import RouteAgent
 from swarm_consensus.features.routes.protocol.agent_effects import AgentStatus, PlanWanted, Propose
@@ -34,6 +39,7 @@ from swarm_consensus.features.routes.protocol.agent_leader import (
 from swarm_consensus.features.routes.protocol.agent_position import dock_lines
 from swarm_consensus.features.routes.protocol.agent_width import CRAMPED
 from swarm_consensus.features.routes.protocol.clearance import ClearanceRule
+from swarm_consensus.features.routes.protocol.parking import waiting_behind
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.plans import NoRouteReason
 from swarm_consensus.features.routes.protocol.table import RouteTable
@@ -41,6 +47,7 @@ from swarm_consensus.features.routes.protocol.view import RouteView
 from swarm_consensus.features.site.blockages import FloorState
 from swarm_consensus.features.site.settings import MARGIN_MIN_M, SiteSettings
 from swarm_consensus.features.tasks.protocol.priorities import giving_way
+from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 
 # A robot whose pose is older counts as not localized, and stops reporting.
 POSE_NS = 3 * SECOND
@@ -48,6 +55,8 @@ POSE_NS = 3 * SECOND
 CURRENT_NS = round(SILENCE_S * SECOND)
 # A driver needs this long after a fleet stop to move again.
 RESUME_NS = 5 * SECOND
+# The period of the checks of `PlaceDemand`, and of the attempts to close floor of a predecessor.
+CHECK_NS = SECOND
 # The work is only an estimate, and the table refuses a route with weeks of it.
 WORK_MAX_S = 24.0 * HOUR_S
 NO_GOAL = messages.RouteGoal(number=0, point=None, work_s=0.0, speed=0.5)
@@ -83,6 +92,8 @@ class RouteFeature(Feature):
         self._obstacles = ObstacleWatch(core.config.robot)
         self._blockages = BlockageWatch(core.config.robot)
         self._floor = core.shared(FloorState)
+        self._searches = core.shared(RobotSearches)
+        self._new_disk = NewDiskMark(core)
 
         # The newest inputs of the driver, and the time at which the pose was measured.
         self._goal = NO_GOAL
@@ -101,6 +112,12 @@ class RouteFeature(Feature):
         # The path that was published last, and the time at which it is repeated.
         self._held: messages.HeldPath | None = None
         self._repeat_ns = 0
+
+        # The demand that was published last, and the time of its next check.
+        self._demand: messages.PlaceDemand | None = None
+        self._demand_due_ns = 0
+        # The time of the next attempt to close the floor of a predecessor.
+        self._close_due_ns = 0
 
         # The term in which this robot leads, or None. Each term has a new batcher.
         self._leading_term: int | None = None
@@ -167,7 +184,11 @@ class RouteFeature(Feature):
         stopped = bool(self._core.interlock.stopped)
         if self._is_path_due(view, stopped, now_ns):
             self._publish(self._held_path(view, stopped, now_ns, outputs), now_ns, outputs)
-            self._share_floor(view, now_ns)
+            if not (self.refusal() or self._core.replays_older):
+                self._floor.blocked = self._blockages.observe(view, now_ns)
+                self._floor.lacks_route = self._agent is not None and self._agent.lacks_route
+                self._publish_demand(view, now_ns, outputs)
+                self._new_disk.store()
         if self._leading_term and ticked:
             for operation in self._batcher.step(now_ns / SECOND, view):
                 self._propose(operation)
@@ -178,6 +199,7 @@ class RouteFeature(Feature):
             return
         cause = _WAIT_CAUSES.get(self._held.reason) if self._held else None
         yield from self._monitor.findings(self.view, self.refusal(), cause, now_ns)
+        yield from predecessor_findings(self.view)
         # A person may drive a robot off the map.
         is_manual = self._core.config.robot in self.view.manual
         yield from self._monitor.fitness(None if is_manual else self._fresh_pose(now_ns), now_ns)
@@ -199,10 +221,17 @@ class RouteFeature(Feature):
             ticks = min(ticks, ticks_until(round(BATCH_S * SECOND), 0, tick_ns))
         return ticks
 
-    def _share_floor(self, view: RouteView, now_ns: int) -> None:
-        if not (self.refusal() or self._core.replays_older):
-            self._floor.blocked = self._blockages.observe(view, now_ns)
-            self._floor.lacks_route = self._agent is not None and self._agent.lacks_route
+    def _publish_demand(self, view: RouteView, now_ns: int, outputs: list[Output]) -> None:
+        mission = self._searches.holder or self._searches.mover
+        is_due = now_ns >= self._demand_due_ns or (self._demand and self._demand.mission != mission)
+        # A robot that has restarted learns of its mission from the log.
+        if not is_due or self._freshness.was_never_current:
+            return
+        self._demand_due_ns = now_ns + CHECK_NS
+        demand = messages.PlaceDemand(mission, waiting_behind(view, self._core.config.robot))
+        if demand != self._demand:
+            self._demand = demand
+            outputs.append(demand)
 
     def _on_obstacle(self, report: messages.ObstacleReport, now_ns: int) -> None:
         # A robot that does not know where it is cannot tell where an obstacle is.
@@ -359,11 +388,13 @@ class RouteFeature(Feature):
         )
 
     def _step_agent(self, agent: RouteAgent, view: RouteView, cut_off: bool, now_ns: int) -> None:
+        if agent.has_proposed(view):
+            self._new_disk.is_set = False
         if cut_off:
             # Only a new claim proves that the floor is still this robot's.
             agent.leave_route()
         pose = None if cut_off else self._located_pose(now_ns)
-        if pose is None:
+        if pose is None or self._guards_predecessor(view, pose, now_ns):
             agent.set_pose(None)
         else:
             agent.set_pose(pose.point, pose.uncertainty)
@@ -376,6 +407,18 @@ class RouteFeature(Feature):
                 self._batcher.receive(now_ns / SECOND, effect.report)
             elif leader := self._core.raft.leader:
                 self._core.sender.offer(effect.report, (leader,))
+
+    def _guards_predecessor(self, view: RouteView, pose: messages.RoutePose, now_ns: int) -> bool:
+        """Close the floor of an earlier machine; return whether the first claim must wait."""
+        site = self._settings.site
+        if site is None or not self._new_disk.is_set:
+            return False
+        closure = floor_to_close(view, self._core.config.robot, pose.point, site.roadmap.radius)
+        # While the robot catches up, its table has routes of the past.
+        if closure and now_ns >= self._close_due_ns and not self._freshness.was_never_current:
+            self._close_due_ns = now_ns + CHECK_NS
+            self._propose(ops.CloseFloor(closure))
+        return closure is not None
 
     def _publish(self, held: messages.HeldPath, now_ns: int, outputs: list[Output]) -> None:
         if held != self._held or now_ns >= self._repeat_ns:

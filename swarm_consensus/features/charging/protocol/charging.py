@@ -162,9 +162,7 @@ class Charging:
         if has_none and self._need.urgency >= Urgency.URGENT:
             closed = ', '.join(sorted(self._ways.closed))
             text = 'it must charge, and can reach no charger that works'
-            return (
-                f'{text}; the floor at or before {closed} is closed or blocked' if closed else text
-            )
+            return f'{text}; the floor at {closed} is closed or blocked' if closed else text
         empty = EMPTY_SHARE * self.gauge.settings.battery_reserve
         if self._level < empty and not self.gauge.sag.is_unknown:
             return 'its battery is nearly empty, and it is not on a charger'

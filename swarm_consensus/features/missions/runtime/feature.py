@@ -177,6 +177,7 @@ class MissionFeature(Feature):
         core.interlock.on_change = self._activities.stop_changed
         core.interlock.busy = lambda: bool(self._orphan_goals or self._activities.moving())
         searches = core.shared(RobotSearches)
+        self._searches = searches
         self._robots = MissionRobots(config.robot, searches, self._lease, proposals)
         self._requests = MissionRequests(
             config,
@@ -287,10 +288,18 @@ class MissionFeature(Feature):
                 self._review(row, now_ns, outputs)
         self._activities.step(now_ns, outputs)
         self._robots.step(now_ns)
+        self._note_mover()
         if ticked and self._core.interlock.stopped:
             self._pauses.step(now_ns)
         if self._needs_lease and not self._lease.lease:
             self._lease.hold(now_ns)
+
+    def _note_mover(self) -> None:
+        searches = self._searches
+        if moving := self._activities.moving():
+            searches.mover = moving[-1].key.mission
+        if searches.holder or searches.mover not in self._core.state.missions.running:
+            searches.mover = ''
 
     @property
     def _needs_lease(self) -> bool:

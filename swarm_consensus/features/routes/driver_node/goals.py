@@ -7,14 +7,18 @@ import math
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.geometry.types import Point, Point3
+from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.nav2_driver import WAITING, DriveStatus
 from swarm_consensus.features.routes.driving.driver import RouteDriver
-from swarm_consensus.features.routes.messages import PATH_TIMEOUT_NS, HeldPath
+from swarm_consensus.features.routes.messages import PATH_TIMEOUT_NS, HeldPath, PlaceDemand
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 
 _SILENT = HeldPath(reason='its consensus_node is silent')
+
+# A robot that stays is reported after others have waited for it this long.
+IN_THE_WAY_NS = 30 * SECOND
 
 # Receives the end of a goal, with the `error_code` and `error_msg` of its result.
 GoalEnded = Callable[[CallEnd, int, str], object]
@@ -26,6 +30,7 @@ class ClientGoals:
 
     :param stay_s: how long the robot stays after a goal that is not the worker's; 0 for no limit.
     :ivar work_s: the expected work while the worker keeps the robot in place, else None.
+    :ivar demand: the newest from the runtime; set by the caller.
     :ivar gate_held: whether a stop or the gate holds the robot.
     """
 
@@ -33,7 +38,9 @@ class ClientGoals:
         # After a restart, the worker may be in the middle of its work.
         self.work_s: float | None = 0.0 if has_worker else None
         self.gate_held = False
+        self.demand = PlaceDemand()
         self._driver = driver
+        self._has_worker = has_worker
         # When the last held path arrived.
         self._received_ns = 0
         self._located: RobotLocation | str = 'it is starting'
@@ -45,6 +52,10 @@ class ClientGoals:
         self._stays = False
         self._stay_ns = stay_s * SECOND if stay_s else math.inf
         self._stay_until_ns = -math.inf
+        # The mission that used the robot during that goal, or ''.
+        self._mission = ''
+        # Since when the stay has kept other robots waiting; None if it does not.
+        self._in_the_way_ns: int | None = None
 
     def receive(self, now_ns: int, held: HeldPath) -> None:
         """Record the held path."""
@@ -58,6 +69,8 @@ class ClientGoals:
         self._goal = x_m, y_m
         self._on_end = on_end
         self._stays = stays
+        self._mission = self.demand.mission
+        self._stay_until_ns = now_ns + self._stay_ns
         self._occupy(busy=True)
         self._driver.drive(now_ns, place, yaw, self._on_drive_end)
 
@@ -80,13 +93,37 @@ class ClientGoals:
         self._located = located
         if now_ns - self._received_ns > PATH_TIMEOUT_NS:
             driver.held = _SILENT
-        if self._on_end is not None:
+        self._update_stay(now_ns)
+        driver.stopped = self.gate_held or driver.held.phase is RoutePhase.MANUAL
+        self._occupy(busy=self._stays or self.work_s is not None)
+        driver.step(now_ns, located, uncertainty_m, age_s)
+
+    def _update_stay(self, now_ns: int) -> None:
+        has_goal = self._on_end is not None
+        if has_goal:
             # The stay counts from the end of the goal.
             self._stay_until_ns = now_ns + self._stay_ns
-        stays = self._stays and now_ns <= self._stay_until_ns
-        driver.stopped = self.gate_held or driver.held.phase is RoutePhase.MANUAL
-        self._occupy(busy=stays or self.work_s is not None)
-        driver.step(now_ns, located, uncertainty_m, age_s)
+            # The goal of a mission may arrive before the demand that names it.
+            self._mission = self.demand.mission or self._mission
+        else:
+            is_released = self._has_worker and self._mission not in ('', self.demand.mission)
+            if is_released or now_ns > self._stay_until_ns:
+                self._stays = False
+        if has_goal or not (self._stays and self.demand.waiting):
+            self._in_the_way_ns = None
+        elif self._in_the_way_ns is None:
+            self._in_the_way_ns = now_ns
+
+    def findings(self, now_ns: int, park_service: str) -> list[Finding]:
+        """Return the finding about a robot that stays in the way of others."""
+        if self._in_the_way_ns is None or now_ns - self._in_the_way_ns < IN_THE_WAY_NS:
+            return []
+        if self._mission and self._mission == self.demand.mission:
+            # The robot is at work there.
+            return []
+        text = f'the robot stays at its last goal, and blocks {", ".join(self.demand.waiting)}'
+        fix = f'to let it park, run `ros2 service call {park_service} std_srvs/srv/Trigger`'
+        return [Finding('robot-in-the-way', text, fix)]
 
     def status(self, now_ns: int) -> DriveStatus:
         """Return why the robot does not drive."""

@@ -41,6 +41,7 @@ class DriverHealth:
 
     :param available: returns whether `follow_path` has an active server.
     :param driver: the settings with which those parameters must agree.
+    :param of_goals: returns the findings about the goals of clients.
     """
 
     def __init__(
@@ -51,7 +52,9 @@ class DriverHealth:
         floor: FloorGrid,
         available: Callable[[], bool],
         driver: DrivingSettings,
+        of_goals: Callable[[], list[Finding]] = list,
     ) -> None:
+        self._of_goals = of_goals
         self._node = node
         self._robot = robot
         self._floor = floor
@@ -85,7 +88,7 @@ class DriverHealth:
             self._map_finding = map_finding(self._floor, grid)
 
     def _findings(self) -> list[Finding]:
-        found = []
+        found = self._of_goals()
         now_s = time.monotonic()
         if self._available():
             self._available_s = now_s

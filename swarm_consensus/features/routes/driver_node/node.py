@@ -47,7 +47,12 @@ from swarm_consensus.features.routes.driver_node.settings import ROUTE_DRIVER_PA
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder
 from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
-from swarm_consensus.features.routes.messages import DriverRequest, ObstacleReport, RouteGoal
+from swarm_consensus.features.routes.messages import (
+    DriverRequest,
+    ObstacleReport,
+    PlaceDemand,
+    RouteGoal,
+)
 from swarm_consensus.features.routes.nav2_check.sections import DrivingSettings
 from swarm_consensus.features.routes.protocol.agent_position import dock_lines
 from swarm_consensus.features.site.graph.lanes import PLAIN_LANE
@@ -107,6 +112,7 @@ class RouteDriverNode(ManagedNode):
         self._follower = PathFollower(self, group, self._now_ns, values)
         self._entities.append(self._follower.destroy)
         nav2 = self._follower.driver
+        park_service = self.resolve_service_name('park')
         health = DriverHealth(
             self,
             group,
@@ -114,6 +120,7 @@ class RouteDriverNode(ManagedNode):
             floor=self._site.floor.as_nav2_reads_it(),
             available=lambda: nav2.available,
             driver=DrivingSettings.from_values(values, self._site.roadmap.shape),
+            of_goals=lambda: self._goals.findings(self._now_ns(), park_service),
         )
         self._entities.append(health.destroy)
         # A random first number distinguishes this boot's goals from those that the runtime has.
@@ -157,6 +164,7 @@ class RouteDriverNode(ManagedNode):
         self._entities.append(self._covariance.destroy)
         subscribe(msg.FloorObstacle, 'obstacle_query', self._on_query, wire.QOS)
         subscribe(msg.HeldPath, 'held_path', self._on_path, wire.QOS)
+        subscribe(msg.PlaceDemand, 'place_demand', self._on_demand, LATCHED)
         subscribe(msg.StopState, 'stop_state', self._on_stop, LATCHED)
         subscribe(Float64, 'keep_place', self._on_keep, LATCHED)
         park = self.create_service(Trigger, 'park', self._on_park, callback_group=group)
@@ -217,6 +225,9 @@ class RouteDriverNode(ManagedNode):
             self._goals.receive(self._now_ns(), wire.path_of(message))
         except ValueError as error:
             self.get_logger().warning(f'invalid held_path: {error}', throttle_duration_sec=10.0)
+
+    def _on_demand(self, message: msg.PlaceDemand) -> None:
+        self._goals.demand = PlaceDemand(message.mission, tuple(message.waiting))
 
     def _on_stop(self, message: msg.StopState) -> None:
         self._goals.gate_held = message.held

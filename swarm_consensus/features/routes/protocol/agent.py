@@ -340,6 +340,11 @@ class RouteAgent:
             return self._status_with_goal(view, self._route)
         return self._status_without_goal(view, self._route)
 
+    def has_proposed(self, view: RouteView) -> bool:
+        """Return whether a view has committed a pending proposal; ask before `step` takes it."""
+        row = view.routes.get(self.robot)
+        return row is not None and row.tag in self._pending.proposals
+
     @property
     def lacks_route(self) -> bool:
         """Whether the last search found no route to the goal."""
@@ -500,7 +505,7 @@ class RouteAgent:
         if line is None:
             return None
         # The dock guides the robot along the line, so the least clearance is enough there.
-        least_mm = self._width.clearance.least_mm
+        least_mm = self._width.parting_mm(view, line.points)
         is_free = can_claim(view, self.robot, Segment.between(*line.points), least_mm)
         if row and self._route and self._is_goal(line.charger):
             if self._holds_line(row, self._route, line):
@@ -547,7 +552,12 @@ class RouteAgent:
         waypoints = roadmap.entries(point_to_metres(at))
         candidates = [self._planner.graph.points[each] for each in waypoints[:1]]
         if row:
-            candidates.append(nearest(at, row.held_points))
+            held = nearest(at, row.held_points)
+            held_slack_mm = min(slack_mm, to_mm(clearance.rule.leeway_m(row.clearance)))
+            # A wider margin moves the waypoints, perhaps towards a neighbour.
+            if row.clearance < clearance.least_mm and math.dist(held, at) <= held_slack_mm:
+                return held
+            candidates.append(held)
         return next((each for each in candidates if math.dist(each, at) <= slack_mm), at)
 
     def _claim(

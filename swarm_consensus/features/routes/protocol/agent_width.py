@@ -5,6 +5,7 @@ Only a claim changes the clearance. So a robot whose uncertainty outgrows its ro
 claims as wide as the held floor of the others allows. If that is still too narrow, it is *cramped*:
 it waits for the others to pass, and then drives to the nearest place with room, without coming
 nearer to them. If it has no such way, it asks them to move off. With room, it claims again.
+Neighbours part in the same way after `site.margin` was raised.
 
     route that is too narrow    the robot
     ORDINARY                    stops, and claims; at its goal, only if there is room
@@ -15,16 +16,20 @@ nearer to them. If it has no such way, it asks them to move off. With room, it c
 from __future__ import annotations
 
 from collections.abc import Callable
+import math
 
 from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol.agent_state import ActiveRoute, AgentGoal, RouteKind
+from swarm_consensus.features.routes.protocol.agent_tracker import nearest
 from swarm_consensus.features.routes.protocol.clearance import ClearanceRule, RobotClearance
 from swarm_consensus.features.routes.protocol.parking import gaps_mm
 from swarm_consensus.features.routes.protocol.view import RouteView
 
 # A cramped robot waits this long for the others to pass, before it drives away from them.
 CRAMPED_S = 2.0
-CRAMPED = 'its uncertain pose needs wider floor, and other robots are too near'
+CRAMPED = 'its margin or its uncertain pose needs wider floor, and other robots are too near'
+# `nearest` and `gaps_mm` are this inexact.
+_ROUNDING_MM = 2
 
 
 class FloorWidth:
@@ -74,10 +79,20 @@ class FloorWidth:
     def fitting_mm(self, view: RouteView, points: tuple[PointMm, ...]) -> int:
         """Return the clearance for a claim of some points."""
         clearance = self.clearance
-        if clearance.wanted_mm == clearance.least_mm:
-            return clearance.wanted_mm
-        gaps = gaps_mm(view, self._robot, points).values()
-        return clearance.fitting_mm(min(gaps, default=clearance.wanted_mm))
+        parting_mm = self.parting_mm(view, points)
+        if clearance.wanted_mm == parting_mm:
+            return parting_mm
+        gap_mm = min(gaps_mm(view, self._robot, points).values(), default=clearance.wanted_mm)
+        if parting_mm <= gap_mm + _ROUNDING_MM < clearance.least_mm:
+            return max(parting_mm, clearance.rule.within(gap_mm))
+        return clearance.fitting_mm(gap_mm)
+
+    def parting_mm(self, view: RouteView, points: tuple[PointMm, ...]) -> int:
+        """Return the narrowest clearance that is safe for a claim of some points."""
+        row = view.routes.get(self._robot)
+        if row and all(math.dist(x, nearest(x, row.held_points)) <= _ROUNDING_MM for x in points):
+            return self.clearance.parting_mm(row.clearance)
+        return self.clearance.parting_mm(None)
 
     def too_near(self, view: RouteView) -> tuple[str, ...]:
         """Return the robots whose held floor keeps this one from widening its own."""

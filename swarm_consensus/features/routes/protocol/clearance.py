@@ -19,6 +19,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.core.geometry.uncertainty import error_m
 from swarm_consensus.features.routes.protocol.operations import CLEARANCE_MAX_MM
+from swarm_consensus.features.site.settings import MARGIN_MIN_M
 
 # A clearance differs from the site's by a multiple of this, so the planner needs few caches.
 STEP_MM = 100
@@ -47,7 +48,10 @@ class ClearanceRule:
         """Return the clearance for a deviation. 0 means unknown, and gets that of the site."""
         if not deviation_m:
             return self.site_mm
-        leeway_m = max(self.least_leeway_m, self.tracking_m + error_m(deviation_m))
+        return self.for_leeway(max(self.least_leeway_m, self.tracking_m + error_m(deviation_m)))
+
+    def for_leeway(self, leeway_m: float) -> int:
+        """Return the smallest clearance that has a leeway."""
         steps = math.ceil(to_mm(2 * (leeway_m - self.site_leeway_m)) / STEP_MM)
         return min(self.site_mm + steps * STEP_MM, CLEARANCE_MAX_MM)
 
@@ -79,8 +83,21 @@ class RobotClearance:
 
     @property
     def least_mm(self) -> int:
-        """What the robot claims even if another robot is nearer, which is then a conflict."""
+        """What the robot claims if another robot is too near to part, which is a conflict."""
         return min(self.needed_mm, self.rule.site_mm)
+
+    def parting_mm(self, held_mm: int | None) -> int:
+        """
+        Return the narrowest clearance with which the robot may drive away from a neighbour.
+
+        :param held_mm: the clearance with which it already holds its place, if it does. It has not
+            come nearer to any robot since that was enough.
+        """
+        rule = self.rule
+        enough_mm = self.least_mm if held_mm is None else held_mm
+        if self.deviation_m:
+            enough_mm = min(enough_mm, rule.for_leeway(rule.tracking_m + error_m(self.deviation_m)))
+        return min(self.least_mm, max(rule.for_leeway(MARGIN_MIN_M / 2), enough_mm))
 
     def observe(self, at: PointMm, deviation_m: float) -> None:
         """Take a position and its standard deviation."""

@@ -91,3 +91,14 @@ def in_the_way(view: RouteView, robot: str) -> tuple[str, ...]:
     askers = [route for route in view.routes.values() if route.wanted and route is not own]
     wanted = [(route, step) for route in askers for step in wanted_steps(route.wanted)]
     return owners_near(wanted, [Segment.at(own.points[-1])], own.clearance)
+
+
+def waiting_behind(view: RouteView, robot: str) -> tuple[str, ...]:
+    """Return the robots that stand until a robot moves on."""
+    if robot not in view.routes:
+        return ()
+    waiting = set(in_the_way(view, robot))
+    if view.is_awaited(robot):
+        standing = [name for name, route in view.routes.items() if route.reached == route.held]
+        waiting.update(name for name in standing if robot in view.waiting_for(name))
+    return tuple(sorted(waiting))

@@ -76,7 +76,7 @@ class OpenFloor:
                 is_open &= ~_is_near(blockage, links, distance_mm)
         depths_m = self._depths_m[list(waypoints)]
         is_open &= depths_m <= depths_m.min(initial=math.inf, where=is_open)
-        return [waypoints[each] for each in np.flatnonzero(is_open)]
+        return [waypoints[each] for each in np.flatnonzero(is_open).tolist()]
 
     def distances_from(self, point: Point) -> NDArray[np.float64]:
         """Return the length of the path to each waypoint; infinite if a robot cannot stay there."""

@@ -14,6 +14,7 @@ class RobotSearches:
     :ivar tasks: the open searches as tasks, by name.
     :ivar won: the search that this robot has won and must claim; '' if there is none.
     :ivar holder: the mission that holds this robot; '' if there is none.
+    :ivar mover: the running mission whose step may have last moved the robot, without holding it.
     :ivar on_duty: whether this robot is available for searches.
     :ivar given_back: whether the user's node has taken the robot off duty.
     :ivar away: whether the user's node has paused the robot for some time, other than for a stop.
@@ -23,6 +24,7 @@ class RobotSearches:
         self.tasks: dict[str, Task] = {}
         self.won = ''
         self.holder = ''
+        self.mover = ''
         self.on_duty = False
         self.given_back = False
         self.away = False

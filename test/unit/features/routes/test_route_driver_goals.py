@@ -19,7 +19,7 @@ from swarm_consensus.features.routes.checks import SCHEMA
 from swarm_consensus.features.routes.driver_node.goals import ClientGoals
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder
-from swarm_consensus.features.routes.messages import HeldPath, RouteGoal
+from swarm_consensus.features.routes.messages import HeldPath, PlaceDemand, RouteGoal
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.site.graph.grid import FloorGrid
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty
@@ -182,3 +182,33 @@ def test_check_warns_of_an_activity_that_ignores_routes(action, count):
         f"{SITE}robots: 1\nconsensus: {{activities: ['{activity}']}}\n", '/swarm.yaml'
     )
     assert len(list(SCHEMA.warnings(swarm))) == count
+
+
+@pytest.mark.parametrize('has_worker', [True, False])
+@pytest.mark.parametrize('next_mission', ['', 'other'])
+def test_robot_of_a_worker_parks_when_its_mission_has_ended(has_worker, next_mission):
+    robot = Robot(has_worker=has_worker)
+    robot.goals.work_s = None
+    robot.begin(HERE)
+    robot.goals.demand = PlaceDemand('visit', ('robot_2',))
+    robot.run(60, RoutePhase.ARRIVED)
+    assert robot.goal.point == HERE and not robot.goals.findings(robot.now_ns, '/a/park')
+    robot.goals.demand = PlaceDemand(next_mission)
+    robot.run(3, RoutePhase.ARRIVED)
+    assert robot.goal.point == (None if has_worker else HERE)
+
+
+def test_robot_that_a_script_keeps_in_the_way_reports_the_command_that_frees_it():
+    robot = Robot(has_worker=True)
+    robot.goals.work_s = None
+    robot.begin(HERE)
+    robot.run(60, RoutePhase.ARRIVED)
+    robot.goals.demand = PlaceDemand(waiting=('robot_2',))
+    robot.run(29, RoutePhase.ARRIVED)
+    assert not robot.goals.findings(robot.now_ns, '/a/park')
+    robot.run(2, RoutePhase.ARRIVED)
+    (finding,) = robot.goals.findings(robot.now_ns, '/a/park')
+    assert 'blocks robot_2' in finding.text and 'ros2 service call /a/park ' in finding.fix
+    assert robot.goals.park()
+    robot.run(1, RoutePhase.ARRIVED)
+    assert not robot.goals.findings(robot.now_ns, '/a/park')

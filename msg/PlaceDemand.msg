@@ -1,0 +1,4 @@
+# What keeps this robot at its place, and which robots need that place (docs/routes.md). Latched.
+
+string mission              # the mission that holds the robot, or has last moved it and still runs
+string[] waiting            # the robots that stand until this one moves on
