@@ -47,6 +47,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help='any text that is the same on all hosts and new for each restore, such as the time',
     )
     parser.add_argument(
+        '--replace',
+        action='store_true',
+        help='move the directories of the stopped robots aside; each robot remembers its load',
+    )
+    parser.add_argument(
         '--allow-missing',
         action='store_true',
         help='accept an incomplete archive, or one with robots that the file does not name',
@@ -105,10 +110,14 @@ def _restore(archive: Archive, arguments: argparse.Namespace) -> None:
     named = [robot.name for robot in swarm.robots if robot.name in robots]
     require_account(swarm, named, trust_sudo=arguments.as_root)
     label = arguments.label or secrets.token_hex(4)
-    result = restore(archive, swarm, robots, label)
+    result = restore(archive, swarm, robots, label, replace_old=arguments.replace)
     print()
     for line in lost:
         print(f'warning: {line}', file=sys.stderr)
+    for robot, old in result.replaced.items():
+        print(f'moved the old directory of {robot} to {old.aside}')
+        if old.damaged:
+            print(f'warning: it is damaged; check whether {robot} has a load', file=sys.stderr)
     for robot, folder in result.folders.items():
         print(f'restored {robot} in {folder}')
     print(
@@ -125,4 +134,6 @@ def _restore(archive: Archive, arguments: argparse.Namespace) -> None:
     given = f'{shlex.quote(arguments.archive)} --swarm-file {shlex.quote(arguments.file)}'
     given += f' --label={shlex.quote(label)}' + ' --allow-missing' * bool(lost)
     given += ' --allow-damaged' * arguments.allow_damaged + ' --as-root' * arguments.as_root
+    if arguments.replace:
+        given += ' --replace'
     print(f'for a robot on another host, run there: swarm restore {given} --robots NAME')

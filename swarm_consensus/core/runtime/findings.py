@@ -17,9 +17,14 @@ PERIOD_NS = 2 * SECOND
 ACKNOWLEDGED_PREFIX = 'swarm_consensus/acknowledged/'
 
 
-def acknowledged(state: ReplicatedState, code: str) -> int:
+def acknowledged_key(code: str, robot: str = '') -> str:
+    """Return the key of an acknowledgement; name the robot unless the finding is shared."""
+    return ACKNOWLEDGED_PREFIX + (f'{code}/{robot}' if robot else code)
+
+
+def acknowledged(state: ReplicatedState, code: str, robot: str = '') -> int:
     """Return the last acknowledged `Finding.event` of a code, or 0."""
-    item = state.keyvalue.get(ACKNOWLEDGED_PREFIX + code)
+    item = state.keyvalue.get(acknowledged_key(code, robot))
     return int(item.value) if item is not None and item.value.isdigit() else 0
 
 

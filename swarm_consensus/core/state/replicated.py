@@ -92,6 +92,9 @@ _NO_DATA = hashlib.blake2b(digest_size=DIGEST_BYTES)
 _RESULT_BYTES = 100
 # Enum member lookups are slow, and these are used for every entry.
 _NEW = SessionAdmission.NEW
+# The key holds `MissionRow.begun` of the newest mission that ran when this generation began.
+RESTORED_MISSIONS_KEY = 'swarm_consensus/restored_missions'
+RESTORED_MISSIONS_FORMAT = 25
 _DONE = ResultStatus.DONE
 # First format in which `schedule_to_start` applies to every attempt of an activity.
 BOUNDED_STARTS_FORMAT = 3
@@ -263,6 +266,10 @@ class ReplicatedState:
         self.tasks.new_generation()
         for state in self._further.values():
             state.new_generation()
+        running = () if self._missions is None else self._missions.running.values()
+        if running and self.format >= RESTORED_MISSIONS_FORMAT:
+            newest = max(row.begun for row in running)
+            self.keyvalue.apply(self.index, Put(RESTORED_MISSIONS_KEY, b'%d' % newest))
 
     def _take_format(self) -> None:
         """Read the active format from its key."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime.findings import ACKNOWLEDGED_PREFIX, FeatureFindings, acknowledged
+from swarm_consensus.core.runtime.findings import FeatureFindings, acknowledged, acknowledged_key
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.findings.messages import AcknowledgeRequest
 from swarm_consensus.features.keyvalue.messages import KeyValueRequest
@@ -27,7 +27,9 @@ class Acknowledgements(Feature):
         newest_events = {each.code: each.event for each in findings if each.event}
         refusal = self._refusal(request, newest_events)
         event = request.event or newest_events.get(request.code, 0)
-        put = Put(ACKNOWLEDGED_PREFIX + request.code, b'%d' % event)
+        is_own = any(each.code == request.code and not each.shared for each in findings)
+        key = acknowledged_key(request.code, self._core.config.robot if is_own else '')
+        put = Put(key, b'%d' % event)
         change = KeyValueRequest(request.key, put, request.request_id, request.timeout_ns)
         self._core.proposals.request(KEY_VALUE, change, now_ns, outputs, refusal)
 

@@ -244,6 +244,7 @@ async def _list(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
         if arguments.task and not page.tasks:
             print(f"there is no task '{arguments.task}'", file=sys.stderr)
             return _EXIT_FAILED
+        states = page.tasks
         texts = TaskTexts({})
         itineraries: dict[str, Itinerary] = {}
         if explains and (arguments.task or not all(state.status.ended for state in page.tasks)):
@@ -254,13 +255,16 @@ async def _list(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
             explains = found.status.answered
             texts = TaskTexts.of(found.tasks)
             itineraries = {each.task: each for each in found.itineraries}
+            if found.more and found.tasks:
+                # A busy robot explains fewer tasks than it lists.
+                states = tuple(x for x in states if x.task <= found.tasks[-1].task) or states
             if not explains:
                 print(escaped(f'tasks are not explained: {found.reason}'), file=sys.stderr)
-        for state in page.tasks:
+        for state in states:
             why = texts.why(state.task, state.status, state.holders)
             print(escaped(row(state, why, itineraries.get(state.task))))
-        more = page.more
-        after = page.tasks[-1].task if page.tasks else ''
+        more = page.more or len(states) < len(page.tasks)
+        after = states[-1].task if states else ''
     return 0
 
 

@@ -14,6 +14,7 @@ from swarm_consensus.core.manifest import (
     MessageKind,
     NodeSettings,
     Part,
+    RecordKind,
     RuntimePart,
     Verb,
 )
@@ -43,6 +44,9 @@ _RESOLVE = Right(
     'task',
     changes=NameSpace.TASK,
 )
+
+LOAD_KEY = 'load'
+NEW_DISK_KEY = 'load_unchecked'
 
 MANIFEST = Manifest(
     name='tasks',
@@ -78,6 +82,10 @@ MANIFEST = Manifest(
     commands=(
         LogCommandKind(17, 'protocol.roster:WorkerRoster', format=19),
         LogCommandKind(18, 'protocol.itinerary_table:ItineraryTable', format=20),
+    ),
+    records=(
+        RecordKind(LOAD_KEY, 1, 'runtime.records:KeptLoad'),
+        RecordKind(NEW_DISK_KEY, 2, 'runtime.records:LoadUnchecked'),
     ),
     verbs=(Verb('tasks', 'cli'),),
     client=ClientAttribute('tasks', 'client.methods:Tasks', 'client.methods:AsyncioTasks'),

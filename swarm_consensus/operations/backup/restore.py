@@ -14,6 +14,7 @@ import shutil
 import tempfile
 import time
 
+from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.loop.voter_changes import first_membership
@@ -26,13 +27,28 @@ from swarm_consensus.core.recovery.generation import (
 )
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.core.storage.errors import StorageError
+from swarm_consensus.core.storage.errors import StorageDamaged, StorageError
 from swarm_consensus.core.storage.folder import make_folder, sync_folder
 from swarm_consensus.core.storage.sqlite import SqliteStorage
 from swarm_consensus.core.transport.errors import EncodeError, MalformedError
+from swarm_consensus.features.tasks.manifest import LOAD_KEY
 from swarm_consensus.operations.backup.archive import Archive, BackupError
 from swarm_consensus.operations.backup.records import MergedRecords
 from swarm_consensus.operations.recovery.machine import place_of
+
+
+@value
+class OldDirectory:
+    """
+    A robot's directory from before the restore.
+
+    :param aside: where it is moved to.
+    :param load: its record of a load, if it has one and is not `damaged`.
+    """
+
+    aside: Path
+    load: tuple[Record, ...]
+    damaged: bool = False
 
 
 @value
@@ -42,12 +58,14 @@ class RestoredSwarm:
 
     :param folders: the directory of each robot that was restored here.
     :param stopped: whether any robot had a stop in force.
+    :param replaced: the old directories that were moved aside, by robot.
     """
 
     folders: dict[str, Path]
     membership: Membership
     generation: Generation
     stopped: bool
+    replaced: dict[str, OldDirectory]
 
 
 def left_out(archive: Archive, swarm: Swarm) -> dict[str, str]:
@@ -60,16 +78,26 @@ def left_out(archive: Archive, swarm: Swarm) -> dict[str, str]:
     return lost
 
 
-def restore(archive: Archive, swarm: Swarm, robots: Sequence[str], label: str) -> RestoredSwarm:
+def restore(
+    archive: Archive, swarm: Swarm, robots: Sequence[str], label: str, *, replace_old: bool = False
+) -> RestoredSwarm:
     """
     Write the directories of some robots of a swarm.
 
     :param label: distinguishes this restore from others of the same archive.
+    :param replace_old: move a directory that is not empty aside, and keep its record of a load.
     :raises BackupError: the archive does not fit the swarm, a directory is not empty, or writing
         failed.
     """
     try:
-        folders = {robot: _empty_folder(swarm, robot) for robot in robots}
+        folders = {robot: _folder(swarm, robot) for robot in robots}
+        used = [robot for robot, each in folders.items() if each.exists() and any(each.iterdir())]
+        if used and not replace_old:
+            raise BackupError(
+                f'{folders[used[0]]} is not empty; stop {used[0]} and add --replace, or move that '
+                'directory away, or set another `storage: {folder: ...}`'
+            )
+        old = {robot: _read_old(swarm, robot) for robot in used}
         merged = MergedRecords(map(archive.records, archive.robots))
         _check_settings(archive, swarm, merged)
         membership = _membership(swarm)
@@ -80,8 +108,19 @@ def restore(archive: Archive, swarm: Swarm, robots: Sequence[str], label: str) -
             for robot, folder in folders.items():
                 make_folder(folder.parent)
                 drafts[robot] = Path(tempfile.mkdtemp('.part', f'.{robot}.', folder.parent))
-                _write(archive, merged, drafts[robot], swarm.name, robot, generation, membership)
+                _write(
+                    archive,
+                    merged,
+                    drafts[robot],
+                    swarm=swarm.name,
+                    robot=robot,
+                    generation=generation,
+                    membership=membership,
+                    kept=old[robot].load if robot in old else (),
+                )
             for robot, folder in folders.items():
+                if robot in old:
+                    folder.rename(old[robot].aside)
                 # This fails if a robot has started in the directory meanwhile.
                 drafts[robot].rename(folder)
                 del drafts[robot]
@@ -93,20 +132,26 @@ def restore(archive: Archive, swarm: Swarm, robots: Sequence[str], label: str) -
         raise BackupError(f'the archive has invalid content: {error}') from None
     except (OSError, StorageError) as error:
         raise BackupError(str(error)) from None
-    return RestoredSwarm(folders, membership, generation, bool(merged.stops))
+    return RestoredSwarm(folders, membership, generation, bool(merged.stops), old)
 
 
-def _empty_folder(swarm: Swarm, robot: str) -> Path:
+def _folder(swarm: Swarm, robot: str) -> Path:
     names = [each.name for each in swarm.robots]
     if robot not in names:
         raise BackupError(f'{swarm.file} has no robot {robot}; there are {", ".join(names)}')
-    folder = place_of(swarm, robot).folder.resolve()
-    if folder.exists() and any(folder.iterdir()):
-        raise BackupError(
-            f'{folder} is not empty; stop {robot} and move that directory away, or set another '
-            '`storage: {folder: ...}`'
-        )
-    return folder
+    return place_of(swarm, robot).folder.resolve()
+
+
+def _read_old(swarm: Swarm, robot: str) -> OldDirectory:
+    """Read a robot's old storage; this fails while the robot runs."""
+    folder = _folder(swarm, robot)
+    aside = folder.with_name(f'{folder.name}.before-restore-{time.time_ns() // MILLISECOND}')
+    try:
+        with closing(place_of(swarm, robot).open()) as storage:
+            records = storage.load().records
+    except StorageDamaged:
+        return OldDirectory(aside, load=(), damaged=True)
+    return OldDirectory(aside, load=tuple(each for each in records if each.key == LOAD_KEY))
 
 
 def _check_settings(archive: Archive, swarm: Swarm, merged: MergedRecords) -> None:
@@ -138,10 +183,12 @@ def _write(
     archive: Archive,
     merged: MergedRecords,
     folder: Path,
+    *,
     swarm: str,
     robot: str,
     generation: Generation,
     membership: Membership,
+    kept: Sequence[Record],
 ) -> None:
     archive.extract(robot, folder)
     state = archive.state()
@@ -150,5 +197,5 @@ def _write(
     before = [part.incarnation for part in archive.index.parts if part.robot == robot]
     with closing(SqliteStorage(folder, swarm=swarm, robot=robot)) as storage:
         incarnation = storage.boot(max([time.time_ns() // MILLISECOND, *before]) + 1)
-        records = list(merged.of(robot, archive.records(robot), incarnation))
+        records = [*merged.of(robot, archive.records(robot), incarnation), *kept]
         found_generation(storage, state, generation, membership, records)

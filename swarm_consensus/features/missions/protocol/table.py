@@ -111,6 +111,15 @@ class Missions:
         """Return a mission; do not modify it."""
         return self._rows.get(mission)
 
+    def tasks_of_oldest(self, begun_max: int) -> Iterator[str]:
+        """Yield the tasks of the missions up to a place in the start order, and of descendants."""
+        for task, row in self.tasks.missions().items():
+            # A parent's name may have been reused by a later mission.
+            while (parent := self._open.get(row.parent)) and parent.begun < row.begun:
+                row = parent
+            if row.begun <= begun_max:
+                yield task
+
     def rows(self) -> Iterator[MissionRow]:
         """Yield all missions sorted by ID; do not modify them."""
         for mission in sorted(self._rows):

@@ -131,6 +131,10 @@ class TaskSteps:
         self._cancels: list[CancelTask] = []
         self._searches = SearchSteps(end, self._cancels.append)
 
+    def missions(self) -> dict[str, MissionRow]:
+        """Return the mission that waits for each task."""
+        return {task: row for task, (row, _) in self._running.items()}
+
     def track(self, row: MissionRow, activity: Activity) -> None:
         """Take note of a new or restored activity, if it is a task step or a search step."""
         if activity.scheduled.name == SEARCH_ACTIVITY:

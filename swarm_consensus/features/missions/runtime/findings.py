@@ -128,7 +128,7 @@ class MissionFindings:
         names = {activity.scheduled.name for activity in running}
         load = Counter(activity.robot for activity in running if activity.robot)
         full = {robot for robot, count in load.items() if count >= self._activities_max}
-        busy = ROBOT_ACTIVITY in names or any(task.holders for task in state.tasks.live.values())
+        busy = ROBOT_ACTIVITY in names or bool(state.tasks.held())
         return _Workload(step_names=names, full_robots=full, robots_busy=busy)
 
     def _step_problem(self, row: MissionRow, activity: Activity, workload: _Workload) -> str:

@@ -22,14 +22,14 @@ from __future__ import annotations
 
 from collections import OrderedDict
 from collections.abc import Iterable, Mapping, Set
-from dataclasses import asdict
 from functools import lru_cache
 import heapq
+import math
 from typing import Annotated, Any
 
 from swarm_consensus.core.base.bounds import SIGNED, Bounds
 from swarm_consensus.core.base.images import ImageError
-from swarm_consensus.core.base.values import replace, value
+from swarm_consensus.core.base.values import fields_of, replace, value
 from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.features.tasks.protocol.allocation.values import (
     NUMBER_MAX,
@@ -37,6 +37,7 @@ from swarm_consensus.features.tasks.protocol.allocation.values import (
     PlannedTask,
     Task,
 )
+from swarm_consensus.features.tasks.protocol.groups import TaskGroups
 from swarm_consensus.features.tasks.protocol.itinerary import (
     APPROACH,
     DROPOFF,
@@ -112,7 +113,7 @@ class TaskBook:
     :ivar loads: the task whose load each robot has, or may have.
     :ivar _live: tasks that have not ended.
     :ivar _ended: ended tasks, in the order in which they ended.
-    :ivar _groups: live tasks of each group, with their order values.
+    :ivar groups: the live tasks by group.
     """
 
     def __init__(self, table: ItineraryTable | None = None) -> None:
@@ -122,9 +123,13 @@ class TaskBook:
         self._live: dict[str, TaskRecord] = {}
         self._ended: OrderedDict[str, TaskRecord] = OrderedDict()
         self._duties: dict[str, _Duty] = {}
-        self._groups: dict[str, dict[str, int]] = {}
-        # Live tasks that can expire in committed time.
-        self._timed: set[str] = set()
+        self.groups = TaskGroups()
+        # Live tasks that can expire in committed time, and a time before which each does not.
+        self._timed: dict[str, float] = {}
+        # None of them expires before this time.
+        self._expiry_ms = math.inf
+        # The name of the live task that each log entry has added last.
+        self._added: dict[int, str] = {}
         # The log entry that is being applied: its index, its committed time and its changes.
         self._index = 0
         self._now_ms = 0
@@ -143,6 +148,10 @@ class TaskBook:
     def record(self, name: str) -> TaskRecord | None:
         """Return a task, or None if the name is unknown or the task was evicted."""
         return self._live.get(name) or self._ended.get(name)
+
+    def added_at(self, index: int) -> TaskRecord | None:
+        """Return a live task that a log entry has added, if there is one."""
+        return self._live.get(self._added.get(index, ''))
 
     def records(self) -> tuple[TaskRecord, ...]:
         """Return all tasks in the order of `BookImage`."""
@@ -192,8 +201,8 @@ class TaskBook:
 
     def blocked(self, task: Task) -> bool:
         """Return whether the task's group has live tasks of a lower order."""
-        group = self._groups.get(task.group, {}) if task.group else {}
-        return any(order < task.order for order in group.values())
+        first_order = self.groups.first_order(task.group)
+        return first_order is not None and first_order < task.order
 
     def step_of(self, name: str) -> str:
         """Return the current step of a transport; empty for other tasks."""
@@ -203,6 +212,16 @@ class TaskBook:
         """Return whether a robot has, or may have, the load of a task."""
         trip = self.itineraries.get(name)
         return trip is not None and (trip.carried or trip.unconfirmed)
+
+    def carried_tasks(self) -> list[str]:
+        """Return the live tasks for which `carried` is true."""
+        names = {*self.loads.values(), *self._table.unconfirmed}
+        return sorted(name for name in names if name in self._live)
+
+    def held(self) -> list[TaskRecord]:
+        """Return the tasks that robots hold, sorted by name."""
+        names = {name for duty in self._duties.values() for name in duty.tasks}
+        return [self._live[name] for name in sorted(names)]
 
     def planned(self, record: TaskRecord) -> Task:
         """Return what is left of a task: a transport has a destination until its pickup."""
@@ -248,10 +267,13 @@ class TaskBook:
                 duty.end_ms = min(now_ms + duty.ttl_ms, TIME_MS_MAX)
             elif duty.end_ms <= now_ms:
                 self._end_duty(robot, f"robot '{robot}' has not renewed its duty in time")
-        for name in sorted(self._timed):
+        if now_ms < self._expiry_ms:
+            return self._changes
+        for name in sorted(name for name, time_ms in self._timed.items() if time_ms <= now_ms):
             record = self._live[name]
             if record.status is TaskStatus.OPEN and self._expires(record):
                 self._change(record, TaskStatus.EXPIRED, 'nobody could begin it in time')
+        self._expiry_ms = min(self._timed.values(), default=math.inf)
         return self._changes
 
     def give_up(self, record: TaskRecord) -> Changes:
@@ -580,24 +602,24 @@ class TaskBook:
         if len(self._ended) > ENDED_MAX:
             evicted, _ = self._ended.popitem(last=False)
             self._table.rows.pop(evicted, None)
+            self._table.unconfirmed.discard(evicted)
 
     def _insert(self, record: TaskRecord) -> None:
         task = record.task
         self._live[task.task] = record
-        if task.group:
-            self._groups.setdefault(task.group, {})[task.task] = task.order
+        self._added[record.added_index] = task.task
+        self.groups.add(task)
         if task.closes_ms or task.deadline_ms:
-            self._timed.add(task.task)
+            expiry_ms = min(task.closes_ms or math.inf, task.deadline_ms or math.inf)
+            self._timed[task.task] = expiry_ms
+            self._expiry_ms = min(self._expiry_ms, expiry_ms)
 
     def _remove(self, record: TaskRecord) -> None:
         task = record.task
         del self._live[task.task]
-        self._timed.discard(task.task)
-        if task.group:
-            group = self._groups[task.group]
-            del group[task.task]
-            if not group:
-                del self._groups[task.group]
+        self._added.pop(record.added_index, None)
+        self._timed.pop(task.task, None)
+        self.groups.remove(task)
 
     # -- state images ------------------------------------------------------------------------------
 
@@ -706,5 +728,5 @@ def _is_late_report_of_carrier(report: Report, record: TaskRecord, trip: Itinera
 @lru_cache(256)
 def _transport(task: Task, destination: Point3) -> PlannedTask:
     """Return a transport as robots bid for it; its work is done at both ends."""
-    fields: dict[str, Any] = asdict(task) | {'work': min(2 * task.work, NUMBER_MAX)}
+    fields: dict[str, Any] = fields_of(task) | {'work': min(2 * task.work, NUMBER_MAX)}
     return PlannedTask(**fields, destination=destination)

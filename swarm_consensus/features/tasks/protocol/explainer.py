@@ -5,7 +5,6 @@ from __future__ import annotations
 from bisect import bisect_right
 from collections.abc import Collection, Iterable
 import difflib
-from functools import cached_property
 
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import replace, value
@@ -27,6 +26,7 @@ from swarm_consensus.features.tasks.protocol.explanations import (
     WorkerSummary,
 )
 from swarm_consensus.features.tasks.protocol.itinerary import (
+    DISOWNED,
     PICKUP,
     TRANSPORT,
     Itinerary,
@@ -45,6 +45,7 @@ from swarm_consensus.features.tasks.protocol.roster_values import (
 MISSION_CODE = 'mission'
 # A text lists at most this many names.
 NAMED_MAX = 5
+MAY_REPEAT = 'its mission ran before a restore or a recovery, and may already have moved this load'
 
 _PENDING = 'its path is not computed yet'
 # Reason codes of a robot that charges, or is about to.
@@ -69,6 +70,14 @@ class _Activity:
     reason: str
 
 
+@value
+class TaskQueue:
+    """The ranks above 0 of the tasks that robots may bid for: by task, and ascending."""
+
+    ranks: dict[str, float]
+    ascending: list[float]
+
+
 class WorkExplainer:
     """
     Explains one state of the task book and the roster.
@@ -79,7 +88,9 @@ class WorkExplainer:
     :param complete: whether all robots describe their workers, which older releases do not.
     :param distances: the distances by this robot's map.
     :param aging_ms: see `task_ranks`.
+    :param repeats: the transports that wait because their missions may have done them before.
     :ivar workers: all known workers, sorted by robot.
+    :ivar queue: None until it is needed. It is costly, so a caller may supply a recent one.
     """
 
     def __init__(
@@ -93,6 +104,7 @@ class WorkExplainer:
         complete: bool,
         distances: TaskDistances = STRAIGHT,
         aging_ms: int = 0,
+        repeats: Collection[str] = (),
     ) -> None:
         self._book = book
         self._roster = roster
@@ -101,6 +113,8 @@ class WorkExplainer:
         self._complete = complete
         self._distances = distances
         self._aging_ms = aging_ms
+        self._repeats = repeats
+        self.queue: TaskQueue | None = None
         rows = {name: row for name, row in roster.rows.items() if name in members or name in alive}
         robots = sorted({*rows, *book.robots_on_duty})
         self._summaries = {robot: self._summary(robot) for robot in robots}
@@ -172,8 +186,8 @@ class WorkExplainer:
 
     # -- tasks -------------------------------------------------------------------------------------
 
-    def explain(self, record: TaskRecord) -> TaskExplanation:
-        """Explain a task that has not ended."""
+    def explain(self, record: TaskRecord, *, with_queue: bool = True) -> TaskExplanation:
+        """Explain a task that has not ended. Its place in the queue costs a pass over all tasks."""
         failed_by = self._roster.failures.get(record.name, ())
         award = self._roster.awards.get(record.name)
         if award is not None and award.award != record.award:
@@ -184,7 +198,7 @@ class WorkExplainer:
         elif self._book.carried(record.name):
             cause = self._load(record, self._book.itineraries[record.name])
         elif record.status is TaskStatus.OPEN:
-            cause = self._open(record, failed_by)
+            cause = self._open(record, failed_by, with_queue)
         else:
             cause = _Cause(TaskCause.AWARDED, _award_text(record, award), record.holders)
         explanation = TaskExplanation(
@@ -206,6 +220,15 @@ class WorkExplainer:
             runner_up_bid=award.runner_up_bid,
         )
 
+    def unreachable(self, record: TaskRecord) -> str:
+        """Return why no robot can ever reach an open task, or ''. This ranks no tasks."""
+        if record.status is not TaskStatus.OPEN:
+            return ''
+        cause = self._impossible(self._book.planned(record))
+        if cause is None or cause.code is not TaskCause.UNREACHABLE:
+            return ''
+        return cause.text[:TEXT_CHARACTERS_MAX]
+
     def _load(self, record: TaskRecord, trip: Itinerary) -> _Cause:
         """Explain a transport whose load is, or may be, on a robot."""
         robot = trip.carrier
@@ -214,6 +237,9 @@ class WorkExplainer:
             last = f'on {robot}' if trip.carried else f'at {place}'
             text = f'the load may have moved before a restore or a recovery; it was last {last}'
             return _Cause(TaskCause.LOAD_WAITING, text, (robot,) if trip.carried else ())
+        if record.reason == DISOWNED:
+            text = f'the load was last on {robot}, but {DISOWNED}'
+            return _Cause(TaskCause.LOAD_WAITING, text, (robot,))
         row = self._roster.rows.get(robot)
         worker = None if row is None else row.description.worker
         if record.holders and worker is not None and trip.step != PICKUP:
@@ -241,69 +267,72 @@ class WorkExplainer:
             text += f'; {record.reason}'
         return _Cause(TaskCause.LOAD_WAITING, text, (robot,))
 
-    def _open(self, record: TaskRecord, failed_by: Collection[str]) -> _Cause:
+    def _open(self, record: TaskRecord, failed_by: Collection[str], with_queue: bool) -> _Cause:
         """Explain an open task, with its place in the queue and its failures."""
         try:
             cause = self._wait(record)
         except DistancesPending:
             cause = _Cause(TaskCause.UNKNOWN, _PENDING)
         text = cause.text
-        if cause.code in (TaskCause.BUSY, TaskCause.BIDDING):
+        if with_queue and cause.code in (TaskCause.BUSY, TaskCause.BIDDING):
             text += self._queue_text(record.name)
         if failed_by:
             text += f'; it has failed on {_listed(failed_by)}'
         return replace(cause, text=text)
 
-    @cached_property
-    def _ranks(self) -> dict[str, float]:
-        """The ranks above 0 of the tasks that robots may bid for."""
+    def _rank_tasks(self) -> TaskQueue:
         book = self._book
+        carried = set(book.carried_tasks())
         names = [
-            record.name
-            for record in book.live.values()
-            if not (record.holders or book.carried(record.name) or book.blocked(record.task))
+            name
+            for name, record in book.live.items()
+            if not (record.holders or name in carried or book.blocked(record.task))
         ]
-        return task_ranks(book, names, self._now_ms, self._aging_ms)
-
-    @cached_property
-    def _ascending_ranks(self) -> list[float]:
-        return sorted(self._ranks.values())
+        ranks = task_ranks(book, names, self._now_ms, self._aging_ms)
+        return TaskQueue(ranks, sorted(ranks.values()))
 
     def _queue_text(self, name: str) -> str:
-        rank = self._ranks.get(name, 0)
+        self.queue = self.queue or self._rank_tasks()
+        rank = self.queue.ranks.get(name, 0)
         text = ''
         # Waiting adds less than 1 to a priority, so only a turn lifts a rank this high.
         if rank >= priority_of(self._book, name) + 1:
             text += '; it has a turn ahead of urgent work'
-        ahead = len(self._ascending_ranks) - bisect_right(self._ascending_ranks, rank)
+        ahead = len(self.queue.ascending) - bisect_right(self.queue.ascending, rank)
         if ahead:
             text += f'; open tasks that go first: {ahead}'
         return text
 
+    def _capable(self, task: Task) -> list[Worker]:
+        return [worker for worker in self._described if worker.suits(task)]
+
+    def _impossible(self, task: Task) -> _Cause | None:
+        """Return why waiting does not help a task, or None."""
+        if obstacle := self._distances.obstacle(task):
+            return _Cause(TaskCause.UNREACHABLE, f'unreachable: {obstacle}')
+        if not all(each.described for each in self.workers):
+            # An undescribed robot might do it.
+            return None
+        capable = self._capable(task)
+        if len(capable) < task.robots:
+            return self._lack(task, capable) if self._complete else None
+        cut_off = [each for each in capable if not self._distances.unblocked.has_path(each, task)]
+        return _no_path(task, cut_off) if len(capable) - len(cut_off) < task.robots else None
+
     def _wait(self, record: TaskRecord) -> _Cause:
         """Return why an open task waits; a permanent cause goes before a temporary one."""
         task = self._book.planned(record)
-        if obstacle := self._distances.obstacle(task):
-            return _Cause(TaskCause.UNREACHABLE, f'unreachable: {obstacle}')
-        capable = [worker for worker in self._described if worker.suits(task)]
-        cut_off = [each for each in capable if not self._distances.unblocked.has_path(each, task)]
-        connected = [each for each in capable if each not in cut_off]
-        undescribed = [each.robot for each in self.workers if not each.described]
-        too_few_capable = len(capable) < task.robots
-        # A task is impossible only if no undescribed robot might do it.
-        if not undescribed:
-            if too_few_capable and self._complete:
-                return self._lack(task, capable)
-            if not too_few_capable and len(connected) < task.robots:
-                return _no_path(task, cut_off)
-        if cause := self._not_due(task):
+        if cause := self._impossible(task) or self._not_due(task):
             return cause
         if not self._complete:
             return _Cause(
                 TaskCause.UNKNOWN, 'unknown until all robots run a release that reports it'
             )
-        if too_few_capable:
+        capable = self._capable(task)
+        if len(capable) < task.robots:
+            undescribed = [each.robot for each in self.workers if not each.described]
             return self._undescribed(task, capable, undescribed)
+        connected = [each for each in capable if self._distances.unblocked.has_path(each, task)]
         blockages = {each.robot: self._distances.blockage(each, task) for each in connected}
         closed_off = [robot for robot, text in blockages.items() if text and robot in self._alive]
         on_open_floor = [each for each in connected if each.robot not in closed_off]
@@ -313,6 +342,8 @@ class WorkExplainer:
 
     def _not_due(self, task: Task) -> _Cause | None:
         """Return why no robot may start a task yet, or None."""
+        if task.task in self._repeats:
+            return _Cause(TaskCause.MAY_REPEAT, MAY_REPEAT)
         if self._book.blocked(task):
             return _Cause(
                 TaskCause.BLOCKED, f"earlier tasks of group '{task.group}' have not ended"

@@ -37,6 +37,9 @@ DROPOFF = 'dropoff'
 # A worker refuses a pickup with this reason if it has not made the approach itself, because the
 # worker process before it may have begun the pickup.
 REPEATED_PICKUP = 'the worker was restarted during the pickup'
+# A robot hands back the dropoff of its predecessor with this reason. It does not resume a transport
+# that has it, so the text must never change. A person's resolution replaces it.
+DISOWNED = 'the robot has a new disk, and cannot vouch for the load of its predecessor'
 
 _Id = Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)]
 _Priority = Annotated[int, Bounds(maximum=PRIORITY_MAX, omit_zero=True)]

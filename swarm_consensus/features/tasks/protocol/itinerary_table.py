@@ -58,6 +58,7 @@ class ItineraryTable(ReplicatedType):
 
     :ivar rows: the itineraries, by task.
     :ivar loads: the task whose load each robot has, or may have.
+    :ivar unconfirmed: the tasks whose itineraries have that mark.
     """
 
     command = ItineraryCommand
@@ -67,12 +68,17 @@ class ItineraryTable(ReplicatedType):
     def __init__(self) -> None:
         self.rows: dict[str, Itinerary] = {}
         self.loads: dict[str, str] = {}
+        self.unconfirmed: set[str] = set()
 
     def put(self, row: Itinerary) -> None:
         """Add or replace an itinerary."""
         if (before := self.rows.get(row.task)) is not None and before.carried:
             del self.loads[before.carrier]
         self.rows[row.task] = row
+        if row.unconfirmed:
+            self.unconfirmed.add(row.task)
+        else:
+            self.unconfirmed.discard(row.task)
         if row.carried:
             self.loads[row.carrier] = row.task
 

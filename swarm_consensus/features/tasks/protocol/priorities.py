@@ -41,14 +41,17 @@ def task_ranks(
 
     def aged(record: TaskRecord) -> float:
         """Return the part of a rank that comes from waiting; it is below 1."""
+        if not aging_ms:
+            return 0.0
         since_ms = max(record.added_ms, record.task.opens_ms)
-        periods = max(0, now_ms // aging_ms - since_ms // aging_ms - 1) if aging_ms else 0
-        return periods / (periods + 1)
+        periods = now_ms // aging_ms - since_ms // aging_ms - 1
+        return periods / (periods + 1) if periods > 0 else 0.0
 
     waiting: dict[int, list[TaskRecord]] = {}
     searches = []
+    live = book.live
     for name in names:
-        if (record := book.live.get(name)) is None:
+        if (record := live.get(name)) is None:
             searches.append(name)
         elif record.task.opens_ms <= now_ms:
             waiting.setdefault(priority_of(book, name), []).append(record)
@@ -58,7 +61,7 @@ def task_ranks(
         return {}
     ranks = dict.fromkeys(searches, top_rank)
     # The retries of a task that keeps failing must not use up all turns.
-    held = [each for each in book.live.values() if each.award and not each.failures]
+    held = [each for each in book.held() if not each.failures]
     held.sort(key=_served_at, reverse=True)
     for priority, records in waiting.items():
         before = _turn_before(book, held, priority, highest) if priority < highest else 0

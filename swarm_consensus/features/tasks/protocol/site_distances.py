@@ -36,8 +36,11 @@ from swarm_consensus.features.tasks.protocol.execution.arrival import standing_p
 STEP_WORK = 60_000
 # Linking a position to the graph takes as long as searching this many waypoints.
 LINK_WORK = 5_000
-# The same for testing the links of a position against one blockage.
-BLOCKAGE_WORK = 300
+# Small graphs are searched quickly, and the calls of NumPy take the time. So one step also has a
+# limit on lookups of a distance. A search, or a test against one blockage, counts as several.
+STEP_LOOKUPS = 800
+SEARCH_LOOKUPS = 16
+BLOCKAGE_LOOKUPS = 8
 # Each position has this many links to waypoints; they repeat if there are fewer.
 LINKS = 8
 # Maximum number of entries in the cache of links, and in that of distances.
@@ -74,6 +77,7 @@ class _Budget:
     """The work that is left. The distances for all sizes of robot share it."""
 
     work_left: float = math.inf
+    lookups_left: float = math.inf
 
 
 class SiteDistances(TaskDistances):
@@ -107,7 +111,7 @@ class SiteDistances(TaskDistances):
 
     def _reset_caches(self) -> None:
         searches_max = min(SEARCHES_CACHED, SEARCH_BYTES_CACHED // _FLOAT_BYTES // self._size)
-        self._links = lru_cache(POSITIONS_CACHED)(self._link)
+        self._links = lru_cache(2 * POSITIONS_CACHED)(self._link)
         self._searches = lru_cache(searches_max)(self._search)
         self._distances = lru_cache(POSITIONS_CACHED)(self._distance)
 
@@ -175,10 +179,12 @@ class SiteDistances(TaskDistances):
     def limited(self, factor: int = 1) -> Iterator[None]:
         """See `TaskDistances`."""
         self._budget.work_left = factor * STEP_WORK
+        self._budget.lookups_left = factor * STEP_LOOKUPS
         try:
             yield
         finally:
             self._budget.work_left = math.inf
+            self._budget.lookups_left = math.inf
 
     def trim(self, tasks: int) -> None:
         """See `TaskDistances`."""
@@ -205,7 +211,9 @@ class SiteDistances(TaskDistances):
 
     def rows(self, positions: Floats, inbound: bool) -> DistanceRow:
         """See `TaskDistances`."""
-        links = [self._links(tuple(each), leaving=inbound) for each in positions.tolist()]
+        # Most tasks share a few locations. A complex number lets NumPy compare x and y at once.
+        places, which = np.unique(positions[:, 0] + 1j * positions[:, 1], return_inverse=True)
+        links = [self._links((x.real, x.imag, 0.0), leaving=inbound) for x in places.tolist()]
         waypoints = np.array([each.waypoints for each in links], np.intp).reshape(-1, LINKS)
         lengths_m = np.array([each.lengths_m for each in links]).reshape(-1, LINKS)
 
@@ -214,8 +222,8 @@ class SiteDistances(TaskDistances):
             # Positions with the same nearest waypoint need no detour over it.
             nearest = self._links(point, leaving=not inbound).waypoints[0]
             near = (waypoints[:, 0] == nearest) & (found_m < NO_PATH_M)
-            found_m[near] = np.hypot(*(positions[near, :2] - point[:2]).T)
-            result: Floats = np.minimum(found_m, NO_PATH_M)
+            found_m[near] = np.hypot(places[near].real - point[0], places[near].imag - point[1])
+            result: Floats = np.minimum(found_m, NO_PATH_M)[which]
             return result
 
         return row
@@ -235,13 +243,22 @@ class SiteDistances(TaskDistances):
             return f'the site has no path from {shown(start)} to {shown(end)}'
         return ''
 
-    def _spend(self, work: int) -> None:
-        if self._budget.work_left <= 0:
+    def _spend(self, work: int = 0, lookups: int = 0) -> None:
+        if min(self._budget.work_left, self._budget.lookups_left) <= 0:
             raise DistancesPending
         self._budget.work_left -= work
+        self._budget.lookups_left -= lookups
 
     def _distance(self, start: Point3, goal: Point3) -> float:
-        return float(self.rows(np.array([goal]), inbound=False)(start)[0])
+        """Return one item of a row, without the setup of `rows`."""
+        self._spend(lookups=1)
+        there = self._links(goal, leaving=False)
+        found_m = float((self._searches(start, False)[there.waypoints] + there.lengths_m).min())
+        if found_m >= NO_PATH_M:
+            return NO_PATH_M
+        if there.waypoints[0] == self._links(start, leaving=True).waypoints[0]:
+            return float(np.hypot(goal[0] - start[0], goal[1] - start[1]))
+        return found_m
 
     def _find_entries(self, point: Point) -> _Entries:
         self._spend(LINK_WORK)
@@ -253,7 +270,7 @@ class SiteDistances(TaskDistances):
     def _link(self, point: Point3, *, leaving: bool) -> _Links:
         place, entries = self._entries(point[:2])
         if entries and self._open is not None:
-            self._spend(BLOCKAGE_WORK * len(self._open.blockages))
+            self._spend(lookups=BLOCKAGE_LOOKUPS * len(self._open.blockages))
             entries = self._open.usable(place, entries, leaving=leaving)
         if not entries:
             return _Links(np.zeros(LINKS, np.intp), np.full(LINKS, NO_PATH_M))
@@ -267,6 +284,6 @@ class SiteDistances(TaskDistances):
             edges = self._reversed_edges if inbound else self._edges
         else:
             edges = self._open.reversed_edges if inbound else self._open.edges
-        self._spend(self._size)
+        self._spend(self._size, SEARCH_LOOKUPS)
         waypoints, first_links = np.unique(links.waypoints, return_index=True)
         return edges.search(waypoints.tolist(), links.lengths_m[first_links].tolist()).lengths_m

@@ -57,7 +57,12 @@ class TaskBidding:
         # A robot that holds a task claims no other, so its bids need no attention.
         settled = self.bidder.settled if holds_tasks else self.bidder.idle
         withdrawn = self.bidder.worker is None
-        return settled and self._searches.idle and withdrawn == self._held_back
+        return (
+            settled
+            and self.offers.complete
+            and self._searches.idle
+            and withdrawn == self._held_back
+        )
 
     def follow_log(self, now_ns: int, outputs: list[Output]) -> None:
         """Update the blocked floor, the ranks and reservations, and this robot's suspension."""
@@ -94,7 +99,7 @@ class TaskBidding:
             self._rebid_at_ns = now_ns + self._rebid_ns
             self.bidder.rebid()
         try:
-            self.bidder.step(clock_s)
+            self.bidder.step(clock_s, bids=self.offers.complete)
             problem = ''
         except ScoringError as error:
             problem = str(error)

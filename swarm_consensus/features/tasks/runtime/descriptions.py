@@ -20,6 +20,7 @@ from swarm_consensus.features.tasks.protocol.roster_values import (
     RosterOperation,
 )
 from swarm_consensus.features.tasks.runtime.commands import ROSTER
+from swarm_consensus.features.tasks.runtime.load_memory import LoadMemory
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 from swarm_consensus.features.tasks.settings import TaskSettings
 
@@ -54,7 +55,8 @@ _NO_CONDITION = WorkerConditionUpdate()
 class WorkerDescriptions:
     """The state of this robot's worker, and the proposals that report it to the swarm."""
 
-    def __init__(self, core: Core) -> None:
+    def __init__(self, core: Core, memory: LoadMemory) -> None:
+        self._memory = memory
         self._robot = core.config.robot
         self._state = core.state
         self._proposals = core.proposals
@@ -109,6 +111,8 @@ class WorkerDescriptions:
         """Return why the worker takes no tasks."""
         if self._departing:
             return AbsenceReason(SHUTDOWN_CODE, 'the robot shuts down')
+        if self._memory.unknown_load:
+            return AbsenceReason('load_unknown', 'it may carry a load that the log does not know')
         if self._availability is Availability.ON_DUTY:
             if mission := self._searches.holder:
                 return AbsenceReason(MISSION_CODE, f"mission '{mission}' has the robot")

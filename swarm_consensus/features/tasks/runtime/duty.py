@@ -49,7 +49,7 @@ class TaskDuty:
         self.paused = False
         self.due_ns = 0
         # Whether the local log is applied up to where the swarm's log was at boot.
-        self._caught_up = False
+        self.caught_up = False
         # Time until which an earlier boot's duty is renewed; None until the worker has reported.
         self._former_until_ns: int | None = None
 
@@ -84,7 +84,7 @@ class TaskDuty:
             if self._former_until_ns is not None and now_ns < self._former_until_ns:
                 self._renew(max(former_boots), ttl_ms, now_ns)
         elif self.leaving or on_duty:
-            if not self._caught_up:
+            if not self.caught_up:
                 self._catch_up(now_ns)
             elif not self.leaving:
                 self._renew(self._incarnation, ttl_ms, now_ns)
@@ -101,7 +101,7 @@ class TaskDuty:
 
         def ended(outcome: Outcome | None) -> None:
             if isinstance(outcome, TaskResult):
-                self._caught_up = True
+                self.caught_up = True
                 self.due_ns = 0
 
         self.due_ns = now_ns + RETRY_NS

@@ -10,10 +10,10 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.tasks.protocol.explainer import WorkExplainer
-from swarm_consensus.features.tasks.protocol.explanations import TaskCause
 from swarm_consensus.features.tasks.protocol.operations import TaskResult
 from swarm_consensus.features.tasks.protocol.roster import ROSTER_FORMAT
 from swarm_consensus.features.tasks.runtime.distances import distances_of
+from swarm_consensus.features.tasks.runtime.repeats import possible_repeats
 from swarm_consensus.features.tasks.settings import TaskSettings
 
 # Explanations are rare, so they may compute as many paths as this many steps of bidding.
@@ -32,6 +32,7 @@ def explainer(core: Core, now_ns: int) -> WorkExplainer:
         complete=state.format >= ROSTER_FORMAT,
         distances=distances_of(core),
         aging_ms=core.config.of(TaskSettings).aging_ns // MILLISECOND,
+        repeats=possible_repeats(state),
     )
 
 
@@ -44,11 +45,8 @@ def with_warning(core: Core, kind: OperationKind) -> OperationKind:
 
     def response(key: int, status: Status, reason: str, result: TaskResult | None) -> Output:
         if status is Status.DECIDED and result is not None:
-            live = core.state.tasks.live.values()
-            if record := next((x for x in live if x.added_index == result.index), None):
-                why = explainer(core, core.sender.now_ns).explain(record)
-                if why.code == TaskCause.UNREACHABLE:
-                    reason = why.text
+            if record := core.state.tasks.added_at(result.index):
+                reason = explainer(core, core.sender.now_ns).unreachable(record) or reason
         return kind.response(key, status, reason, result)
 
     if not distances_of(core).digest:

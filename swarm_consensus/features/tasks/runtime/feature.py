@@ -22,6 +22,7 @@ their outcomes.
 - work.py: the tasks that the robot holds
 - closed_off.py: those of them that it cannot reach
 - late_reports.py and loads.py: outcomes and loads that outlive an award
+- load_memory.py and repeats.py: loads about which the log may be wrong
 """
 
 from __future__ import annotations
@@ -58,12 +59,15 @@ from swarm_consensus.features.tasks.runtime.descriptions import WorkerDescriptio
 from swarm_consensus.features.tasks.runtime.distances import distances_of
 from swarm_consensus.features.tasks.runtime.duty import TaskDuty
 from swarm_consensus.features.tasks.runtime.explain import EXPLAIN_STEPS, explainer
+from swarm_consensus.features.tasks.runtime.explain_pages import ExplainedPages
 from swarm_consensus.features.tasks.runtime.findings import TaskFindings
 from swarm_consensus.features.tasks.runtime.held_tasks import worker_to_come
 from swarm_consensus.features.tasks.runtime.late_reports import LateReports
+from swarm_consensus.features.tasks.runtime.load_memory import LoadMemory
 from swarm_consensus.features.tasks.runtime.loads import LoadRecovery
 from swarm_consensus.features.tasks.runtime.local_worker import LocalWorker
-from swarm_consensus.features.tasks.runtime.requests import explain_work, propose_change, read_tasks
+from swarm_consensus.features.tasks.runtime.repeats import repeat_findings
+from swarm_consensus.features.tasks.runtime.requests import propose_change, read_tasks
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 from swarm_consensus.features.tasks.runtime.work import TaskWork
 
@@ -83,11 +87,12 @@ class TaskFeature(Feature):
         self._distances = distances_of(core)
         self._searches = core.shared(RobotSearches)
         self._bidding = TaskBidding(core)
-        self._descriptions = WorkerDescriptions(core)
+        self._memory = LoadMemory(core)
+        self._descriptions = WorkerDescriptions(core, self._memory)
         self._claims = TaskClaims(core, self._bidding.bidder, self._descriptions.propose)
         self._duty = TaskDuty(core)
         self._late = LateReports(core)
-        self._work = TaskWork(core, self._duty, self._late, self._descriptions)
+        self._work = TaskWork(core, self._duty, self._late, self._descriptions, self._memory)
         self._closed_off = ClosedOffTasks(core, self._work)
         self._loads = LoadRecovery(core, self._late)
         self._local = LocalWorker(
@@ -98,6 +103,7 @@ class TaskFeature(Feature):
             reports=self._bidding.reports,
         )
         self._task_findings = TaskFindings(core)
+        self._pages = ExplainedPages(core)
         # Until this time, `step` may skip its work while the held tasks run undisturbed. A request
         # or a changed task resets it to 0.
         self._rest_until_ns = 0
@@ -124,11 +130,12 @@ class TaskFeature(Feature):
         elif isinstance(request, TasksRequest):
             outputs.append(read_tasks(self._core, request))
         elif isinstance(request, ExplainRequest):
-            outputs.append(explain_work(self._core, request, now_ns))
+            self._pages.begin(request, now_ns, outputs)
         elif isinstance(request, WorkerConditionUpdate):
             self._descriptions.note_condition(request, now_ns)
         elif isinstance(request, WorkerUpdate):
-            self._local.update(request.worker, now_ns, outputs)
+            worker = None if self._memory.unknown_load else request.worker
+            self._local.update(worker, now_ns, outputs)
         elif isinstance(request, WorkerPause):
             self._local.update(None, now_ns, outputs, paused=True)
         else:
@@ -220,6 +227,8 @@ class TaskFeature(Feature):
             waiting = list(self._task_findings.waiting(work, now_ns))
         yield from waiting
         yield from self._task_findings.loads(work)
+        yield from self._memory.findings()
+        yield from repeat_findings(self._state)
         yield from self._task_findings.failed()
         own = next((each for each in work.workers if each.robot == self._config.robot), None)
         yield from self._local.findings(own, now_ns)
@@ -229,6 +238,8 @@ class TaskFeature(Feature):
         holds_tasks = bool(self._work.held)
         available = self._local.worker is not None
         if self._duty.leaving or self._local.draining:
+            return 1
+        if self._pages.busy or not self._bidding.offers.complete:
             return 1
         # Earlier releases woke in every tick while they held a task; their recordings must replay.
         if holds_tasks and (not available or self._state.format < ROSTER_FORMAT):
@@ -253,6 +264,7 @@ class TaskFeature(Feature):
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Enforce the duty deadline, then run the due work unless the log is paused."""
         self._local.step(now_ns, outputs)
+        self._pages.step(now_ns, outputs)
         if self._work.held:
             self._watch_duty(now_ns, outputs)
         if not self._core.log_held() and not self._can_rest(now_ns):
@@ -265,6 +277,7 @@ class TaskFeature(Feature):
         return (
             now_ns < self._rest_until_ns
             and self._bidding.bidder.settled
+            and self._bidding.offers.complete
             and self._searches.idle
             and now_ns < min(self._duty.due_ns, self._work.due_ns)
         )
@@ -279,6 +292,7 @@ class TaskFeature(Feature):
         worker_alive = self._local.check_alive(now_ns)
         worker = self._local.worker
         clock_s = self._task_clock_s(now_ns)
+        self._memory.step(caught_up=self._duty.caught_up)
         self._descriptions.step(now_ns < self._duty.until_ns, now_ns)
         self._bidding.follow_log(now_ns, outputs)
         self._duty.keep(worker_alive, worker is not None, self._work.held.values(), now_ns)
@@ -310,7 +324,7 @@ class TaskFeature(Feature):
             self._loads.step(free_worker, self._work.latest_award, now_ns, outputs)
         else:
             self._loads.step(None, self._work.latest_award, now_ns, outputs)
-        if self._loads.task:
+        if self._loads.task or not self._bidding.offers.complete:
             free_worker = None
         self._claims.step(free_worker, self._duty.stop_at_ns, clock_s, now_ns)
 

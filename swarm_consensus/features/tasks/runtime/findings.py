@@ -12,6 +12,7 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.findings import acknowledged, and_more, first_seen
 from swarm_consensus.features.tasks.protocol.explainer import WorkExplainer
 from swarm_consensus.features.tasks.protocol.explanations import TaskCause
+from swarm_consensus.features.tasks.protocol.itinerary import DISOWNED
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
 
 # The causes that make a task impossible, and how long each must last until it is reported.
@@ -89,27 +90,28 @@ class TaskFindings:
         """Yield the finding about the transports whose loads are waiting."""
         book = self._core.state.tasks
         now_ms = self._core.state.keyvalue.leases.time_ms
-        carried = [name for name in book.live if book.carried(name)]
+        carried = book.carried_tasks()
         self._away_ms = {name: self._away_ms.get(name, 0) for name in carried}
         texts: dict[str, str] = {}
         for name in carried:
             if self._core.interlock.stopped or explainer.charges(book.itineraries[name].carrier):
                 self._away_ms[name] = now_ms
             record = book.live[name]
-            if self._needs_person(record, now_ms):
+            # The finding names the first task, and says whether there is another.
+            if len(texts) < 2 and self._needs_person(record, now_ms):
                 texts[name] = explainer.explain(record).text
                 if record.failures > 1:
                     texts[name] += f'; it has failed {record.failures} times'
         if texts:
             first = min(texts)
             fix = f'find the load and run `swarm tasks resolve {first}`'
-            if not book.itineraries[first].unconfirmed:
+            if not book.itineraries[first].unconfirmed and book.live[first].reason != DISOWNED:
                 fix = f'bring the robot back, or {fix}'
             yield Finding('load-waiting', _text('needs a person', texts), fix, shared=True)
 
     def _needs_person(self, record: TaskRecord, now_ms: int) -> bool:
         """Return whether a transport with a carried load is unlikely to continue by itself."""
-        if record.failures >= record.attempts_max:
+        if record.failures >= record.attempts_max or record.reason == DISOWNED:
             return True
         if record.holders:
             return False
@@ -148,7 +150,7 @@ class TaskFindings:
         for record in self._sample():
             if record.task.opens_ms > now_ms:
                 continue
-            why = explainer.explain(record)
+            why = explainer.explain(record, with_queue=False)
             if why.code in _IMPOSSIBLE_S:
                 causes[_Watched('task-impossible', record.name)] = _Cause(
                     why.text, _IMPOSSIBLE_S[why.code]
@@ -160,7 +162,7 @@ class TaskFindings:
     def _stalling_causes(self) -> set[str]:
         """Record the swarm's progress since the last call; return the causes that mean a stall."""
         book = self._core.state.tasks
-        newest_award = max([record.award for record in book.live.values()], default=0)
+        newest_award = max([record.award for record in book.held()], default=0)
         newest_index = newest_award
         # A short task is awarded and done between two calls.
         newest_ended = next(iter(book.newest_ended()), None)

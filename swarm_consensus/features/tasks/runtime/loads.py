@@ -7,7 +7,7 @@ from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.features.tasks.messages import TaskStop
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
-from swarm_consensus.features.tasks.protocol.itinerary import PICKUP
+from swarm_consensus.features.tasks.protocol.itinerary import DISOWNED, PICKUP
 from swarm_consensus.features.tasks.protocol.operations import Award, Report, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.features.tasks.runtime.commands import TASKS
@@ -70,7 +70,7 @@ class LoadRecovery:
         elif trip.step == PICKUP:
             # A worker that has outlived this robot's previous boot repeats its report.
             outputs.append(TaskStop(name, trip.since, 'the outcome of the pickup is unknown'))
-        elif trip.resumable and self._may_resume(record, worker):
+        elif trip.resumable and record.reason != DISOWNED and self._may_resume(record, worker):
             award = Award(name, record.revision, (this_boot,))
             self._proposals.propose(TASKS, award, lambda _: None)
 

@@ -8,11 +8,12 @@ that a robot could not do is reserved for the robots that the roster prefers.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
-from dataclasses import asdict, replace
+from collections.abc import Collection, Iterable, Iterator
+from itertools import islice
 import math
 
 from swarm_consensus.core.base.units import MILLISECOND
+from swarm_consensus.core.base.values import fields_of, replace
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.features.tasks.protocol.allocation.bidder import Bidder
 from swarm_consensus.features.tasks.protocol.allocation.values import (
@@ -24,6 +25,7 @@ from swarm_consensus.features.tasks.protocol.allocation.values import (
 )
 from swarm_consensus.features.tasks.protocol.priorities import priority_of, task_ranks
 from swarm_consensus.features.tasks.protocol.record import TaskRecord, TaskStatus
+from swarm_consensus.features.tasks.runtime.repeats import possible_repeats
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 from swarm_consensus.features.tasks.settings import TaskSettings
 
@@ -32,6 +34,11 @@ from swarm_consensus.features.tasks.settings import TaskSettings
 RETRY_WORTH = 10.0
 # Spare-time tasks rank below all others, whose ranks are at least 0.
 SPARE_TIME_RANK = -1
+# One step passes at most this many tasks to the bidder, or a full book would stall the loop.
+STEP_TASKS_MAX = 500
+# With more open tasks than this, a change computes the ranks at most once in RANKING_MS.
+MANY_TASKS = 2000
+RANKING_MS = 1000
 
 
 class TaskOffers:
@@ -44,8 +51,9 @@ class TaskOffers:
         self._bidder = bidder
         # The ranks above 0 that the bidder has, by task.
         self._ranks: dict[str, float] = {}
-        # Committed time at which the ranks are computed again; 0 after a task has changed.
+        # Committed time at which the ranks are computed again, and at which they last were.
         self._ranks_due_ms: float = 0
+        self._ranked_ms = 0
         # Includes all of the bidder's tasks that have a priority. Without those and without aging,
         # no ranks are computed.
         self._urgent: set[str] = set()
@@ -53,6 +61,22 @@ class TaskOffers:
         self._reserved: set[str] = set()
         # The log index at which `_reserved` was computed; None after a task has changed.
         self._reserved_index: int | None = None
+        # The transports that are not offered until a person has checked their loads.
+        self._repeats: frozenset[str] = frozenset()
+        # The first order of each group when its tasks were last offered.
+        self._first_orders: dict[str, int] = {}
+        # The tasks that later steps must offer, and those whose new rank they must pass on.
+        self._deferred: dict[str, None] = {}
+        self._reranked: list[str] = []
+
+    @property
+    def complete(self) -> bool:
+        """Whether the bidder has all tasks with their ranks."""
+        return not (self._deferred or self._reranked)
+
+    @property
+    def _has_many(self) -> bool:
+        return len(self._bidder.tasks) > MANY_TASKS
 
     def update(self, records: Iterable[TaskRecord], own: Collection[str]) -> Collection[Task]:
         """
@@ -69,18 +93,34 @@ class TaskOffers:
             latest[record.name] = record
             if record.task.group:
                 groups.add(record.task.group)
-        if groups:
-            # A change can block or unblock the other open tasks of its group.
-            for record in book.live.values():
-                if record.task.group in groups and record.status is TaskStatus.OPEN:
-                    latest[record.name] = record
+        for group in sorted(groups):
+            latest.update((name, book.live[name]) for name in self._blocked_or_unblocked(group))
+        for name, record in list(islice(latest.items(), STEP_TASKS_MAX, None)):
+            if record.status is TaskStatus.OPEN:
+                self._deferred[name] = None
+                del latest[name]
         opened = {name: book.planned(each) for name, each in latest.items() if self._offered(each)}
         self._bidder.drop_tasks([name for name in latest if name not in opened], own)
+        urgent = [name for name in opened if priority_of(book, name)]
+        self._urgent.update(urgent)
+        if self._has_many:
+            # A new task ranks by its priority until the ranks are computed.
+            self._ranks.update({x: priority_of(book, x) for x in urgent if not opened[x].opens_ms})
         self._bidder.add_tasks(map(self._ranked, opened.values()))
-        self._urgent.update(name for name in opened if priority_of(book, name))
-        self._ranks_due_ms = 0
+        self._ranks_due_ms = self._ranked_ms + RANKING_MS if self._has_many else 0
         self._reserved_index = None
         return opened.values()
+
+    def _blocked_or_unblocked(self, group: str) -> Iterator[str]:
+        """Yield the tasks of the group's old and new first order, if that has changed."""
+        groups = self._state.tasks.groups
+        before = self._first_orders.pop(group, None)
+        now = groups.first_order(group)
+        if now is not None:
+            self._first_orders[group] = now
+        if now != before:
+            for order in (before, now):
+                yield from () if order is None else groups.names(group, order)
 
     def update_searches(self) -> None:
         """Pass the new and the ended searches of missions to the bidder."""
@@ -94,11 +134,25 @@ class TaskOffers:
 
     def refresh(self) -> None:
         """Update the ranks and the reservations, if the log may have changed them."""
-        if self._state.keyvalue.leases.time_ms >= self._ranks_due_ms:
+        if (repeats := possible_repeats(self._state)) != self._repeats:
+            self._deferred.update(dict.fromkeys(sorted(repeats ^ self._repeats)))
+            self._repeats = repeats
+        if self._deferred:
+            self._offer_deferred()
+        if self._reranked:
+            self._pass_ranks()
+        elif not self._deferred and self._state.keyvalue.leases.time_ms >= self._ranks_due_ms:
             self._update_ranks()
         if self._reserved_index != self._state.index:
             self._reserved_index = self._state.index
             self._update_reservations()
+
+    def _offer_deferred(self) -> None:
+        names = list(islice(self._deferred, STEP_TASKS_MAX))
+        for name in names:
+            del self._deferred[name]
+        live = self._state.tasks.live
+        self.update([live[name] for name in names if name in live], own=())
 
     def _offered(self, record: TaskRecord) -> bool:
         """Return whether robots may bid for a task."""
@@ -106,6 +160,7 @@ class TaskOffers:
         return (
             record.status is TaskStatus.OPEN
             and not book.carried(record.name)
+            and record.name not in self._repeats
             and not book.blocked(record.task)
         )
 
@@ -125,7 +180,7 @@ class TaskOffers:
                 preferred = roster.preferred(book, record, now_ms, self._bidder.distances)
                 if preferred:
                     task = replace(task, worth=min(task.worth * RETRY_WORTH, NUMBER_MAX))
-                    task = ReservedTask(**asdict(task), only=preferred)
+                    task = ReservedTask(**fields_of(task), only=preferred)
                     reserved.add(name)
             self._bidder.add_tasks([self._ranked(task)])
         self._reserved = reserved
@@ -134,16 +189,25 @@ class TaskOffers:
         """Compute the ranks, and pass the tasks whose rank has changed to the bidder."""
         tasks = self._bidder.tasks
         before = self._ranks
-        self._urgent = {name for name in self._urgent if name in tasks}
+        self._urgent.intersection_update(tasks)
         if self._urgent or self._aging_ms:
             now_ms = self._state.keyvalue.leases.time_ms
+            self._ranked_ms = now_ms
             self._ranks = task_ranks(self._state.tasks, tasks, now_ms, self._aging_ms)
             self._ranks_due_ms = self._next_rank_change_ms(now_ms)
         else:
             self._ranks = {}
             self._ranks_due_ms = math.inf
-        changed = {name for name, _ in before.items() ^ self._ranks.items() if name in tasks}
-        self._bidder.add_tasks([self._ranked(tasks[name]) for name in sorted(changed)])
+        self._reranked += [name for name, rank in self._ranks.items() if before.get(name) != rank]
+        self._reranked += [name for name in before if name not in self._ranks]
+        if not self._has_many:
+            self._pass_ranks()
+
+    def _pass_ranks(self) -> None:
+        tasks = self._bidder.tasks
+        names = self._reranked[:STEP_TASKS_MAX]
+        del self._reranked[:STEP_TASKS_MAX]
+        self._bidder.add_tasks([self._ranked(tasks[name]) for name in names if name in tasks])
 
     def _next_rank_change_ms(self, now_ms: int) -> float:
         """Return when the next task opens or the next period of aging begins; inf for never."""
@@ -159,4 +223,4 @@ class TaskOffers:
             rank = SPARE_TIME_RANK
         if isinstance(task, PlannedTask):
             return replace(task, rank=rank)
-        return PlannedTask(**asdict(task), rank=rank) if rank else task
+        return PlannedTask(**fields_of(task), rank=rank) if rank else task

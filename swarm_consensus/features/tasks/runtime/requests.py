@@ -1,16 +1,10 @@
-"""Serves the requests of users: to change the tasks, to list them and to explain them."""
+"""Serves the requests of users: to change the tasks, and to list them."""
 
 from __future__ import annotations
 
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.features.tasks.messages import (
-    ExplainRequest,
-    ExplainResponse,
-    TaskRequest,
-    TasksRequest,
-    TasksResponse,
-)
+from swarm_consensus.features.tasks.messages import TaskRequest, TasksRequest, TasksResponse
 from swarm_consensus.features.tasks.protocol.itinerary import (
     ITINERARY_FORMAT,
     PRIORITY_FORMAT,
@@ -23,8 +17,7 @@ from swarm_consensus.features.tasks.runtime.commands import (
     TASKS_WITH_DATA,
     TASKS_WITH_PLACES,
 )
-from swarm_consensus.features.tasks.runtime.distances import distances_of
-from swarm_consensus.features.tasks.runtime.explain import EXPLAIN_STEPS, explainer, with_warning
+from swarm_consensus.features.tasks.runtime.explain import with_warning
 
 # Maximum number of tasks per page.
 RECORDS_MAX = 1_000
@@ -78,28 +71,3 @@ def read_tasks(core: Core, request: TasksRequest) -> TasksResponse:
         request.prefix, request.after, ended=request.ended, count_max=count_max
     )
     return TasksResponse(request.key, index, records, more)
-
-
-def explain_work(core: Core, request: ExplainRequest, now_ns: int) -> ExplainResponse:
-    """Return the explanations of a page of live tasks, and the states of all workers."""
-    page_request = TasksRequest(
-        key=request.key,
-        name=request.name,
-        prefix=request.prefix,
-        after=request.after,
-        count_max=request.count_max,
-    )
-    page = read_tasks(core, page_request)
-    work = explainer(core, now_ns)
-    with distances_of(core).limited(EXPLAIN_STEPS):
-        tasks = [work.explain(record) for record in page.records if not record.status.ended]
-    itineraries = core.state.tasks.itineraries
-    trips = [itineraries[record.name] for record in page.records if record.name in itineraries]
-    return ExplainResponse(
-        key=request.key,
-        applied_index=page.applied_index,
-        tasks=tuple(tasks),
-        workers=work.workers,
-        more=page.more,
-        itineraries=tuple(trips),
-    )

@@ -19,7 +19,7 @@ from swarm_consensus.features.tasks.messages import (
     TaskStop,
 )
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
-from swarm_consensus.features.tasks.protocol.itinerary import APPROACH, PICKUP
+from swarm_consensus.features.tasks.protocol.itinerary import APPROACH, DISOWNED, DROPOFF, PICKUP
 from swarm_consensus.features.tasks.protocol.operations import (
     REASON_CHARACTERS_MAX,
     Report,
@@ -34,6 +34,7 @@ from swarm_consensus.features.tasks.runtime.distances import distances_of
 from swarm_consensus.features.tasks.runtime.duty import TaskDuty
 from swarm_consensus.features.tasks.runtime.held_tasks import FinalReport, HeldTask, needs_s
 from swarm_consensus.features.tasks.runtime.late_reports import LateReports
+from swarm_consensus.features.tasks.runtime.load_memory import LoadMemory
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 from swarm_consensus.features.tasks.settings import TaskSettings
 
@@ -56,8 +57,14 @@ class TaskWork:
     """
 
     def __init__(
-        self, core: Core, duty: TaskDuty, late: LateReports, descriptions: WorkerDescriptions
+        self,
+        core: Core,
+        duty: TaskDuty,
+        late: LateReports,
+        descriptions: WorkerDescriptions,
+        memory: LoadMemory,
     ) -> None:
+        self._memory = memory
         self._descriptions = descriptions
         self._interlock = core.interlock
         self._robot = core.config.robot
@@ -145,6 +152,10 @@ class TaskWork:
             held.report = FinalReport(ReportKind.STOPPED, 'the robot is off duty')
         elif held.step and not worker.suits(held.record.task):
             held.report = FinalReport(ReportKind.STOPPED, 'the worker cannot do this transport')
+        elif held.step == DROPOFF and self._memory.is_new:
+            held.report = FinalReport(ReportKind.STOPPED, DISOWNED)
+        elif held.step in (PICKUP, DROPOFF) and not self._memory.remember(held.record.name):
+            held.report = FinalReport(ReportKind.STOPPED, 'the disk is full')
         else:
             self._begin(held, worker, now_ns, outputs)
 

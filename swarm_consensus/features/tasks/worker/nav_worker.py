@@ -23,6 +23,7 @@ from std_msgs.msg import String
 
 from swarm_consensus.core.client.attributes import methods_of
 from swarm_consensus.core.client.base_client import BaseClient
+from swarm_consensus.core.node.departure import DepartureDeadline
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
@@ -37,7 +38,6 @@ from swarm_consensus.features.shift.protocol.log import ShiftLog
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.client.duty import DutyReason
 from swarm_consensus.features.tasks.client.methods import Tasks
-from swarm_consensus.features.tasks.node.departure import DepartureDeadline
 from swarm_consensus.features.tasks.protocol.execution.worker_core import (
     IN_DOCK,
     WorkerAvailability,

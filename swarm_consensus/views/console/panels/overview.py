@@ -49,8 +49,11 @@ class OverviewPanel(Panel):
         await self.context.authorize(request)
         # The same id goes to each robot that is tried.
         fields: dict[str, Any] = {'code': '', 'request_id': uuid.uuid4().hex, 'timeout': ANSWER_S}
-        fields |= await request_fields(request, code=str, event=int)
-        outcome = await self.context.ask_any(lambda client: client.acknowledge(**fields))
+        fields |= await request_fields(request, code=str, event=int, robot=str)
+        if robot := fields.pop('robot', ''):
+            _, outcome = await self.context.ask(robot, lambda client: client.acknowledge(**fields))
+        else:
+            outcome = await self.context.ask_any(lambda client: client.acknowledge(**fields))
         return json_response({'status': outcome.status.name, 'reason': outcome.reason})
 
     async def _check_token(self, request: web.Request) -> web.StreamResponse:

@@ -84,24 +84,26 @@ function section(id, title, items, ...after) {
   update(byId(id), make('h3', title), make('ul', items), after);
 }
 
-// The result of acknowledging, by code and event. A newer event has none yet.
+// The result of acknowledging, by code, event and robot. A newer event has none yet.
 const acknowledgements = new Map();
 
-async function acknowledge(code, event) {
+async function acknowledge(code, event, robot) {
   let note;
   try {
-    const { status, reason } = await post('/api/finding/acknowledge', { code, event });
+    const { status, reason } = await post('/api/finding/acknowledge', { code, event, robot });
     note = status === 'DECIDED' ? 'Acknowledged.' : `Not confirmed: ${reason}`;
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
     note = `Not confirmed: ${error.message}`;
   }
-  acknowledgements.set(`${code} ${event}`, note);
+  acknowledgements.set(`${code} ${event} ${robot}`, note);
   draw();
 }
 
 function findingItem({ key, code, text, fix, severity, robots, event }) {
-  const note = acknowledgements.get(`${code} ${event}`);
+  // A finding about one robot is acknowledged at that robot.
+  const owner = robots[0] ?? '';
+  const note = acknowledgements.get(`${code} ${event} ${owner}`);
   const names = robots.slice(0, NAMES_SHOWN).map((robot, index) => [index > 0 && ', ', link('robot', robot)]);
   const more = robots.length > NAMES_SHOWN && ` and ${robots.length - NAMES_SHOWN} more`;
   return make('li', [
@@ -109,7 +111,7 @@ function findingItem({ key, code, text, fix, severity, robots, event }) {
     robots.length > 0 && [names, more, ': '],
     text,
     fix && make('p', `Fix: ${fix}`, 'fix'),
-    event > 0 && mayChange() && button('Acknowledge', () => acknowledge(code, event), '', { 'aria-label': `Acknowledge ${code}` }),
+    event > 0 && mayChange() && button('Acknowledge', () => acknowledge(code, event, owner), '', { 'aria-label': `Acknowledge ${code}` }),
     note && make('p', note, 'fix', { role: 'status' }),
   ], `notice ${severity === 'error' ? 'bad' : 'warn'}`, { 'data-key': key });
 }

@@ -40,6 +40,7 @@ from swarm_consensus.features.shared_state.protocol.operations import Action, Sh
 from swarm_consensus.features.shared_state.runtime.records import restored
 from swarm_consensus.features.shared_state.runtime.standby import SETTLED_KEY
 from swarm_consensus.features.stop.messages import StopRequest
+from swarm_consensus.features.tasks.manifest import LOAD_KEY
 from swarm_consensus.operations.backup.archive import Archive
 from swarm_consensus.simulation.network import Faults
 
@@ -98,6 +99,8 @@ def archive(tmp_path_factory):
 
 def test_every_record_kind_has_a_restore_merge_rule():
     assert {kind.key for manifest in manifests() for kind in manifest.records} == {
+        # The archived ones are out of date, and are dropped.
+        *('load', 'load_unchecked', 'floor_unchecked'),
         *('stops', 'keys/', 'said/', 'input/', 'subject/', 'accused/'),
         *('shared', 'shared/', 'shared_request/', 'shared_seen/'),
     }
@@ -293,3 +296,16 @@ def test_an_invalid_record_is_refused(tmp_path):
     invalid = replace(response, records=lambda: (Record('stops', b'junk'),))
     code, _, errors = restore(write_archive(tmp_path, {'r1': invalid}), tmp_path)
     assert code == 1 and 'invalid content' in errors and not (tmp_path / 'new').exists()
+
+
+def test_replacing_a_stopped_robot_keeps_its_old_directory_and_its_load(archive, tmp_path):
+    assert restore(archive, tmp_path)[0] == 0
+    load = Record(LOAD_KEY, b'pallet')
+    with closing(SqliteStorage(tmp_path / 'new/zoo/r1', swarm='zoo', robot='r1')) as running:
+        running.write_records([load])
+        assert restore(archive, tmp_path, '--replace')[0] == 1
+        assert not list(tmp_path.glob('new/zoo/*.before-restore-*'))
+    for count in (1, 2):
+        assert restore(archive, tmp_path, '--replace')[0] == 0
+        assert len(list(tmp_path.glob('new/zoo/r1.before-restore-*'))) == count
+        assert load in stored(tmp_path, 'r1').records and load not in stored(tmp_path, 'r2').records

@@ -57,6 +57,8 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Task, Work
 KINDS_MAX = 16
 # After this many steps in a row that reach the work limit, the limit rises so that bidding ends.
 PENDING_STEPS = 100
+# A robot that does not bid collects at most this many changes, or its first bid would take long.
+CHANGES_MAX = 500
 
 
 class Bidder:
@@ -268,21 +270,22 @@ class Bidder:
 
     # -- the algorithm -----------------------------------------------------------------------------
 
-    def step(self, now_s: float) -> None:
+    def step(self, now_s: float, *, bids: bool = True) -> None:
         """
         Process all changes since the last step.
 
         :param now_s: current time on the task clock.
+        :param bids: False postpones the bids, because more tasks are about to be added.
         :raises ScoringError: a user's scoring did not return a number; the bids made so far remain.
         """
-        if not self._only_relays:
+        if not self._only_relays or len(self._changes) >= CHANGES_MAX:
             self._update_field()
         if self.distances.digest:
             other_maps = self._exchange.terms.other_maps()
             if other_maps != self._other_maps:
                 self._other_maps = other_maps
                 self._stale = True
-        if self._stale:
+        if self._stale and bids:
             self._compute_bids(now_s)
         if self._config.patience_ticks and self._backoff.watch(self._understaffed()):
             self._stale = True

@@ -37,7 +37,9 @@ _CLOSES_S = 6
 _DEADLINE_S = 7
 _END_M = slice(8, 11)
 _RANK = 11
-_ROW_COUNT = 12
+# NaN until it is measured.
+_TRIP_M = 12
+_ROW_COUNT = 13
 
 
 class _Places(Mapping[str, int]):
@@ -133,6 +135,7 @@ class OpenTasks:
 
     def forget_distances(self) -> None:
         """Measure all distances again when they are next used."""
+        self._columns[_TRIP_M] = np.nan
         self._from_task = {}
         self._to_task = {}
         for name in ('trip_m', 'from_point', '_to_point'):
@@ -144,8 +147,9 @@ class OpenTasks:
     @cached_property
     def trip_m(self) -> Floats:
         """The distance from the start of each task to its end."""
-        trips = np.zeros(len(self))
-        for place in np.flatnonzero((self.position_m != self._end_m).any(axis=1)).tolist():
+        trips: Floats = self._columns[_TRIP_M]
+        trips[(self.position_m == self._end_m).all(axis=1)] = 0.0
+        for place in np.flatnonzero(np.isnan(trips)).tolist():
             trips[place] = self.distances.trip_m(self.tasks[place])
         return trips
 
@@ -200,6 +204,7 @@ def _column(task: Task) -> list[float]:
         _end_s(task.deadline_ms),
         *end_position(task),
         task.rank if isinstance(task, PlannedTask) else 0,
+        np.nan,
     ]
 
 
