@@ -62,6 +62,8 @@ MODULES = {
     'charging': 'bench.features.charging.charging',
     'sizes': 'bench.features.site.sizes',
     'batteries': 'bench.features.charging.batteries',
+    'backlog': 'bench.features.tasks.backlog',
+    'closure': 'bench.features.tasks.closure',
     'shift': 'bench.features.tasks.shift',
 }
 OUTPUT = Path('build/bench.json')

@@ -5,12 +5,16 @@ from contextlib import closing
 import pytest
 from swarm_testing.simulations.search import Pillar, Searchers, scripted
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.recovery.founding import found_generation
 from swarm_consensus.core.recovery.generation import restored_generation
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.routes.areas import closure_of
+from swarm_consensus.features.routes.messages import RouteRequest, RouteResponse
+from swarm_consensus.features.routes.protocol.operations import CloseFloor, ReopenFloor
 from swarm_consensus.features.search.messages import SearchOrder
 from swarm_consensus.features.search.protocol.operations import EndSearch
 from swarm_consensus.features.search.protocol.rows import SearchPhase
@@ -129,3 +133,17 @@ def test_older_format_refuses_searches_and_reports_second_looks(tmp_path):
     assert 'need format 23' in searchers.change(SearchOrder()).reason
     searchers.until(searchers.fleet.findings, 45)
     assert [each.code for each in searchers.fleet.findings()] == ['second-look-inactive']
+
+
+@pytest.mark.slow
+def test_search_leaves_a_closed_room_until_it_is_reopened(tmp_path):
+    world = Searchers(tmp_path, robots=2, right_of_way=True)
+    room = closure_of(world.site, 'room', (0, 0, 5.8, 5.8), 1.0, '')
+    world.ask(RouteRequest, RouteResponse, CloseFloor(room), '', 5 * SECOND)
+    name = world.start()
+    world.until(lambda: any("closed area 'room'" in x.text for x in world.fleet.findings()), 400)
+    (waiting,) = world.listing(name).searches
+    assert waiting.phase is SearchPhase.RUNNING and waiting.share > 0.6 and not waiting.robots
+    world.ask(RouteRequest, RouteResponse, ReopenFloor('room'), '', 5 * SECOND)
+    done = world.wait(name)
+    assert done.phase is SearchPhase.FINISHED and done.share > max(0.9, waiting.share)
