@@ -83,7 +83,7 @@ RECORDED = {
     'commit_by_counting_an_old_term': Recorded(
         25157, ('Stalls', 'SlowDisks'), budget=True, focus=12
     ),
-    'vote_not_durable': Recorded(761, ('Rollbacks', 'Transfers', 'Crashes')),
+    'vote_not_durable': Recorded(6250, ('Rollbacks', 'Transfers', 'Crashes')),
     'truncation_without_conflict': Recorded(117, ('Weather',)),
     'no_log_check_on_vote': Recorded(73, ('Cuts',)),
     'stale_read_after_transfer': Recorded(21, ('Transfers',)),
@@ -93,7 +93,7 @@ RECORDED = {
     'two_votes_in_a_term': Recorded(1, ('Cuts',)),
     'heartbeat_commits_what_may_not_match': Recorded(105, ('Cuts',), focus=6),
     'two_members_at_once': Recorded(852, ('Changes',)),
-    'session_table_left_out_of_the_snapshot': Recorded(200, ('Rollbacks',)),
+    'session_table_left_out_of_the_snapshot': Recorded(634, ('Rollbacks',)),
     'requests_applied_again': Recorded(105, ('Cuts',), focus=6),
     'a_lost_robot_votes': Recorded(184, ('Rots', 'Cuts')),
     'agreed_words_not_durable': Recorded(371, ('Crashes',), agreed=True),
@@ -101,7 +101,7 @@ RECORDED = {
     'agreed_before_what_was_caught_up': Recorded(28, agreed=True),
     'first_answer_of_any_attempt': Recorded(822, ('FullDisks', 'SlowDisks'), focus=6),
     'attempt_lost_in_a_crash_has_no_effect': Recorded(49, ('Crashes',)),
-    'repeated_id_refused_after_unknown': Recorded(22, ('Crashes',)),
+    'repeated_id_refused_after_unknown': Recorded(65, ('Crashes',)),
 }
 
 
