@@ -45,6 +45,8 @@ PERIOD_S = 0.05
 STAMPED = hasattr(Future, '__class_getitem__')
 # Periods between two checks of the velocity types.
 FOLLOW_TICKS = 5
+# The gate repeats its last zero for this long before it exits.
+LEAVE_S = 1.0
 
 
 class VelocityGateNode(ManagedNode):
@@ -130,6 +132,19 @@ class VelocityGateNode(ManagedNode):
         self._active = True
         self._ticks = 0
         self._tick()
+
+    def leave(self) -> Callable[[], bool]:
+        """Stop the base. A busy subscriber may miss a zero whose publisher ends right after it."""
+        if not self._active:
+            return lambda: True
+        self.deactivate()
+        end_s = time.monotonic() + LEAVE_S
+
+        def has_left() -> bool:
+            self._velocities.send(Twist())
+            return time.monotonic() > end_s
+
+        return has_left
 
     def deactivate(self) -> None:
         self._halt()
