@@ -14,6 +14,8 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
 import yaml
 
+from swarm_consensus.core.processes.stacks import save_stacks
+
 # The judges are never started, so their endpoint is not contacted.
 FILE = """\
 # PLANTED_comment
@@ -74,11 +76,15 @@ def report(file: Path, *words: str) -> dict[str, str]:
     return files
 
 
-def test_report_of_a_stopped_swarm_lists_what_is_missing(file: Path) -> None:
+def test_report_of_a_stopped_swarm_lists_what_is_missing(file: Path, monkeypatch) -> None:
+    with monkeypatch.context() as without_tools:
+        without_tools.setenv('PATH', '')
+        stacks = save_stacks('blocked')
     files = report(file, '--timeout', '1', '--log', str(file.parent / 'gone.log'))
     assert 'not included: the status: no robot is heard' in files['README.txt']
     assert 'gone.log: No such file' in files['README.txt']
     assert 'an ordinary line' in files['logs/1-own.log']
+    assert 'in save_stacks' in files[f'logs/3-{stacks.name}']
     assert 'swarm_consensus ' in files['versions.txt']
     assert 'ROS_DOMAIN_ID=' in files['environment.txt']
     assert 'voters_max: 1\n' in files['swarm.yaml']

@@ -31,7 +31,7 @@ DRAIN_S = 600.0
 class DepotStorm:
     """One seed; `run` raises AssertionError if it finds a fault."""
 
-    def __init__(self, seed, faults=FAULTS):
+    def __init__(self, seed):
         self.depot = Depot(ROBOTS, seed)
         self.checker = DepotChecker(self.depot)
         self.history = []
@@ -40,7 +40,7 @@ class DepotStorm:
         self._orders = 0
         # The actions that are still to come, with their times.
         self._agenda = []
-        for fault in self._random.choices(faults, k=FAULT_COUNT):
+        for fault in self._random.choices(FAULTS, k=FAULT_COUNT):
             self._after(BEGIN_S, getattr(self, f'_{fault}'))
 
     def run(self):

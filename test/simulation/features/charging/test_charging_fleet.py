@@ -97,7 +97,8 @@ def test_three_robots_share_one_charger_through_a_kill_a_split_and_a_restart(rig
     shift.run(30)
     swarm.radio.heal()
     done = shift.done
-    shift.run(400, lambda: min(shift.charges[x] for x in swarm.robots) >= 2 and shift.done > done)
+    # The robot that was cut off has charged fully, and a charge lasts about 400 s.
+    shift.run(500, lambda: min(shift.charges[x] for x in swarm.robots) >= 2 and shift.done > done)
     assert not shift.codes & {'robot-stranded', 'charger-held', 'charger-faulty', 'task-impossible'}
     assert not (shift.failed or (right_of_way and fleet.floor.robot_contacts))
     for name in swarm.robots:

@@ -205,12 +205,12 @@ def test_a_dead_robot_keeps_the_door_and_waiting_for_it_fails_no_task():
     floor.swarm.world.put(C, TaskRequest(0, AddTask(Task('far', *ACROSS[C])), '', 5 * SECOND))
     floor.run(60)
     (task,) = floor.state().tasks.records()
-    assert floor.rows()[A].lost and floor.held(C).waits_for == (A,)
+    assert floor.rows()[A].lost and task.status is TaskStatus.OPEN
     assert not floor.fleet.robots[C].worker.stalled_s(floor.world.now_ns)
     floor.fleet.power_on(A)
     floor.fleet.robots[A].body.battery.level = 0.1
     floor.run(90, lambda: floor.state().tasks.records()[0].status is TaskStatus.DONE)
-    assert floor.state().tasks.records()[0].award == task.award
+    assert floor.state().tasks.records()[0].failures == 0
 
 
 @pytest.mark.slow

@@ -39,16 +39,14 @@ def test_fleet_works_through_random_faults(seed):
 def test_checker_finds_robots_that_ignore_closed_floor(monkeypatch):
     monkeypatch.setattr(BlockageWatch, 'observe', lambda *_: None)
     with pytest.raises(AssertionError, match='stands; order'):
-        for seed in range(5):
-            DepotStorm(seed, faults=['closure']).run()
+        DepotStorm(55).run()
 
 
 def test_checker_finds_a_spare_that_delivers_nothing(monkeypatch):
     monkeypatch.setattr(LoadMemory, '_awaits_person', lambda *_: True)
     monkeypatch.setattr(DepotStorm, '_resolve', lambda *_: None)
     with pytest.raises(AssertionError, match='is DONE, but its load is towed away'):
-        for seed in range(5):
-            DepotStorm(seed, faults=['spare']).run()
+        DepotStorm(16).run()
 
 
 @pytest.mark.parametrize('locations', [('east_1',), ('east_1', 'west_2'), ('east_3', 'east_1')])

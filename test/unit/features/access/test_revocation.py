@@ -151,7 +151,8 @@ def test_robot_with_new_disk_learns_revocation_after_log_compaction(deleted):
     revoke(swarm, leader, revoked)
     if deleted:
         write_as_robot(swarm, leader, Delete(log_key(SWARM, key_report(swarm, leader).changes[0])))
-        assert not swarm.world.runtime(leader).state.keyvalue.range(LOG_PREFIX, '', 9, 999).items
+        store = swarm.world.runtime(leader).state.keyvalue
+        assert not store.range(LOG_PREFIX, f'{LOG_PREFIX}~', 9, 999).items
     for _ in range(30):
         swarm.change(leader, Put('filler', b''))
         swarm.run(0.02)
