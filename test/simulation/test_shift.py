@@ -16,7 +16,7 @@ from swarm_consensus.simulation.robot_settings import resized
 
 WORLDS = Path(__file__).parents[2] / 'worlds'
 FILE = WORLDS / 'shift/swarm.yaml'
-SHORT_SHIFT_S = 300
+SHORT_SHIFT_S = 320
 
 
 @pytest.fixture(autouse=True)
