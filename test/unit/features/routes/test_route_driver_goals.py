@@ -208,6 +208,7 @@ def test_robot_that_a_script_keeps_in_the_way_reports_the_command_that_frees_it(
     assert not robot.goals.findings(robot.now_ns, '/a/park')
     robot.run(2, RoutePhase.ARRIVED)
     (finding,) = robot.goals.findings(robot.now_ns, '/a/park')
+    assert finding.code == 'robot-in-the-way'
     assert 'blocks robot_2' in finding.text and 'ros2 service call /a/park ' in finding.fix
     assert robot.goals.park()
     robot.run(1, RoutePhase.ARRIVED)
