@@ -4,6 +4,7 @@ import math
 
 import pytest
 from swarm_testing.depot import DOOR, Depot
+from swarm_testing.depot_checker import TOWED, DepotChecker
 from swarm_testing.depot_storm import DepotStorm
 from swarm_testing.seeds import seeds
 
@@ -38,15 +39,27 @@ def test_fleet_works_through_random_faults(seed):
 
 def test_checker_finds_robots_that_ignore_closed_floor(monkeypatch):
     monkeypatch.setattr(BlockageWatch, 'observe', lambda *_: None)
-    with pytest.raises(AssertionError, match='stands; order'):
-        DepotStorm(55).run()
+    depot = Depot(1, starts=WEST)
+    checker = DepotChecker(depot)
+    depot.close('spill', 'east_1')
+    depot.add('far', 'east_1', 'west_2')
+    depot.run(15)
+    depot.add('near', 'west_1', 'west_3')
+    with pytest.raises(AssertionError, match='robot_1 stands; near is open'):
+        depot.run(150, checker.check)
 
 
 def test_checker_finds_a_spare_that_delivers_nothing(monkeypatch):
     monkeypatch.setattr(LoadMemory, '_awaits_person', lambda *_: True)
-    monkeypatch.setattr(DepotStorm, '_resolve', lambda *_: None)
+    depot = Depot(3, starts=ONE_WEST_TWO_EAST)
+    checker = DepotChecker(depot)
+    carry(depot, 'pallet', 'west_1', 'east_3')
+    depot.fleet.power_off('robot_1')
+    depot.run(20)
+    checker.loads['pallet'] = TOWED
+    depot.start_spare('robot_1', (10.275, 7.45))
     with pytest.raises(AssertionError, match='is DONE, but its load is towed away'):
-        DepotStorm(16).run()
+        depot.run(120, checker.check)
 
 
 @pytest.mark.parametrize('locations', [('east_1',), ('east_1', 'west_2'), ('east_3', 'east_1')])
