@@ -22,7 +22,6 @@ import msgspec
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.transport.errors import EncodeError, MalformedError
-from swarm_consensus.core.transport.field_paths import readable
 from swarm_consensus.core.transport.schema import Limits, SchemaBuilder, bounded, subscript
 
 MessageT = TypeVar('MessageT')
@@ -318,4 +317,7 @@ def array_header(length: int) -> bytes:
 
 def _short(error: Exception, message: object = None) -> str:
     """Return an error's text, truncated because a peer can make it very long."""
+    # Only errors need this, and a client loads as little as it can.
+    from swarm_consensus.core.transport.field_paths import readable
+
     return readable(error, message)[:_REASON_CHARACTERS_MAX]
