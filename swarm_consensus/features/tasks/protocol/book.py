@@ -199,6 +199,10 @@ class TaskBook:
         """Return the tasks that a robot holds, sorted by name."""
         return tuple(sorted(self._duties[robot].tasks)) if robot in self._duties else ()
 
+    def is_busy(self, robot: str) -> bool:
+        """Return whether a robot holds a task, or may have a load."""
+        return robot in self.loads or bool(self.tasks_of(robot))
+
     def blocked(self, task: Task) -> bool:
         """Return whether the task's group has live tasks of a lower order."""
         first_order = self.groups.first_order(task.group)

@@ -41,6 +41,7 @@ class TaskBidding:
         )
         self.offers = TaskOffers(core, self.bidder)
         self.reports = TaskReports(self.bidder, scoring)
+        self._busy_bids = settings.busy_bids or core.replays_older
         # The interval at which all bids are computed again; 0 for never.
         self._rebid_ns = settings.rebid_ns
         self._rebid_at_ns = 0
@@ -82,14 +83,22 @@ class TaskBidding:
         self.reports.check_settings(outputs)
 
     def step(
-        self, worker: Worker | None, clock_s: float, now_ns: int, outputs: list[Output]
+        self,
+        worker: Worker | None,
+        clock_s: float,
+        now_ns: int,
+        outputs: list[Output],
+        *,
+        busy: bool,
     ) -> None:
         """
         Compute this robot's bids, and send the bidder's messages.
 
         :param worker: the worker as it will be after its held tasks; None if it takes no more.
         :param clock_s: current time on the task clock.
+        :param busy: whether the robot holds a task.
         """
+        self.bidder.set_teams_only(busy and not self._busy_bids)
         self.offers.update_searches()
         if self._held_back:
             worker = None

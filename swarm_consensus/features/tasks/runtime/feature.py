@@ -21,6 +21,8 @@ their outcomes.
 - claims.py: the proposal of an award
 - work.py: the tasks that the robot holds
 - closed_off.py: those of them that it cannot reach
+- handover.py: those of them that another robot reaches sooner
+- next_leg.py: where they take the robot next
 - late_reports.py and loads.py: outcomes and loads that outlive an award
 - load_memory.py and repeats.py: loads about which the log may be wrong
 """
@@ -61,11 +63,13 @@ from swarm_consensus.features.tasks.runtime.duty import TaskDuty
 from swarm_consensus.features.tasks.runtime.explain import EXPLAIN_STEPS, explainer
 from swarm_consensus.features.tasks.runtime.explain_pages import ExplainedPages
 from swarm_consensus.features.tasks.runtime.findings import TaskFindings
+from swarm_consensus.features.tasks.runtime.handover import TaskHandover
 from swarm_consensus.features.tasks.runtime.held_tasks import worker_to_come
 from swarm_consensus.features.tasks.runtime.late_reports import LateReports
 from swarm_consensus.features.tasks.runtime.load_memory import LoadMemory
 from swarm_consensus.features.tasks.runtime.loads import LoadRecovery
 from swarm_consensus.features.tasks.runtime.local_worker import LocalWorker
+from swarm_consensus.features.tasks.runtime.next_leg import NextLeg
 from swarm_consensus.features.tasks.runtime.repeats import repeat_findings
 from swarm_consensus.features.tasks.runtime.requests import propose_change, read_tasks
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
@@ -94,6 +98,8 @@ class TaskFeature(Feature):
         self._late = LateReports(core)
         self._work = TaskWork(core, self._duty, self._late, self._descriptions, self._memory)
         self._closed_off = ClosedOffTasks(core, self._work)
+        self._handover = TaskHandover(core, self._work)
+        self._next_leg = core.shared(NextLeg)
         self._loads = LoadRecovery(core, self._late)
         self._local = LocalWorker(
             core,
@@ -297,9 +303,11 @@ class TaskFeature(Feature):
         self._bidding.follow_log(now_ns, outputs)
         self._duty.keep(worker_alive, worker is not None, self._work.held.values(), now_ns)
         self._closed_off.step(worker, now_ns, outputs)
+        self._handover.step(worker, now_ns, outputs)
         self._work.report(now_ns)
         self._work.begin_next(worker, now_ns, outputs)
         self._work.renew(clock_s, now_ns, outputs)
+        self._next_leg.update(worker, self._work.held.values(), now_ns)
         if ticked:
             self._bidding.tick(now_ns, outputs)
         self._bid(clock_s, now_ns, outputs)
@@ -313,7 +321,7 @@ class TaskFeature(Feature):
         if self._closed_off.waits or (self._loads.task and not to_do):
             # The robot waits for an unknown time.
             worker = None
-        self._bidding.step(worker, clock_s, now_ns, outputs)
+        self._bidding.step(worker, clock_s, now_ns, outputs, busy=bool(self._work.held))
 
     def _claim(self, clock_s: float, now_ns: int, outputs: list[Output]) -> None:
         """Claim a task that is already done, the rest of a transport, or the next task."""

@@ -40,7 +40,8 @@ class HeldTask:
 
     # Whether the worker was ordered to start, by this boot or possibly by an earlier one.
     going: bool = False
-    # Estimated completion time, from distance and work; 0 unless this boot has started the task.
+    # The start, and the estimated end from distance and work; 0 unless this boot has started it.
+    begun_ns: int = 0
     end_ns: int = 0
 
     # Whether the task must stop. The worker has received a STOP only if `going` is true as well.

@@ -163,6 +163,7 @@ class TaskWork:
         held.going = True
         self.latest_award = max(self.latest_award, held.record.award)
         task = held.planned or held.record.task
+        held.begun_ns = now_ns
         held.end_ns = now_ns + int(needs_s(worker, task, self._distances) * SECOND)
         outputs.append(TaskGo(held.record))
         self._renew_at_ns = now_ns

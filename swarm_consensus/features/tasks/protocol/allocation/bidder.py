@@ -93,6 +93,8 @@ class Bidder:
         self._changes: dict[str, Task | None] = {}
         # For each task of `_field`, whether `_worker` can do it.
         self._suited: Flags = np.zeros(0, bool)
+        # Whether the robot bids only for tasks that need several robots.
+        self._teams_only = False
         self.bundle = Bundle()
         self.board = Board(config.robot)
         self.bent = 0
@@ -172,6 +174,11 @@ class Bidder:
     def _only_relays(self) -> bool:
         return self._worker is None and self._config.method is Method.CBBA
 
+    @property
+    def _offered_worker(self) -> Worker | None:
+        """The robot for a centralized method, which cannot limit it to some of the tasks."""
+        return None if self._teams_only and not self._field.needs_team.any() else self._worker
+
     def _own_bundle(self) -> Bundle:
         if self._assignment is not None:
             return self._assignment.bundles.get(self._config.robot, self.bundle)
@@ -228,6 +235,16 @@ class Bidder:
         self._stale = True
         if worker is None or before is None or _skills(before) != _skills(worker):
             self._suited = self._find_suited()
+            self.rebid()
+
+    def set_teams_only(self, teams_only: bool) -> None:
+        """
+        Leave the tasks for one robot to the others, or bid for them again.
+
+        A busy robot must still join teams: with a backlog, enough robots are never free at once.
+        """
+        if teams_only != self._teams_only:
+            self._teams_only = teams_only
             self.rebid()
 
     def set_absent(self, robots: frozenset[str]) -> None:
@@ -328,6 +345,8 @@ class Bidder:
         bundle = self.bundle
         bids = dict(bundle.rows())
         available = self._suited.copy()
+        if self._teams_only:
+            available &= self._field.needs_team
         for name in self._backoff.skipped:
             if name in self._field.places:
                 available[self._field.places[name]] = False
@@ -371,8 +390,8 @@ class Bidder:
             and statement.robot != self._config.robot
             and self.board.present(statement)
         ]
-        if self._worker is not None:
-            workers.append(self._worker)
+        if (own := self._offered_worker) is not None:
+            workers.append(own)
 
         def assign(field: OpenTasks) -> Assignment:
             if self._config.method is Method.OPTIMAL:
@@ -392,7 +411,7 @@ class Bidder:
         """Publish this robot's bids if they have changed."""
         # Bids may rise between ranks, but not in a statement.
         bids = tuple(sorted(self.bundle.rows(), key=_bid_of, reverse=True))
-        worker = None if self._config.method is Method.CBBA else self._worker
+        worker = None if self._config.method is Method.CBBA else self._offered_worker
         self._exchange.publish(bids, worker)
 
     def _understaffed(self) -> set[str]:

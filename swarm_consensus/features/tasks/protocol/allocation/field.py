@@ -39,7 +39,8 @@ _END_M = slice(8, 11)
 _RANK = 11
 # NaN until it is measured.
 _TRIP_M = 12
-_ROW_COUNT = 13
+_ROBOTS = 13
+_ROW_COUNT = 14
 
 
 class _Places(Mapping[str, int]):
@@ -97,6 +98,7 @@ class OpenTasks:
         self.deadline_s: Floats = columns[_DEADLINE_S]
         self._end_m: Floats = columns[_END_M].T
         self.rank: Floats = columns[_RANK]
+        self.needs_team: Flags = columns[_ROBOTS] > 1
         self._from_task: dict[int, Floats] = {}
         self._to_task: dict[int, Floats] = {}
 
@@ -205,6 +207,7 @@ def _column(task: Task) -> list[float]:
         *end_position(task),
         task.rank if isinstance(task, PlannedTask) else 0,
         np.nan,
+        task.robots,
     ]
 
 

@@ -341,7 +341,7 @@ def test_team_task_starts_on_all_members() -> None:
 
 @pytest.mark.slow
 def test_future_task_is_not_awarded_until_departure_time() -> None:
-    swarm = VirtualSwarm(3, tasks=PATIENT)
+    swarm = VirtualSwarm(3, tasks=replace(PATIENT, busy_bids=True))
     leader = swarm.elect()
     on_duty(swarm)
     swarm.run(1.5)
@@ -737,3 +737,31 @@ def test_invalid_task_settings_are_rejected(settings, text: str) -> None:
 
 def test_task_status_values_are_stable() -> None:
     assert [status.value for status in TaskStatus] == list(range(1, 9))
+
+
+def swarm_with_busy_r2(**settings) -> VirtualSwarm:
+    swarm = VirtualSwarm(2, tasks=replace(PATIENT, **settings))
+    swarm.elect()
+    on_duty(swarm)
+    swarm.run(1.5)
+    add(swarm, 'r1', 'first', 100.0, work=10.0)
+    swarm.run(1.5)
+    assert who_goes(swarm, 'first') == ['r2']
+    return swarm
+
+
+@pytest.mark.parametrize('method', Method)
+@pytest.mark.parametrize('busy_bids', [False, True])
+def test_busy_robot_leaves_a_near_task_to_a_free_robot(method, busy_bids) -> None:
+    swarm = swarm_with_busy_r2(method=method, busy_bids=busy_bids)
+    add(swarm, 'r1', 'second', 99.0)
+    swarm.run(1.5)
+    assert who_goes(swarm, 'second') == ([] if busy_bids else ['r1'])
+
+
+@pytest.mark.parametrize('method', Method)
+def test_busy_robot_joins_a_team(method) -> None:
+    swarm = swarm_with_busy_r2(method=method)
+    add(swarm, 'r1', 'lift', 0.0, robots=2)
+    swarm.run(1.5)
+    assert set(stands(swarm, 'r1', 'lift')[1]) == {'r1', 'r2'}
