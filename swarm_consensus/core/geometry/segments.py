@@ -45,14 +45,27 @@ def rows_of(segments: Iterable[Segment]) -> Ints:
 
 def box_pairs(a: Ints, b: Ints, clearance_mm: int) -> tuple[Ints, Ints]:
     """Return the sorted index pairs of segments (rows) whose boxes are within the clearance."""
-    near = np.ones((len(a), len(b)), bool)
+    if not (len(a) and len(b)):
+        return np.zeros(0, np.int64), np.zeros(0, np.int64)
+    a_low, a_high = _boxes(a)
+    a_low -= clearance_mm
+    a_high += clearance_mm
+    b_low, b_high = _boxes(b)
+    # The segments of `a` lie together, so the box around all of them excludes most of `b`.
+    is_around = (a_low.min(axis=1)[:, None] < b_high) & (a_high.max(axis=1)[:, None] > b_low)
+    around = np.flatnonzero(is_around[0] & is_around[1])
+    near = np.ones((len(a), len(around)), bool)
     for axis in (0, 1):
-        # Each has two rows: the coordinates of the starts and of the ends on this axis.
-        a_ends = a.T[axis::2].astype(np.int32, order='C')
-        b_ends = b.T[axis::2].astype(np.int32, order='C')
-        near &= (np.minimum(*a_ends) - clearance_mm)[:, None] < np.maximum(*b_ends)
-        near &= (np.maximum(*a_ends) + clearance_mm)[:, None] > np.minimum(*b_ends)
-    return np.divmod(np.flatnonzero(near), max(1, len(b)))
+        near &= a_low[axis, :, None] < b_high[axis].take(around)
+        near &= a_high[axis, :, None] > b_low[axis].take(around)
+    in_a, in_around = np.divmod(np.flatnonzero(near), max(1, len(around)))
+    return in_a, around[in_around]
+
+
+def _boxes(segments: Ints) -> tuple[NDArray[np.int32], NDArray[np.int32]]:
+    """Return the low and the high corners of segments (rows). Each has a row of x and one of y."""
+    ends = segments.T.astype(np.int32, order='C')
+    return np.minimum(ends[:2], ends[2:]), np.maximum(ends[:2], ends[2:])
 
 
 def contacts(a: Ints, b: Ints, clearance_mm: Ints | int) -> tuple[Mask, Mask]:

@@ -192,12 +192,14 @@ class RouteDraft:
 
     def _hold_ahead(self, time_ms: int) -> None:
         """Let each route hold further steps that wait for no other, up to its horizon."""
-        waiting, _ = self.order
-        # By slot. STRIDE is beyond all steps, so it does not limit a route that waits nowhere.
-        first_waiting = np.full(ROBOTS_MAX, STRIDE)
-        np.minimum.at(first_waiting, waiting // STRIDE, waiting % STRIDE)
+        old_routes = self._view.routes
+        _, old_order = self._view.arrays or NO_ARRAYS
+        first_waiting = _first_waiting_steps(self.order)
+        waits_as_before = (first_waiting == _first_waiting_steps(old_order)).tolist()
         first_waiting_steps = first_waiting.tolist()
         for name, route in self.routes.items():
+            if waits_as_before[route.slot] and route is old_routes.get(name):
+                continue
             last_point = route.goal if route.paused else len(route.points) - 1
             limit = min(first_waiting_steps[route.slot] - 1, last_point)
             if route.held >= limit:
@@ -228,6 +230,15 @@ class RouteDraft:
     def _names(self, slots: Ints) -> tuple[str, ...]:
         chosen = set(slots.tolist())
         return tuple(sorted(name for name, route in self.routes.items() if route.slot in chosen))
+
+
+def _first_waiting_steps(order: Ints) -> Ints:
+    """Return the first step that waits, by slot. STRIDE is beyond all steps, and means none."""
+    waiting, _ = order
+    slots = waiting // STRIDE
+    first = np.full(ROBOTS_MAX, STRIDE)
+    np.minimum.at(first, slots, waiting - slots * STRIDE)
+    return first
 
 
 def _preferences(
