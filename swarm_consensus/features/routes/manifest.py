@@ -106,6 +106,7 @@ MANIFEST = Manifest(
             publishes=(
                 'route_pose',
                 'route_goal',
+                'path_confirmation',
                 'obstacle_report',
                 'drive_status',
                 'speed_limit',
@@ -139,6 +140,13 @@ MANIFEST = Manifest(
         topic('route_pose', 'RoutePose', 'The pose, from the driver.', IN, stations=LOCAL),
         topic('route_goal', 'RouteGoal', 'The goal, from the driver.', IN, stations=LOCAL),
         topic('held_path', 'HeldPath', 'Where this robot may drive.', OUT, stations=LOCAL),
+        topic(
+            'path_confirmation',
+            'std_msgs/msg/UInt64',
+            'The goal whose path the driver follows.',
+            IN,
+            stations=LOCAL,
+        ),
         topic('place_demand', 'PlaceDemand', "Who needs this robot's place.", OUT, stations=LOCAL),
         topic('obstacle_query', 'FloorObstacle', 'An obstacle to look for.', OUT, stations=LOCAL),
         topic('obstacle_report', 'FloorObstacle', 'What the driver sees.', IN, stations=LOCAL),

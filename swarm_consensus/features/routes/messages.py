@@ -89,6 +89,13 @@ class HeldPath(FeatureOutput):
 
 
 @value
+class PathConfirmation(FeatureInput):
+    """The controller drives only on the held path that has the number `goal`, or on later ones."""
+
+    goal: int
+
+
+@value
 class PlaceDemand(FeatureOutput):
     """The mission that uses the robot, and the robots that wait for it; see msg/PlaceDemand.msg."""
 
@@ -153,5 +160,5 @@ class RouteResponse(FeatureOutput):
 
 
 DriverOutput = HeldPath | ObstacleQuery | PlaceDemand
-DriverRequest = RoutePose | RouteGoal | ObstacleReport
+DriverRequest = RoutePose | RouteGoal | ObstacleReport | PathConfirmation
 RouteInput = DriverRequest | RouteSearched | RouteRequest

@@ -7,6 +7,8 @@ from functools import partial
 import json
 from typing import TYPE_CHECKING, Any
 
+from std_msgs.msg import UInt64
+
 from swarm_consensus import msg
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
@@ -59,9 +61,11 @@ class RouteServices(NodePart):
             on_pose = partial(self._on_input, wire.pose_of)
             on_goal = partial(self._on_input, wire.goal_of)
             on_report = partial(self._on_input, wire.report_of)
+            on_confirmation = partial(self._on_input, lambda x: messages.PathConfirmation(x.data))
             self._subscribe(msg.RoutePose, 'route_pose', on_pose, wire.QOS)
             self._subscribe(msg.RouteGoal, 'route_goal', on_goal, wire.QOS)
             self._subscribe(msg.FloorObstacle, 'obstacle_report', on_report, wire.QOS)
+            self._subscribe(UInt64, 'path_confirmation', on_confirmation, wire.QOS)
 
     def begin(self, driver: Driver) -> None:
         """Start the planner's thread, if right of way is on."""

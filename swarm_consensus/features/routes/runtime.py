@@ -47,6 +47,7 @@ from swarm_consensus.features.routes.protocol.view import RouteView
 from swarm_consensus.features.site.blockages import FloorState
 from swarm_consensus.features.site.settings import MARGIN_MIN_M, SiteSettings
 from swarm_consensus.features.tasks.protocol.priorities import giving_way
+from swarm_consensus.features.tasks.runtime.next_leg import ExpectedGoal, NextLeg
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 
 # A robot whose pose is older counts as not localized, and stops reporting.
@@ -93,6 +94,7 @@ class RouteFeature(Feature):
         self._blockages = BlockageWatch(core.config.robot)
         self._floor = core.shared(FloorState)
         self._searches = core.shared(RobotSearches)
+        self._next_leg = core.shared(NextLeg)
         self._new_disk = NewDiskMark(core)
 
         # The newest inputs of the driver, and the time at which the pose was measured.
@@ -106,6 +108,8 @@ class RouteFeature(Feature):
         self._agent: RouteAgent | None = None
         # The view of the agent's last step; None if it has had an input since.
         self._stepped_view: RouteView | None = None
+        # The expected goal at that step.
+        self._expected: ExpectedGoal | None = None
         # The agent's newest search, until it is passed to the planner.
         self._search: PlanWanted | None = None
 
@@ -160,6 +164,9 @@ class RouteFeature(Feature):
         elif isinstance(request, messages.RouteSearched):
             if self._agent:
                 self._agent.on_plan(request.ticket, request.plan)
+        elif isinstance(request, messages.PathConfirmation):
+            if self._agent and request.goal == self._goal.number:
+                self._agent.confirm_path()
         elif request != self._goal:
             self._goal = request
             self._pass_goal()
@@ -181,6 +188,9 @@ class RouteFeature(Feature):
         self._follow_leadership()
         if self._agent is None and self._pose and not self.refusal():
             self._start_agent()
+        if self._next_leg.goal != self._expected and not self._core.replays_older:
+            self._expected = self._next_leg.goal
+            self._stepped_view = None
         stopped = bool(self._core.interlock.stopped)
         if self._is_path_due(view, stopped, now_ns):
             self._publish(self._held_path(view, stopped, now_ns, outputs), now_ns, outputs)
@@ -302,6 +312,7 @@ class RouteFeature(Feature):
             graph=site.graph.digest[:12],
             tolerance_m=max(MARGIN_MIN_M, site.margin) / 2,
             docks=dock_lines(site.locations, self._settings.dock_distance),
+            replays_older=self._core.replays_older,
         )
         self._pass_goal()
 
@@ -398,6 +409,10 @@ class RouteFeature(Feature):
             agent.set_pose(None)
         else:
             agent.set_pose(pose.point, pose.uncertainty)
+        if self._expected is None:
+            agent.expect(None)
+        else:
+            agent.expect(self._expected.point, min(self._expected.work_s, WORK_MAX_S))
         for effect in agent.step(now_ns / SECOND, view):
             if isinstance(effect, Propose):
                 self._propose(effect.operation, effect.ticket)

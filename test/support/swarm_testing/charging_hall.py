@@ -102,7 +102,7 @@ class HallRobot:
     occupy = refusal
     cancel = refusal
 
-    def drive(self, now_ns, place, yaw, told):
+    def drive(self, now_ns, place, yaw, told, *, any_yaw):
         self.docked_drives += any(math.dist(self.at, x.ahead(0.7)) < 0.4 for x in CHARGERS)
         self._call('drive', told, place[:2])
 

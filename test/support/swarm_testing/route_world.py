@@ -17,6 +17,8 @@ from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.graph.parking import ParkingRules, plan_parking
 
 TOLERANCE_M = 0.1
+# A driver confirms the path of a new goal after this time.
+CONFIRM_S = 0.2
 
 
 @dataclass(frozen=True)
@@ -40,13 +42,15 @@ class ModelledRobot:
 
     def __init__(self, index, at, speed):
         self.index, self.name, self.speed = index, f'robot_{index}', speed
-        self.agent = self.view = self.goal = None
+        self.agent = self.view = self.goal = self.request = None
         self.alive, self.working, self.work = True, False, 0.0
         self.done, self.last_done, self.given_up = 0, 0.0, 0
         # The body rests at `at`, or is on a leg: (target, start time, end time).
         self.at, self.leg = tuple(at), None
         self.stalled = self.cut_off = self.lagging = self.asked = 0.0
         self.timer = math.inf
+        # The direction of its last step, and when that ended.
+        self.heading, self.moved = 0j, -math.inf
         # The standard deviation that its localization reports.
         self.deviation = 0.0
 
@@ -66,6 +70,7 @@ class RouteWorld:
     :param goals: locations that are kept free of parking.
     :param next_task: (index, random) -> (point, seconds of work), or None to ask again later.
     :param stall: (index, random) -> seconds for which a robot stops at a waypoint.
+    :param lost_s: (last direction, new direction, has_stood) -> seconds that a step takes longer.
     :param noise: the greatest error of a pose on each axis, in metres.
     :param give_up: drop a task that has no way on the map, or that lost robots block.
     """
@@ -81,6 +86,7 @@ class RouteWorld:
         log=None,
         next_task=None,
         stall=None,
+        lost_s=lambda before, after, has_stood: 0.0,
         noise=0.0,
         give_up=False,
         planner=None,
@@ -99,6 +105,7 @@ class RouteWorld:
         self.entries, self.outcomes, self.plans = Counter(), Counter(), Counter()
         self.on_apply, self.on_move, self.on_arrive = [], [], []
         self._stall, self._agent_class = stall, agent_class
+        self._lost_s = lost_s
         self._events, self._serial, self._obstacles = [], count(), {}
         self._leaderless = self._published = 0.0
         self._public = self.table.view
@@ -134,6 +141,13 @@ class RouteWorld:
         robot.goal, robot.work, robot.working = goal and tuple(goal), work, False
         robot.agent.go_to(robot.goal, work)
         self.at(self.now, self._step, robot)
+        robot.request = request = object()
+        self.at(self.now + CONFIRM_S, self._confirm, robot, request)
+
+    def _confirm(self, robot, request):
+        if robot.request is request:
+            robot.agent.confirm_path()
+            self._step(robot)
 
     def kill(self, index):
         """Switch a robot off where it is."""
@@ -310,7 +324,13 @@ class RouteWorld:
             robot.agent.report_blocked()
             self.stall(robot.index, 0.1)
         elif length := math.dist(robot.at, path[1]):
-            robot.leg = path[1], self.now, self.now + max(length / robot.speed, 1e-6)
+            heading = complex(*path[1]) - complex(*robot.at)
+            lost_s = self._lost_s(robot.heading, heading, has_stood=self.now > robot.moved)
+            robot.heading, robot.moved = (
+                heading,
+                self.now + max(length / robot.speed, 1e-6) + lost_s,
+            )
+            robot.leg = path[1], self.now, robot.moved
             self.at(robot.leg[2], self._end_leg, robot, robot.leg)
 
     def _end_leg(self, robot, leg):

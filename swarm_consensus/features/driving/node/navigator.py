@@ -29,6 +29,7 @@ from swarm_consensus.features.driving.protocol.nav2_driver import (
     ROUTE_ACTION,
     WAITING,
     WORKER_GOAL,
+    WORKER_GOAL_ANY_YAW,
     DriveStatus,
     Nav2Driver,
     RouteActionDriver,
@@ -230,7 +231,6 @@ class RouteNavigator(Navigator):
 
     action = ROUTE_ACTION
     server = 'route_driver'
-    tree = WORKER_GOAL
     driver_type = RouteActionDriver
     driver: RouteActionDriver
 
@@ -258,6 +258,7 @@ class RouteNavigator(Navigator):
 
     def send(self, goal: int, place: Point3, yaw: float) -> None:
         self._keep_place(self.driver.keep_s)
+        self.tree = WORKER_GOAL_ANY_YAW if self.driver.any_yaw else WORKER_GOAL
         super().send(goal, place, yaw)
 
     def _keep_place(self, work_s: float | None) -> None:

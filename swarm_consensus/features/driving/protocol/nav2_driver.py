@@ -52,6 +52,8 @@ NAV2_ACTION = 'navigate_to_pose'
 ROUTE_ACTION = 'navigate_on_route'
 # The `behavior_tree` of nav_worker's goals for route_driver, after which the robot may park.
 WORKER_GOAL = 'nav_worker'
+# The same for a goal whose orientation does not matter.
+WORKER_GOAL_ANY_YAW = 'nav_worker/any_yaw'
 # The code with which route_driver reports a robot that waits for its right of way.
 WAITING = 'waiting'
 # These codes of route_driver concern the goal; its other errors concern only its robot.
@@ -92,6 +94,7 @@ class Nav2Driver:
 
     :ivar recovered_ns: start time of the last recovery.
     :ivar waited_ns: when the robot last waited for its right of way.
+    :ivar any_yaw: whether the orientation of the newest goal does not matter.
     :ivar keep_s: the expected work while the robot must not park, else None.
     :ivar taken_over: whether the navigator has a goal of another client; set by the caller.
     :ivar available: whether the navigator answers and is not known to be inactive.
@@ -102,6 +105,7 @@ class Nav2Driver:
         self.waited_ns = 0
         self.taken_over = False
         self.available = False
+        self.any_yaw = False
         self.keep_s: float | None = None
         self._port = port
 
@@ -219,7 +223,10 @@ class Nav2Driver:
     def occupy(self, busy: bool, work_s: float) -> None:
         self.keep_s = work_s if busy else None
 
-    def drive(self, now_ns: int, place: Point3, yaw: float, on_end: EndCallback) -> None:
+    def drive(
+        self, now_ns: int, place: Point3, yaw: float, on_end: EndCallback, *, any_yaw: bool = False
+    ) -> None:
+        self.any_yaw = any_yaw
         self._newest_goal += 1
         self._goals[self._newest_goal] = on_end
         self._sent_ns = now_ns

@@ -62,7 +62,16 @@ class ClientGoals:
         self._driver.held = held
         self._received_ns = now_ns
 
-    def begin(self, now_ns: int, place: Point3, yaw: float, stays: bool, on_end: GoalEnded) -> None:
+    def begin(
+        self,
+        now_ns: int,
+        place: Point3,
+        yaw: float,
+        stays: bool,
+        on_end: GoalEnded,
+        *,
+        any_yaw: bool = False,
+    ) -> None:
         """Start a goal; `stays` keeps the robot from parking afterwards."""
         self.abort()
         x_m, y_m, _ = place
@@ -72,7 +81,7 @@ class ClientGoals:
         self._mission = self.demand.mission
         self._stay_until_ns = now_ns + self._stay_ns
         self._occupy(busy=True)
-        self._driver.drive(now_ns, place, yaw, self._on_drive_end)
+        self._driver.drive(now_ns, place, yaw, self._on_drive_end, any_yaw=any_yaw)
 
     def abort(self) -> None:
         """End the active goal as Nav2 ends a replaced one: without a code or text."""

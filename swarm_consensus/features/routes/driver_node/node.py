@@ -20,7 +20,7 @@ from nav2_msgs.action import NavigateToPose
 from rclpy.callback_groups import CallbackGroup, MutuallyExclusiveCallbackGroup
 from rclpy.clock import Clock, ClockType
 from rclpy.duration import Duration
-from std_msgs.msg import Float64
+from std_msgs.msg import Float64, UInt64
 from std_srvs.srv import Trigger
 
 from swarm_consensus import msg
@@ -35,7 +35,11 @@ from swarm_consensus.features.driving.node.navigator import LATCHED, stamped_pos
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
-from swarm_consensus.features.driving.protocol.nav2_driver import WORKER_GOAL, DriveStatus
+from swarm_consensus.features.driving.protocol.nav2_driver import (
+    WORKER_GOAL,
+    WORKER_GOAL_ANY_YAW,
+    DriveStatus,
+)
 from swarm_consensus.features.routes import wire
 from swarm_consensus.features.routes.driver_node.covariance import PoseCovariance
 from swarm_consensus.features.routes.driver_node.follower import PathFollower
@@ -50,6 +54,7 @@ from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
 from swarm_consensus.features.routes.messages import (
     DriverRequest,
     ObstacleReport,
+    PathConfirmation,
     PlaceDemand,
     RouteGoal,
 )
@@ -148,7 +153,9 @@ class RouteDriverNode(ManagedNode):
         self._requests = self.create_publisher(msg.RouteGoal, 'route_goal', wire.QOS)
         self._reports = self.create_publisher(msg.FloorObstacle, 'obstacle_report', wire.QOS)
         self._status = self.create_publisher(DiagnosticStatus, 'drive_status', LATCHED)
-        for publisher in (self._poses, self._requests, self._reports, self._status):
+        self._confirmations = self.create_publisher(UInt64, 'path_confirmation', wire.QOS)
+        publishers = self._poses, self._requests, self._reports, self._status, self._confirmations
+        for publisher in publishers:
             self._entities.append(partial(self.destroy_publisher, publisher))
 
     def _create_inputs(self, group: CallbackGroup) -> None:
@@ -258,13 +265,18 @@ class RouteDriverNode(ManagedNode):
             ended(CallEnd.ABORTED, Nav2Code.PLAN_GOAL_OUTSIDE_MAP, text)
             return False
         self._begun_ns = self._now_ns()
-        stays = goal.behavior_tree != WORKER_GOAL
-        self._goals.begin(self._begun_ns, (x, y, 0.0), yaw, stays=stays, on_end=ended)
+        stays = goal.behavior_tree not in (WORKER_GOAL, WORKER_GOAL_ANY_YAW)
+        any_yaw = goal.behavior_tree == WORKER_GOAL_ANY_YAW
+        self._goals.begin(
+            self._begun_ns, (x, y, 0.0), yaw, stays=stays, on_end=ended, any_yaw=any_yaw
+        )
         return True
 
     def _put(self, request: DriverRequest) -> None:
         if isinstance(request, RouteGoal):
             self._requests.publish(wire.goal_message(request))
+        elif isinstance(request, PathConfirmation):
+            self._confirmations.publish(UInt64(data=request.goal))
         elif isinstance(request, ObstacleReport):
             self._reports.publish(wire.obstacle_message(request))
         else:

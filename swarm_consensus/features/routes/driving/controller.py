@@ -21,6 +21,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point, Pose, bearing
 from swarm_consensus.features.driving.protocol.calls import CallEnd
+from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.features.routes.driving import legs
 from swarm_consensus.features.routes.driving.legs import angle
 from swarm_consensus.features.routes.driving.progress import DriveProgress
@@ -28,6 +29,8 @@ from swarm_consensus.features.site.graph.lanes import PLAIN_LANE, LaneRule
 
 # A robot has reached a point within this distance.
 NEAR_M = 0.045
+# A robot that has stopped this near to the last point does not turn for a correction.
+ARRIVED_M = 0.1
 # After APPROACHES_MAX goals for the last point, this distance is enough.
 CLOSE_M = 0.3
 APPROACHES_MAX = 3
@@ -37,6 +40,8 @@ TURN_RAD = 0.5
 HEADING_RAD = 0.1
 # The limit of the distance that is added to a path because the controller stops short.
 EXTENSION_MAX_M = 0.5
+# Before an obstacle, this much less is added. It is within ARRIVED_M.
+SPARED_M = 0.08
 # The time that a robot needs to come to rest, before it gets the next goal.
 SETTLE_NS = 2 * SECOND // 5
 # The delay of the next goal after an error.
@@ -152,10 +157,15 @@ class PathController:
         # The newest goal since `stop`. No other goal is active.
         self._goal: _Goal | None = None
         self._goals_sent = 0
+        # The ends of the goals on which the controller may still drive, by their numbers.
+        self._open_ends: dict[int, Point] = {}
         # After a result or a cancellation, the next goal waits until this time.
         self._due_ns = 0
         # How far each path continues beyond its leg; from 0 to EXTENSION_MAX_M.
         self._extension_m = 0.0
+        # The end of the last goal that met an obstacle. That may be a wall behind the end, towards
+        # which the path is extended. The robot then stops a little earlier.
+        self._tight_end: Point | None = None
         # The index at which the present leg starts in a held path that begins with `_path_start`.
         self._leg_start = 0
         self._path_start: Point | None = None
@@ -167,6 +177,10 @@ class PathController:
 
     def ended(self, now_ns: int, goal: int, end: CallEnd, code: int = 0, text: str = '') -> None:
         """Record the result of a goal. A replaced one is aborted without a code."""
+        self._open_ends.pop(goal, None)
+        if end is not CallEnd.REJECTED:
+            # The controller runs one goal at a time, so it has dropped the earlier ones too.
+            self._open_ends = {x: point for x, point in self._open_ends.items() if x > goal}
         active = self._goal_in(_GoalState.ACTIVE)
         if active is None or active.number != goal:
             return
@@ -179,6 +193,13 @@ class PathController:
             active.state = _GoalState.FAILED
             self.failure = ControllerFailure(end, code, text)
             self._due_ns = now_ns + RETRY_NS
+            if code == Nav2Code.FOLLOW_PATIENCE_EXCEEDED:
+                self._tight_end = active.end
+
+    def stays_on(self, floor: Sequence[Point]) -> bool:
+        """Return whether the controller has ended each goal that leads beyond some points."""
+        in_control = self.available and not self.taken_over
+        return in_control and all(end in floor for end in self._open_ends.values())
 
     def approaches(self, point: Point) -> bool:
         """Return whether the last goal was for this point."""
@@ -207,6 +228,7 @@ class PathController:
         self._cancel(now_ns)
         self._goal = None
         self._path_start = None
+        self._tight_end = None
         self.failure = None
         self._progress.reset(now_ns)
 
@@ -216,8 +238,20 @@ class PathController:
         if self._progress.observe(now_ns, odometry, is_turning):
             self.failure = None
 
-    def steer(self, now_ns: int, pose: Pose, line: Sequence[Point], heading: float | None) -> bool:
-        """Follow a path, and return whether the robot is at its end, with `heading` if given."""
+    def steer(
+        self,
+        now_ns: int,
+        pose: Pose,
+        line: Sequence[Point],
+        heading: float | None,
+        *,
+        to_goal: bool = False,
+    ) -> bool:
+        """
+        Follow a path, and return whether the robot is at its end, with `heading` if given.
+
+        :param to_goal: whether the path ends at the goal. Another path may still grow.
+        """
         x_m, y_m, _ = pose
         here = x_m, y_m
         leg = self._present_leg(line, here)
@@ -230,8 +264,7 @@ class PathController:
                 self._supervise(now_ns, active, pose, leg, line=line)
             return False
 
-        # A path without a heading may still grow, unless it is a single point.
-        is_last = leg.end == line[-1] and (len(line) == 1 or heading is not None)
+        is_last = leg.end == line[-1] and (len(line) == 1 or to_goal)
         if is_last:
             return self._finish(now_ns, pose, leg, heading)
         if math.dist(here, leg.end) > NEAR_M:
@@ -303,7 +336,7 @@ class PathController:
         left_m = math.dist((x_m, y_m), leg.end)
         if left_m < CLOSE_M and self._has_turned_at(leg.end, heading):
             return True
-        if not self._is_near_enough(left_m, only_waits=heading is None):
+        if not self._is_near_enough(left_m):
             self._resume(now_ns, pose, leg)
             return False
         if heading is None or angle(heading, yaw) < HEADING_RAD:
@@ -317,11 +350,9 @@ class PathController:
         goal = self._goal_in(_GoalState.SUCCEEDED)
         return goal is not None and goal.only_turns and goal.end == end and goal.yaw == heading
 
-    def _is_near_enough(self, left_m: float, only_waits: bool) -> bool:
+    def _is_near_enough(self, left_m: float) -> bool:
         """Return whether a robot at this distance from the last point needs no further approach."""
-        # A robot that only waits here does not turn for a correction that is this small.
-        near_m = 2 * NEAR_M if only_waits else NEAR_M
-        if left_m <= near_m:
+        if left_m <= ARRIVED_M:
             return True
         goal = self._goal
         return goal is not None and goal.approaches >= APPROACHES_MAX and left_m < CLOSE_M
@@ -345,7 +376,8 @@ class PathController:
         x_m, y_m, _ = pose
         here = x_m, y_m
         short_m = math.dist(here, goal.end) * math.cos(bearing(here, goal.end) - goal.yaw)
-        self._extension_m = min(EXTENSION_MAX_M, max(0.0, self._extension_m + short_m))
+        needed_m = self._extension_to_m(goal.end) + short_m
+        self._extension_m = min(EXTENSION_MAX_M, max(0.0, needed_m))
 
     def _start(self, now_ns: int, pose: Pose, leg: _Leg, off_max_rad: float) -> None:
         """Follow a leg if the robot faces it within `off_max_rad`; else turn towards it."""
@@ -367,8 +399,14 @@ class PathController:
         """Return the poses of a leg, extended beyond its end in its final direction."""
         yaw = bearing(legs.point_at(leg.points[::-1], CLOSE_M), leg.end)
         x_m, y_m = leg.end
-        beyond = x_m + self._extension_m * math.cos(yaw), y_m + self._extension_m * math.sin(yaw)
+        extension_m = self._extension_to_m(leg.end)
+        beyond = x_m + extension_m * math.cos(yaw), y_m + extension_m * math.sin(yaw)
         return legs.dense([*leg.points, beyond], yaw, self._lane.limited_mps(self._speed_mps))
+
+    def _extension_to_m(self, end: Point) -> float:
+        return (
+            max(0.0, self._extension_m - SPARED_M) if end == self._tight_end else self._extension_m
+        )
 
     def _send(self, now_ns: int, poses: list[Pose], end: Point) -> None:
         previous = self._goal
@@ -380,6 +418,8 @@ class PathController:
             approaches += 1
         _, _, yaw = poses[-1]
         self._goals_sent += 1
+        if not only_turns:
+            self._open_ends[self._goals_sent] = end
         self._goal = _Goal(
             number=self._goals_sent,
             end=end,

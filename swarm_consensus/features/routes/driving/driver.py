@@ -28,6 +28,7 @@ from swarm_consensus.features.routes.messages import (
     DriverRequest,
     HeldPath,
     ObstacleQuery,
+    PathConfirmation,
     RoutePose,
 )
 from swarm_consensus.features.routes.protocol.agent_position import DockLine, DockLines
@@ -72,9 +73,9 @@ class _Activity(Enum):
 
 @value
 class _Drive:
-    """A drive that has not ended: the heading at its goal, and the callback for its end."""
+    """A drive that has not ended: the heading at its goal, if any, and the callback for its end."""
 
-    yaw: float
+    yaw: float | None
     on_end: EndCallback
 
 
@@ -122,6 +123,9 @@ class RouteDriver:
         self.taken_over = False
         self.available = True
 
+        self._put = put
+        # The goal of the last `PathConfirmation`.
+        self._path_confirmed = 0
         self._goals = GoalSender(put, speed, number)
         self._poses = PoseSender(put, pose_ns)
         self._lookout = Lookout(put, obstacles)
@@ -142,6 +146,11 @@ class RouteDriver:
     def has_goal(self) -> bool:
         """Whether a drive is active."""
         return self._drive is not None
+
+    @property
+    def goal(self) -> Point | None:
+        """The place of the active drive."""
+        return self._goals.goal.point if self.has_goal else None
 
     def refusal(self, now_ns: int, busy: bool) -> TaskRefusal | None:
         if not self.controller.available:
@@ -164,8 +173,10 @@ class RouteDriver:
         self._busy = busy
         self._work_s = work_s
 
-    def drive(self, now_ns: int, place: Point3, yaw: float, on_end: EndCallback) -> None:
-        self._drive = _Drive(yaw, on_end)
+    def drive(
+        self, now_ns: int, place: Point3, yaw: float, on_end: EndCallback, *, any_yaw: bool = False
+    ) -> None:
+        self._drive = _Drive(None if any_yaw else yaw, on_end)
         self._cancel_requested = False
         self.error_code = 0
         self.recoveries = 0
@@ -213,6 +224,9 @@ class RouteDriver:
             self.waited_ns = now_ns
         pose = RoutePose(here, blocked=blocked, yaw=at.yaw, uncertainty=uncertainty_m, age=age_s)
         self._poses.update(now_ns, pose)
+        if held.goal != self._path_confirmed and self.controller.stays_on(held.floor):
+            self._path_confirmed = held.goal
+            self._put(PathConfirmation(held.goal))
 
     # -- the goal ----------------------------------------------------------------------------------
 
@@ -283,13 +297,12 @@ class RouteDriver:
             return False
 
         self._obey_speed_limit(line, here)
-        heading = None
-        if drive is not None and (arrived or self._ends_at_goal(line)):
-            heading = drive.yaw
-        if self.controller.steer(now_ns, (*here, yaw), line, heading):
+        to_goal = drive is not None and (arrived or self.ends_at_goal(line))
+        heading = drive.yaw if drive is not None and to_goal else None
+        if self.controller.steer(now_ns, (*here, yaw), line, heading, to_goal=to_goal):
             self.controller.stop(now_ns)
             # At a charger, the robot waits until it also holds the line to the dock.
-            if heading is not None and held.phase is not RoutePhase.WAITING:
+            if to_goal and held.phase is not RoutePhase.WAITING:
                 self._end(CallEnd.SUCCEEDED)
             return False
         return self._has_stalled(now_ns)
@@ -328,7 +341,8 @@ class RouteDriver:
             return held.floor[-1:]
         return ()
 
-    def _ends_at_goal(self, line: Sequence[Point]) -> bool:
+    def ends_at_goal(self, line: Sequence[Point]) -> bool:
+        """Return whether a path ends at the newest goal."""
         goal = self._goals.goal.point
         return goal is not None and math.dist(line[-1], goal) < AT_GOAL_M
 

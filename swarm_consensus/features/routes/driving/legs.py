@@ -10,10 +10,14 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point, Pose, bearing
 
 # Pure pursuit cuts a right angle by 0.14 m and a U by 0.27 m. So a leg ends where the path has
-# turned by more than SHARP_RAD within BEND_M, or by more than LOOP_RAD in all.
+# turned by more than SHARP_RAD plus what an arc of RADIUS_M turns after its first chord, or by
+# more than LOOP_RAD in all.
 SHARP_RAD = 0.95
-BEND_M = 0.7
+RADIUS_M = 0.55
+CHORD_M = 0.25
 LOOP_RAD = 2.0
+# A controller begins to turn or to slow down about this far before a corner or an end.
+BEND_M = 0.7
 # The direction of a shorter step is ignored.
 TINY_M = 0.1
 # MPPI follows a path only if 20 poses lie within its horizon of 2.8 s. So the poses are as far
@@ -47,7 +51,8 @@ def leg_end(line: Sequence[Point]) -> int:
             continue
         yaw = bearing(line[start], line[index])
         for earlier in steps:
-            turn_max_rad = SHARP_RAD if way_m - earlier.end_m < BEND_M else LOOP_RAD
+            arc_rad = max(0.0, way_m - earlier.end_m - CHORD_M) / RADIUS_M
+            turn_max_rad = min(SHARP_RAD + arc_rad, LOOP_RAD)
             if angle(yaw, earlier.yaw) > turn_max_rad:
                 return start
         start = index

@@ -25,12 +25,14 @@ driver may follow `path`, and nothing else. `path` has the points of the route f
 6. The route's clearance is as wide as the robot's uncertainty needs, or the route is a claim or
    leads to room (agent_width.py).
 
-In each step with an active route and a position, `offered` grows to `held`, with two exceptions:
+In each step with an active route and a position, `offered` grows to `held`, with these exceptions:
 
 - It does not grow while a search runs (except one for a faster route), or while a proposal may yet
   be committed, even one that has timed out. The new route gives up all floor beyond `offered`. The
   robot may still drive to the end of its path.
 - It stops before a step that doubles back, until the robot has passed the earlier part.
+- It stays 0 on a route that was prepared for the next goal, until the driver has sent that goal.
+- After a new goal it moves back, once the driver has confirmed that (agent_shortening.py).
 
 The agent leaves its route, and needs a new claim before the robot drives again, if
 
@@ -79,6 +81,7 @@ from swarm_consensus.features.routes.protocol.agent_position import (
     DockStage,
     RobotPosition,
 )
+from swarm_consensus.features.routes.protocol.agent_shortening import PathShortening
 from swarm_consensus.features.routes.protocol.agent_state import (
     IMPROVE_S,
     REFUSALS_MAX,
@@ -87,6 +90,7 @@ from swarm_consensus.features.routes.protocol.agent_state import (
     ImprovementTimer,
     PendingProposal,
     PendingRequests,
+    PreparedLeg,
     RouteKind,
     RouteRetries,
     SeenTable,
@@ -114,17 +118,22 @@ HEARTBEAT_S = 1.0
 LINGER_S = 1.0
 # A robot without a goal stays this long on a poor spot before it looks for a better spot.
 CORRIDOR_S = 20.0
-# A robot that holds fewer steps than this on the way to its goal searches for a faster route.
-AHEAD_STEPS = 2
-# That route must reach the goal this much earlier.
+# A robot that must wait for another takes a route that reaches its goal this much earlier.
 GAIN_S = 2.0
 # After this many refusals, a proposal accepts the last place in the order.
 LAST_AFTER_REFUSALS = 2
 # A step on which the robot makes no progress stays closed for this long.
 BLOCKED_MS = 30_000
-# A robot holds what it drives in this time. More floor would delay others when it stalls.
-HORIZON_S = 2.0
+# A robot holds what it drives in this time, and one step, since the table counts from the last
+# point passed. MPPI slows down 2.8 s before the end of its path, and the rest is for the commit.
+# More floor would delay others when the robot stalls.
+HORIZON_S = 3.5
+HORIZON_STEP_M = 0.45
 HORIZON_MIN_M = 1.4
+# The recordings of release 0.4 replay only with its horizon, and with its search for a faster
+# route when a robot holds fewer steps than this.
+OLDER_HORIZON_S = 2.0
+OLDER_AHEAD_STEPS = 2
 # Others keep this much further from a robot that is driven by hand, since its claim lags behind.
 MANUAL_MM = 1000
 # A goal that is nearer than this to a charger's location is that charger.
@@ -142,6 +151,7 @@ class RouteAgent:
     :param tolerance_m: a robot that is further than this from its path is somewhere else. It has
         reached a point within half of that.
     :param docks: a robot that is on one of these lines claims all of it.
+    :param replays_older: see `Core`.
     """
 
     def __init__(
@@ -155,6 +165,7 @@ class RouteAgent:
         graph: str = '',
         tolerance_m: float = 0.1,
         docks: tuple[DockLine, ...] = (),
+        replays_older: bool = False,
     ) -> None:
         self.robot = robot
         self.speed_mps = speed_mps
@@ -169,6 +180,7 @@ class RouteAgent:
         self._planner = planner
         self._width = FloorWidth(robot, rule)
         self._graph = graph
+        self._replays_older = replays_older
 
         self._now_s = 0.0
         self._heartbeat_due_s = 0.0
@@ -183,6 +195,7 @@ class RouteAgent:
         self._pending = PendingRequests(random)
         self._retries = RouteRetries(random)
         self._improvement = ImprovementTimer()
+        self._shortening = PathShortening()
 
     def set_pose(self, point: Point | None, deviation_m: float = 0.0) -> None:
         """Take the robot's position, or None if it is unknown, and its standard deviation."""
@@ -193,9 +206,22 @@ class RouteAgent:
     def go_to(self, point: Point | None, work_s: float = 0.0) -> None:
         """Go to a point, where work of `work_s` is expected, and stay until the next call."""
         self._goal = AgentGoal(self._goal.number + 1, point, work_s)
+        self._shortening.on_goal()
         self._retries.reset()
         if self._pending.search:
             self._pending.stop_waiting()
+
+    def expect(self, point: Point | None, work_s: float = 0.0) -> None:
+        """Announce that the work at the goal is about to end, and the next goal; None withdraws."""
+        goal = self._goal
+        if point not in (goal.next_point, goal.point):
+            goal.next_point = point
+            goal.next_work_s = work_s
+            goal.prepare_next = point is not None
+
+    def confirm_path(self) -> None:
+        """Take the driver's word that it follows no path from before the last `go_to`."""
+        self._shortening.on_confirmation()
 
     def release(self) -> None:
         """Give up the goal, and park."""
@@ -241,7 +267,13 @@ class RouteAgent:
         if route.tracker.offered > start + keep:
             # The path grew during the search, so the plan would give up floor that is in use.
             return
-        if isinstance(plan, FoundRoute):
+        if query.goal and query.goal != self._goal.point:
+            # Without a route to the expected goal, the search is repeated when that goal comes.
+            if isinstance(plan, FoundRoute):
+                leg = PreparedLeg(query.goal, plan.operation.goal)
+                proposal = PendingProposal(start, self._goal.number, prepared=leg)
+                self._propose(plan.operation, proposal)
+        elif isinstance(plan, FoundRoute):
             if query.goal:
                 proposal = PendingProposal(start, self._goal.number, plan.operation.goal)
             elif isinstance(query, RoomQuery):
@@ -435,6 +467,7 @@ class RouteAgent:
             since_s=self._now_s,
             goal_number=proposal.goal_number,
             goal_index=proposal.goal_index,
+            prepared=proposal.prepared,
         )
 
     def _follow_or_claim(
@@ -457,7 +490,7 @@ class RouteAgent:
             if not on_path or (at_rest and self._should_claim_again(view, self._route, fitting_mm)):
                 self.leave_route()
         if self._route and row:
-            return self._drive(view, row, self._route)
+            return self._drive(view, row, self._route, at)
         if at_rest and self._may_request(view):
             self._claim(view, claim_points(), fitting_mm(), RouteKind.CLAIM)
         return ()
@@ -564,38 +597,49 @@ class RouteAgent:
         self, view: RouteView, points: tuple[PointMm, ...], clearance_mm: int, kind: RouteKind
     ) -> None:
         """Claim one point, or the line from a dock."""
+        horizon_m = HORIZON_S * self.speed_mps + HORIZON_STEP_M
+        if self._replays_older:
+            horizon_m = OLDER_HORIZON_S * self.speed_mps
         claim = ops.ClaimFloor(
             robot=self.robot,
             base=view.version,
             tag=self._pending.new_ticket(),
             at=points[-1],
             clearance=clearance_mm,
-            horizon=to_mm(max(HORIZON_MIN_M, HORIZON_S * self.speed_mps)),
+            horizon=to_mm(max(HORIZON_MIN_M, horizon_m)),
             graph=self._graph,
             dock=points[:-1],
         )
         self._propose(claim, PendingProposal(start=None, kind=kind))
 
-    def _drive(self, view: RouteView, row: RobotRoute, route: ActiveRoute) -> tuple[Point, ...]:
+    def _drive(
+        self, view: RouteView, row: RobotRoute, route: ActiveRoute, at: PointMm
+    ) -> tuple[Point, ...]:
         """Extend the path, plan and report as needed, and return the new `floor`."""
         tracker = route.tracker
         # The table may have cut the route back to what it holds.
         tracker.points = row.points
-        if not self._pending.freezes_path:
+        route.take_up(self._goal)
+        if not (self._pending.freezes_path or route.prepared):
             tracker.extend(row.held)
+        if route.kind is not RouteKind.ORDINARY or route.leads_to(self._goal):
+            self._shortening.abandon()
+        self._shortening.step(self._now_s, tracker, at, self.speed_mps)
+        shortened_end = self._shortening.end
         if self._is_heartbeat_due() or self._retries.askers:
             self._retries.set_askers(in_the_way(view, self.robot))
         may_plan = not (row.conflicts or row.lost) and self._docks.stage is DockStage.AWAY
-        if may_plan and self._may_request(view):
+        if may_plan and shortened_end is None and self._may_request(view):
             if self._width.is_too_narrow(route):
                 self._look_for_room(route)
             else:
-                self._plan_if_needed(row, route)
+                self._plan_if_needed(view, row, route)
         self._publish_wanted(view, row)
         self._report_progress(row, route)
         if row.conflicts:
             return ()
-        return tuple(map(point_to_metres, row.points[tracker.reached : tracker.offered + 1]))
+        end = tracker.offered if shortened_end is None else shortened_end
+        return tuple(map(point_to_metres, row.points[tracker.reached : end + 1]))
 
     def _publish_wanted(self, view: RouteView, row: RobotRoute) -> None:
         wanted = self._goal.wanted
@@ -631,20 +675,34 @@ class RouteAgent:
             self._pending.await_search(query)
             self._effects.append(PlanWanted(query.tag, query))
 
-    def _plan_if_needed(self, row: RobotRoute, route: ActiveRoute) -> None:
+    def _plan_if_needed(self, view: RouteView, row: RobotRoute, route: ActiveRoute) -> None:
         """Start a search for a parking spot, for a route to the goal, or for a faster route."""
         goal = self._goal
         # Only a new route makes the pending proposals stale, makes way, or replaces what was cut.
         must_replace = bool(self._pending.proposals or self._retries.askers or row.cut)
+        if route.prepared and route.prepared.point != goal.next_point:
+            # Other robots must not wait for a leg that is no longer expected.
+            must_replace = True
         if goal.point is None or goal.park_next or goal.is_unreachable:
             goal.park_next = False
             self._park_if_needed(row, route, must_replace)
         elif must_replace or not route.leads_to(goal):
             self._search(route, goal.point)
-        elif self._now_s >= self._improvement.due_s:
-            if row.held < min(route.goal_index, row.reached + AHEAD_STEPS):
-                self._improvement.due_s = self._now_s + IMPROVE_S
-                self._search(route, goal.point, gain_s=GAIN_S)
+        elif goal.prepare_next and route.is_at(goal):
+            goal.prepare_next = False
+            self._search(route, goal.next_point)
+        elif self._now_s >= self._improvement.due_s and self._is_held_up(view, route):
+            self._improvement.due_s = self._now_s + IMPROVE_S
+            self._search(route, goal.point, gain_s=GAIN_S)
+
+    def _is_held_up(self, view: RouteView, route: ActiveRoute) -> bool:
+        """Return whether the held floor ends before the goal, because of another robot."""
+        row = view.routes[self.robot]
+        if row.held >= route.goal_index:
+            return False
+        if self._replays_older:
+            return row.held < row.reached + OLDER_AHEAD_STEPS
+        return bool(view.waiting_for(self.robot))
 
     def _park_if_needed(self, row: RobotRoute, route: ActiveRoute, must_replace: bool) -> None:
         goal = self._goal
@@ -666,10 +724,11 @@ class RouteAgent:
     ) -> None:
         """Ask for a route that begins with the points that the driver already has."""
         tracker = route.tracker
+        work_s = self._goal.work_s if goal == self._goal.point else self._goal.next_work_s
         query = RouteQuery(
             self.robot,
             goal,
-            work_s=self._goal.work_s if goal else 0.0,
+            work_s=work_s if goal else 0.0,
             speed=self.speed_mps,
             start=tracker.reached,
             keep=tracker.offered - tracker.reached,
@@ -688,6 +747,9 @@ class RouteAgent:
         """Return whether the route must be replaced by its kept part, since there is no new one."""
         if self._pending.proposals:
             # They freeze the path until a committed operation makes them stale.
+            return True
+        if route.prepared:
+            # The robot does not drive that leg, so others would wait for ever.
             return True
         ends_where_kept = last_kept >= len(route.tracker.points) - 1 and not row.cut
         return failure.reason == NoRouteReason.STAY and not ends_where_kept

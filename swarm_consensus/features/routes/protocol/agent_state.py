@@ -51,6 +51,11 @@ class AgentGoal:
     wanted: tuple[PointMm, ...] = ()
     # Whether the next search is for a parking spot, although there is a point.
     park_next: bool = False
+    # The point that is expected to be the next goal, the work there, and whether a search for it
+    # is still to be made.
+    next_point: Point | None = None
+    next_work_s: float = 0.0
+    prepare_next: bool = False
 
     @property
     def is_unreachable(self) -> bool:
@@ -71,6 +76,14 @@ class AgentGoal:
         """Forget the last failed search, and stop asking other robots to make way."""
         self.failure = None
         self.wanted = ()
+
+
+@value
+class PreparedLeg:
+    """An expected goal, and its index in a route that waits at the present goal."""
+
+    point: Point
+    index: int
 
 
 class RouteKind(Enum):
@@ -107,6 +120,8 @@ class ActiveRoute:
     goal_number: int | None
     # The index of that point, or 0. It is beyond the last point if the table has cut the route.
     goal_index: int
+    # While this is set, the robot works on the first point, and the driver gets no further one.
+    prepared: PreparedLeg | None = None
     # Whether the robot has ended the pause at the goal. It never changes back.
     onward: bool = False
     # The last report that was sent to the leader.
@@ -116,6 +131,13 @@ class ActiveRoute:
     def has_ended(self) -> bool:
         """Whether the robot has reached the last point."""
         return self.tracker.reached == len(self.tracker.points) - 1
+
+    def take_up(self, goal: AgentGoal) -> None:
+        """Let the route serve a new request, if it was prepared for the point of that."""
+        if self.prepared and self.prepared.point == goal.point:
+            self.goal_number = goal.number
+            self.goal_index = self.prepared.index
+            self.prepared = None
 
     def is_at(self, goal: AgentGoal) -> bool:
         """Return whether the robot has arrived at the point of a request."""
@@ -133,10 +155,11 @@ class PendingProposal:
     # The point of the present route at which the new one starts. None for a claim, which starts
     # where the robot stands.
     start: int | None
-    # The new route takes these three; see ActiveRoute.
+    # The new route takes these four; see ActiveRoute.
     goal_number: int | None = None
     goal_index: int = 0
     kind: RouteKind = RouteKind.ORDINARY
+    prepared: PreparedLeg | None = None
 
     @property
     def is_claim(self) -> bool:

@@ -45,7 +45,8 @@ class PathTracker:
         self._tolerance_mm = tolerance_mm
         # The index of the last point that the robot has passed. It never decreases.
         self.reached = reached
-        # The index of the last point that the driver has. It never decreases; reached <= offered.
+        # The index of the last point that the driver may have; reached <= offered. Only
+        # `PathShortening` decreases it.
         self.offered = offered
 
     def follow(self, at: PointMm) -> bool:
@@ -60,11 +61,14 @@ class PathTracker:
                 reached = index
         if gap_mm > self._tolerance_mm:
             return False
-        arrival_mm = self._tolerance_mm / 2
-        while reached < self.offered and math.dist(at, points[reached + 1]) <= arrival_mm:
+        while reached < self.offered and self.is_at(at, reached + 1):
             reached += 1
         self.reached = reached
         return True
+
+    def is_at(self, at: PointMm, index: int) -> bool:
+        """Return whether a position has reached a point."""
+        return math.dist(at, self.points[index]) <= self._tolerance_mm / 2
 
     def extend(self, limit: int) -> None:
         """Offer the steps up to a point, but none that comes back to floor still to be passed."""

@@ -3,7 +3,7 @@ Plans one robot's route around the routes in the table (token passing, Ma et al.
 
 A route has three legs: the held steps that it keeps of the present route, the way to the goal, and
 the way on to a place where the robot can stay. `planner_floor` says where the robot may drive,
-`planner_times` says when, and `planner_search` finds the legs.
+`planner_times` says when, `planner_search` finds the legs, and `planner_shape` rounds them.
 """
 
 from __future__ import annotations
@@ -20,11 +20,13 @@ from scipy.spatial import KDTree
 from swarm_consensus.core.base.units import HOUR_MS, MS_PER_S, to_mm
 from swarm_consensus.core.geometry.segments import Segment
 from swarm_consensus.core.geometry.types import PointMm, bearing, point_to_mm
+from swarm_consensus.features.routes.protocol.agent_state import LARGE_FLEET
 from swarm_consensus.features.routes.protocol.operations import POINTS_MAX, RouteStatus
 from swarm_consensus.features.routes.protocol.ordering import propose_route
 from swarm_consensus.features.routes.protocol.planner_floor import QueryFloor
 from swarm_consensus.features.routes.protocol.planner_graph import Part, PlannerGraph, link_between
 from swarm_consensus.features.routes.protocol.planner_search import IntervalSearch, Visit
+from swarm_consensus.features.routes.protocol.planner_shape import LegShaper, TimedPoint
 from swarm_consensus.features.routes.protocol.planner_times import (
     FOREVER_MS,
     LaneOf,
@@ -53,6 +55,9 @@ _PASSED_DELAY_MS = HOUR_MS
 # After work of this length, a route goes around the other locations. A robot that wants to stay
 # on one of them would otherwise wait until that work has ended.
 _LONG_WORK_MS = 60_000
+# The search moves by whole edges, but the robots behind follow by shorter steps. They are assumed
+# to stay this much further back, or the search would find no time to get out of their way.
+_SLACK_CLEARANCES = 2
 # A robot takes the nearest free spot of the first of these groups that has one.
 _SPOT_PREFERENCE = (
     (SpotKind.NAMED,),
@@ -120,9 +125,13 @@ class RoutePlanner:
                 return passing
         return plain
 
-    def estimates(self, view: RouteView, now_ms: int) -> RouteEstimates:
+    def estimates(
+        self, view: RouteView, now_ms: int, slack_ms: Mapping[str, int] | None = None
+    ) -> RouteEstimates:
         """Return the times of all routes, from a committed time on."""
-        return RouteEstimates(replace(view, time_ms=now_ms), self.pause, self.graph.lane)
+        return RouteEstimates(
+            replace(view, time_ms=now_ms), self.pause, self.graph.lane, slack_ms or {}
+        )
 
     def _plan_once(self, view: RouteView, query: RouteQuery, yaw: float) -> FoundRoute | NoRoute:
         """Rule out what fails at any time, which is cheap, and then search in time."""
@@ -217,7 +226,8 @@ class _Plan:
         spots = planner.spot_groups(floor.base.clearance)
         self._end_choices = floor.end_choices(spots, stays_long=query.stays_long)
 
-        self._estimates = planner.estimates(view, _now_ms(view, query))
+        slack_ms = _SLACK_CLEARANCES * floor.base.clearance * MS_PER_S // self._speed_mm_per_s
+        self._estimates = planner.estimates(view, _now_ms(view, query), {query.robot: slack_ms})
         self._timetable = Timetable(
             floor.base, self._estimates, query.robot, planner.pause, passed=query.passes
         )
@@ -325,18 +335,56 @@ class _Plan:
 
     def _found(self, *, to_goal: list[Visit], onward: list[Visit]) -> FoundRoute | NoRoute:
         """Join the three legs into a proposal, unless it changes nothing or is too long."""
+        kept = self._kept
+        old = self._view.routes[self._query.robot]
+        has_goal = self._floor.goal is not None
+        if not (has_goal or onward or old.paused) and kept.points == old.points[kept.start :]:
+            return NoRoute(NoRouteReason.STAY)
+        if len(kept.points) + len(to_goal) + len(onward) > POINTS_MAX:
+            return NoRoute(NoRouteReason.TOO_LONG)
+        first = [self._timed(visit) for visit in to_goal]
+        second = [self._timed(visit) for visit in onward]
+        return self._shaped(first, second) or self._proposal(first, second)
+
+    def _timed(self, visit: Visit) -> TimedPoint:
+        return TimedPoint(self._floor.graph.points[visit.node], visit.time_ms)
+
+    def _shaped(self, to_goal: list[TimedPoint], onward: list[TimedPoint]) -> FoundRoute | None:
+        """Return the route with its legs shaped, if the table would accept that."""
+        view = self._view
+        if isinstance(self._query, RoomQuery):
+            # A shortcut could lead nearer to the robots that this one must leave.
+            return None
+        shaper = LegShaper(
+            self._planner.roadmap,
+            self._timetable,
+            view.closures.values(),
+            clearance_mm=self._floor.base.clearance,
+            speed_mm_per_s=self._speed_mm_per_s,
+            is_large_fleet=len(view.routes) > LARGE_FLEET,
+        )
+        start = self._timed(self._start)
+        link = self._start.link
+        heading = 0j if link is None else complex(link.dx, link.dy)
+        if to_goal:
+            onward = shaper.shaped(to_goal[-1], onward)
+            to_goal = shaper.shaped(start, to_goal, heading)
+        else:
+            onward = shaper.shaped(start, onward, heading)
+        if len(self._kept.points) + len(to_goal) + len(onward) > POINTS_MAX:
+            return None
+        found = self._proposal(to_goal, onward)
+        _, outcome = execute(view, found.operation, _now_ms(view, self._query))
+        # Another robot's turn says nothing about the shape.
+        return found if outcome.status in (RouteStatus.DONE, RouteStatus.BUSY) else None
+
+    def _proposal(self, to_goal: list[TimedPoint], onward: list[TimedPoint]) -> FoundRoute:
         query = self._query
         kept = self._kept
-        old = self._view.routes[query.robot]
         has_goal = self._floor.goal is not None
-        visits = to_goal + onward
-        points = (*kept.points, *(self._floor.graph.points[visit.node] for visit in visits))
-        if not (has_goal or onward or old.paused) and points == old.points[kept.start :]:
-            return NoRoute(NoRouteReason.STAY)
-        if len(points) > POINTS_MAX:
-            return NoRoute(NoRouteReason.TOO_LONG)
-
-        arrivals_ms = self._kept_arrivals_ms + [visit.time_ms for visit in visits]
+        added = to_goal + onward
+        points = (*kept.points, *(each.point for each in added))
+        arrivals_ms = self._kept_arrivals_ms + [each.time_ms for each in added]
         kept_steps = len(kept.points) - 1
         goal_index = kept_steps + len(to_goal)
         operation = propose_route(

@@ -13,9 +13,10 @@ import numpy as np
 from numpy.typing import NDArray
 
 from swarm_consensus.core.base.units import to_metres
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.geometry.segments import Mask, Segment, close_pairs, rows_of
 from swarm_consensus.core.geometry.types import PointMm, point_to_metres, point_to_mm
-from swarm_consensus.features.routes.protocol.closures import closed_by
+from swarm_consensus.features.routes.protocol.closures import closed_by, contains_closed
 from swarm_consensus.features.routes.protocol.obstacles import axis_gaps_mm
 from swarm_consensus.features.routes.protocol.operations import (
     POINTS_MAX,
@@ -55,6 +56,8 @@ _LOST_DETOUR_MM = 1e8
 _CLOSED_AREA_FACTOR = 10
 # A robot that must not approach something may come this much nearer, so that it can drive along it.
 _ALONG_MM = 30
+# A link that passes close to a corner costs this much more, since the controller may stop there.
+_GRAZING_SURCHARGE = 1.0
 
 
 class QueryGraph:
@@ -149,7 +152,10 @@ class QueryGraph:
 
     def _link(self, source: int, target: int, part: Part) -> GraphLink:
         ends = self.points[source], self.points[target]
-        return link_between(*ends, node=target, part=part, lane=self._base.lane(*ends))
+        lane = self._base.lane(*ends)
+        if self._base.grazes_wall(*sorted(ends)):
+            lane = replace(lane, surcharge=lane.surcharge + _GRAZING_SURCHARGE)
+        return link_between(*ends, node=target, part=part, lane=lane)
 
     def _within_a_step(self, point: PointMm, waypoints: list[int]) -> list[int]:
         return [each for each in waypoints if math.dist(point, self.points[each]) <= STEP_MAX_MM]
@@ -359,7 +365,7 @@ class QueryFloor:
         parts: list[Part] = [*range(numbered), *self.graph.extra_segments]
         for closure in closures:
             starts_inside = bool(closed_by([closure], at_start, base.clearance).any())
-            is_closed = closed_by([closure], segments, base.clearance)
+            is_closed = contains_closed(closure, segments, base.clearance)
             factor = _CLOSED_AREA_FACTOR if starts_inside else math.inf
             self._weights[is_closed[:numbered]] *= factor
             for index in np.flatnonzero(is_closed):

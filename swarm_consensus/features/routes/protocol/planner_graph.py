@@ -18,6 +18,7 @@ from swarm_consensus.core.base.units import MM_PER_M
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.segments import Segment, close_pairs
 from swarm_consensus.core.geometry.types import PointMm, point_to_metres
+from swarm_consensus.features.site.graph.curves import wall_room_m
 from swarm_consensus.features.site.graph.lanes import PLAIN_LANE, LaneRule
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 
@@ -30,6 +31,8 @@ Weights = NDArray[np.float64]
 _LENGTH_MIN_MM = 0.001
 # `near` computes all parts within this many clearances at once.
 _BATCH_CLEARANCES = 3
+# A step may come this much nearer to a wall than it should.
+_GRAZING_M = 0.02
 _CACHED_SEGMENTS = 4096
 _CACHED_CLEARANCES = 16
 
@@ -86,6 +89,8 @@ class PlannerGraph:
         edge_parts = edge_numbers.ravel() + count
 
         self._lanes = roadmap.lanes
+        self._floor = roadmap.floor
+        self._wall_room_m = wall_room_m(roadmap)
         self.site_clearance = graph.clearance_mm
         self.clearance = self.site_clearance
         self.points: list[PointMm] = [(x, y) for x, y in points.tolist()]
@@ -116,6 +121,7 @@ class PlannerGraph:
         self._extent_mm = self.lengths_mm.max() / 2 + 1
         self._near: dict[int, list[int]] = {}
         self.touching = lru_cache(_CACHED_SEGMENTS)(self._touching)
+        self.grazes_wall = lru_cache(_CACHED_SEGMENTS)(self._grazes_wall)
         self.for_clearance = lru_cache(_CACHED_CLEARANCES)(self._for_clearance)
 
     def lane(self, start: PointMm, end: PointMm) -> LaneRule:
@@ -138,6 +144,11 @@ class PlannerGraph:
             self._compute_near_around(part)
         return self._near[part]
 
+    def around(self, part: int) -> list[int]:
+        """Return the neighbourhood of a part, which is worth computing in one batch."""
+        radius_mm = _BATCH_CLEARANCES * self.clearance
+        return list(self._centres.query_ball_point(self._centres.data[part], radius_mm))
+
     def parts_under(self, segments: Iterable[Segment], clearance_mm: int = 0) -> list[int]:
         """Return the parts that a robot on the segments excludes, with at least our clearance."""
         clearance_mm = max(clearance_mm, self.clearance)
@@ -153,6 +164,13 @@ class PlannerGraph:
         )
         return ShortestPaths(remaining_mm.tolist(), successors)
 
+    def _grazes_wall(self, start: PointMm, end: PointMm) -> bool:
+        """Return whether a step comes too near to a wall, and nearer than its ends are."""
+        ends = point_to_metres(start), point_to_metres(end)
+        room_m = self._wall_room_m
+        least_m = self._floor.clearance_along(*ends, room_m) + _GRAZING_M
+        return least_m < room_m and all(least_m < self._floor.clearance(x, room_m) for x in ends)
+
     def _for_clearance(self, clearance_mm: int) -> PlannerGraph:
         """Return the graph as a robot with another clearance sees it. The arrays are shared."""
         if clearance_mm == self.clearance:
@@ -166,8 +184,7 @@ class PlannerGraph:
         """Fill the cache for a whole neighbourhood, which is much cheaper than part by part."""
         centre = self._centres.data[part]
         radius_mm = _BATCH_CLEARANCES * self.clearance
-        around = self._centres.query_ball_point(centre, radius_mm)
-        batch = [each for each in around if each not in self._near]
+        batch = [each for each in self.around(part) if each not in self._near]
         others = self._candidates(centre, radius_mm + self._extent_mm + self.clearance)
         in_batch, in_others = close_pairs(
             self.segments[batch], self.segments[others], self.clearance

@@ -7,13 +7,14 @@ All times are in ms from now. They only guide the planner: safety rests on the o
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Mapping
+from itertools import pairwise
 import math
 
 import numpy as np
 
 from swarm_consensus.core.base.units import MM_PER_M, MS_PER_S
-from swarm_consensus.core.geometry.segments import Segment, close_pairs
+from swarm_consensus.core.geometry.segments import Segment, close_pairs, rows_of
 from swarm_consensus.core.geometry.types import PointMm
 from swarm_consensus.features.routes.protocol.ordering import NO_ARRAYS
 from swarm_consensus.features.routes.protocol.planner_graph import Part, PlannerGraph
@@ -53,11 +54,19 @@ class RouteEstimates:
     """
     The times of all routes, if each robot moves as soon as the order allows.
 
+    :param slack_ms: by robot, how much later than necessary the others follow it.
     :ivar arrivals_ms: by robot, when it arrives at each point; 0 for the points that it reached.
     :ivar departures_ms: by robot, when it begins the step to each point.
     """
 
-    def __init__(self, view: RouteView, pause: Callable[[], None], lane_of: LaneOf) -> None:
+    def __init__(
+        self,
+        view: RouteView,
+        pause: Callable[[], None],
+        lane_of: LaneOf,
+        slack_ms: Mapping[str, int],
+    ) -> None:
+        self._slack_ms = slack_ms
         self.view = view
         self._lane_of = lane_of
         self._pause = pause
@@ -92,6 +101,7 @@ class RouteEstimates:
         arrivals_ms = self.arrivals_ms[route.robot]
         departures_ms = self.departures_ms[route.robot]
         released_ms = self._released_ms
+        lag_ms = _LAG_MS + self._slack_ms.get(route.robot, 0)
         base_key = route.key_of(0)
         resumed: list[RobotRoute] = []
         for step in range(len(arrivals_ms), len(points)):
@@ -112,7 +122,7 @@ class RouteEstimates:
             arrival_ms = departure_ms + drive_ms
             departures_ms.append(departure_ms)
             arrivals_ms.append(arrival_ms)
-            released_ms[key] = arrival_ms + _LAG_MS
+            released_ms[key] = arrival_ms + lag_ms
             resumed += self._suspended.pop(key, ())
             if step % _STEPS_PER_PAUSE == 0:
                 self._pause()
@@ -157,8 +167,9 @@ class Timetable:
         self._estimates = estimates
         # When another robot is on a part of the graph.
         self._on_part: dict[int, list[Interval]] = defaultdict(list)
-        # When a part is excluded by a robot that is off the graph, or has a wider clearance.
-        self._beside_part: dict[int, list[Interval]] = defaultdict(list)
+        # When a part is excluded by a robot that is off the graph, or has a wider clearance. It
+        # is filled as the search advances.
+        self._beside_part: dict[int, list[Interval]] = {}
         # The segments of those robots, and at the same index the clearance and time of each.
         self._off_graph_segments: list[Segment] = []
         self._off_graph_clearances_mm: list[int] = []
@@ -167,7 +178,7 @@ class Timetable:
             if name != robot:
                 self._reserve(route, is_passed=name in passed)
                 pause()
-        self._off_graph_array = np.array(self._off_graph_segments, np.int64).reshape(-1, 4)
+        self._off_graph_array = rows_of(self._off_graph_segments)
         self._off_graph_clearances = np.array(self._off_graph_clearances_mm, np.int64)
         self._gaps: dict[Part, list[Interval]] = {}
 
@@ -184,6 +195,8 @@ class Timetable:
         graph = self._graph
         if isinstance(part, int):
             near = graph.near(part)
+            if part not in self._beside_part and self._off_graph_times:
+                self._compute_beside_around(part)
             busy = list(self._beside_part.get(part, ()))
         else:
             near = graph.touching(part, graph.clearance)
@@ -194,6 +207,16 @@ class Timetable:
         for each in self._on_part.keys() & near:
             busy += self._on_part[each]
         return busy
+
+    def _compute_beside_around(self, part: int) -> None:
+        batch = [each for each in self._graph.around(part) if each not in self._beside_part]
+        in_batch, found = close_pairs(
+            self._graph.segments[batch], self._off_graph_array, self._off_graph_clearances
+        )
+        times = [self._off_graph_times[index] for index in found.tolist()]
+        bounds = np.searchsorted(in_batch, range(len(batch) + 1)).tolist()
+        for each, (first, end) in zip(batch, pairwise(bounds), strict=True):
+            self._beside_part[each] = times[first:end]
 
     def _reserve(self, route: RobotRoute, *, is_passed: bool) -> None:
         """Mark the floor of another robot's route as busy."""
@@ -210,8 +233,6 @@ class Timetable:
             self._off_graph_segments.append(segment)
             self._off_graph_clearances_mm.append(clearance_mm)
             self._off_graph_times.append(interval)
-            for part in graph.touching(segment, clearance_mm):
-                self._beside_part[part].append(interval)
 
     def _floor_use(
         self, route: RobotRoute, *, is_passed: bool
@@ -237,10 +258,15 @@ class Timetable:
 
     def _held_at_commit(self, route: RobotRoute) -> int:
         """Return the last step that a route may hold by the time that a proposal is committed."""
-        pauses_here = route.paused and route.held == route.goal
-        if pauses_here or self._estimates.has_wait(route, route.held + 1):
-            return route.held
-        return route.held + 1
+        held = route.held
+        last = route.goal if route.paused else len(route.points) - 1
+        further_mm = 0.0
+        while held < last and further_mm < self._graph.site_clearance:
+            if self._estimates.has_wait(route, held + 1):
+                break
+            further_mm += math.dist(*route.points[held : held + 2])
+            held += 1
+        return held
 
 
 def _gaps_between(busy: list[Interval]) -> list[Interval]:

@@ -138,15 +138,18 @@ class FloorGrid:
         closed[:-1, :-1] |= walls[:-1, 1:] & walls[1:, :-1] & ~walls[1:, 1:]
         return closed
 
-    def walls_at(self, points: _Floats) -> Mask:
-        """Return which points [..., 2] are in a wall; steps of 0.7 cells cannot skip one."""
+    def rows_and_columns(self, points: _Floats) -> tuple[_Floats, _Floats]:
+        """Return points [..., 2] in the frame of the grid, in cells."""
         origin_x_m, origin_y_m, yaw = self.origin
         x = points[..., 0] - origin_x_m
         y = points[..., 1] - origin_y_m
         cos = math.cos(yaw) / self.resolution
         sin = math.sin(yaw) / self.resolution
-        row = cos * y - sin * x
-        column = cos * x + sin * y
+        return cos * y - sin * x, cos * x + sin * y
+
+    def walls_at(self, points: _Floats) -> Mask:
+        """Return which points [..., 2] are in a wall; steps of 0.7 cells cannot skip one."""
+        row, column = self.rows_and_columns(points)
         rows, columns = self.walls.shape
         inside = (row >= 0) & (row < rows) & (column >= 0) & (column < columns)
         # A point outside the grid reads the first cell, and is a wall whatever that holds.

@@ -7,9 +7,11 @@ from random import Random
 
 import numpy as np
 import pytest
+from swarm_testing import route_world
 from swarm_testing.route_checker import gap
 from swarm_testing.route_world import LogModel, RouteWorld
 
+from swarm_consensus.core.geometry.types import point_to_mm
 from swarm_consensus.features.routes.protocol import agent_state, clearance
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol.agent import RouteAgent
@@ -195,7 +197,7 @@ def test_path_does_not_grow_while_a_proposal_may_yet_be_committed():
     world = fleet(WEST)
     world.send(0, DEAD_END)
     robot = world.run(2).robots[0]
-    end, withheld = robot.agent.path[-1], []
+    withheld = []
 
     def time_out(robot, effect: Propose):
         withheld.append(effect.operation)
@@ -203,6 +205,8 @@ def test_path_does_not_grow_while_a_proposal_may_yet_be_committed():
 
     world._propose = time_out
     world.send(0, cell(3, 6))
+    world.run(2.3)
+    end = robot.agent.path[-1]
     world.run(12)
     assert row(world).held > row(world).reached
     assert robot.position(world.now) == end
@@ -483,3 +487,61 @@ def test_route_to_room_comes_no_nearer_to_any_robot_within_the_clearance():
                 assert math.dist(plan.points[-1], at) >= 1500
                 assert gap(plan.points, (at,)) > min(1500, math.dist(plan.points[0], at)) - 35
     assert found > 20
+
+
+@pytest.mark.parametrize(('confirm_s', 'is_cut'), [(0.2, True), (0.99, False), (100, False)])
+def test_new_goal_cuts_the_path_short_only_after_a_timely_confirmation(
+    confirm_s, is_cut, monkeypatch
+):
+    world = fleet(WEST)
+    world.send(0, DEAD_END)
+    robot = world.run(2).robots[0]
+    end = robot.agent.path[-1]
+    passed = []
+    world.on_move.append(lambda robot, before, after, *times: passed.append(after))
+    monkeypatch.setattr(route_world, 'CONFIRM_S', confirm_s)
+    world.send(0, cell(3, 6))
+    world.run(2.1)
+    assert end not in robot.agent.path
+    assert point_to_mm(end) in row(world).held_points
+    assert world.run(40).done == 1
+    assert (end not in passed) == is_cut
+    assert world.entries['ClaimFloor'] == 1
+
+
+def prepared_world():
+    world = fleet(WEST)
+    world.send(0, DOOR, work=1000)
+    robot = world.run(30).robots[0]
+    robot.agent.expect(DEAD_END)
+    world.run(33)
+    assert row(world).points[row(world).goal] == point_to_mm(DEAD_END) and row(world).held
+    assert (phase(world), robot.agent.floor, robot.at) == (RoutePhase.ARRIVED, (DOOR,), DOOR)
+    return world
+
+
+def test_prepared_leg_is_driven_at_once_without_the_log():
+    world = prepared_world()
+    world.partition(0, 2)
+    world.send(0, DEAD_END)
+    assert world.run(33.01).robots[0].agent.path
+    assert world.run(60).done == 1
+
+
+def test_withdrawn_leg_frees_its_floor():
+    world = prepared_world()
+    world.robots[0].agent.expect(None)
+    world.run(36)
+    assert row(world).held_points == (point_to_mm(DOOR),)
+    assert phase(world) == RoutePhase.ARRIVED
+
+
+@pytest.mark.parametrize('goal', [None, cell(3, 6)])
+def test_prepared_leg_is_not_driven_for_another_goal(goal):
+    world = prepared_world()
+    passed = []
+    world.on_move.append(lambda robot, before, after, *times: passed.append(after))
+    world.send(0, goal)
+    world.run(80)
+    assert phase(world) == RoutePhase.PARKED and DEAD_END not in passed
+    assert world.done == (goal is not None)

@@ -14,7 +14,12 @@ from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder
-from swarm_consensus.features.routes.messages import HeldPath, ObstacleReport, RouteGoal
+from swarm_consensus.features.routes.messages import (
+    HeldPath,
+    ObstacleReport,
+    PathConfirmation,
+    RouteGoal,
+)
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker, nearest
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.site.graph.grid import FloorGrid
@@ -42,7 +47,7 @@ class Robot:
     :ivar limit_floor: if set, the robot drives behind this limit of a gate.
     """
 
-    def __init__(self, route=LINE, yaw=0.0, heading=0.0, speed=0.5, **nav2):
+    def __init__(self, route=LINE, yaw=0.0, heading=0.0, speed=0.5, any_yaw=False, **nav2):
         self.route, self.limit, self.ahead = route, len(route) - 1, 3
         self.tracker = PathTracker([mm(each) for each in route], 250, 0, 0)
         self.at, self.velocity, self.now_ns = (*route[0], yaw), (0.0, 0.0), SECOND
@@ -50,9 +55,10 @@ class Robot:
         self.goal, self.blocked, self.off_m, self.ended, self.codes = None, 0, 0.0, [], []
         self.has_lidar, self.obstacles, self.reason, self.backwards = False, [], '', False
         self.limit_floor, self.braked_s, self.ghost = None, 0.0, None
+        self.confirmed = None
         self.nav2 = Nav2Model(self, speed_mps=speed, **nav2)
         self.driver = RouteDriver(self.put, self, speed, ObstacleFinder(OPEN, 0.2, self.scan))
-        self.driver.drive(self.now_ns, (*route[-1], 0.0), heading, self.on_end)
+        self.driver.drive(self.now_ns, (*route[-1], 0.0), heading, self.on_end, any_yaw=any_yaw)
 
     def scan(self):
         return (
@@ -76,6 +82,8 @@ class Robot:
             self.goal = request
         elif isinstance(request, ObstacleReport):
             self.obstacles.append(request)
+        elif isinstance(request, PathConfirmation):
+            self.confirmed = request.goal
         else:
             self.blocked += request.blocked
 
@@ -359,3 +367,42 @@ def test_a_cancel_stops_the_robot_and_a_new_goal_replaces_the_old_one():
     robot.driver.drive(robot.now_ns, (1.0, 1.0, 0.0), 0.0, lambda *_: pytest.fail('replaced'))
     robot.driver.drive(robot.now_ns, (*LINE[-1], 0.0), 0.0, robot.on_end)
     robot.arrive()
+
+
+@pytest.mark.parametrize('controller', [PurePursuit, Mppi])
+def test_it_drives_through_the_tightest_arc_without_a_stop(controller):
+    angles = [step * math.pi / 8 for step in range(5)]
+    arc = [(2 + 0.55 * math.sin(each), 0.55 - 0.55 * math.cos(each)) for each in angles]
+    robot = Robot(
+        [(0, 0), (1, 0), *arc, (2.55, 1.5), (2.55, 3)], any_yaw=True, controller=controller
+    )
+    robot.ahead = 9
+    robot.run(30, lambda: robot.at[0] > 1)
+    robot.run(30, lambda: robot.velocity[0] < 0.05 or robot.at[1] > 2)
+    assert robot.at[1] > 2 and robot.off_m < 0.12
+    robot.run(30, lambda: robot.ended)
+    assert robot.ended == [CallEnd.SUCCEEDED]
+    assert robot.at[2] == pytest.approx(math.pi / 2, abs=0.1), 'it has turned at the goal'
+
+
+def test_shorter_path_is_confirmed_only_after_the_controller_has_ended_the_long_one():
+    robot = Robot()
+    robot.under_way()
+    robot.nav2.take_results = list
+    robot.driver.drive(robot.now_ns, (0.0, 5.0, 0.0), 0.0, robot.on_end)
+    robot.limit = robot.tracker.offered = robot.tracker.offered - 1
+    robot.run(1)
+    assert robot.confirmed == robot.goal.number - 1
+    del robot.nav2.take_results
+    robot.run(1)
+    assert robot.confirmed == robot.goal.number
+
+
+@pytest.mark.parametrize('onward', [[], [(2.0, 4.0)]])
+def test_wall_behind_a_corner_or_a_waiting_point_closes_no_edge(onward):
+    robot = Robot([(0.0, 0.0), (0.0, 2.0), (2.0, 2.0), *onward, (0.0, 4.0)])
+    robot.limit = 2 + len(onward)
+    robot.is_free = lambda place, now_s: place[0] < 2.12
+    robot.run(40)
+    assert robot.codes and not robot.blocked
+    assert robot.tracker.reached == robot.limit

@@ -21,12 +21,14 @@ from swarm_consensus.features.routes.protocol.rules import execute
 from swarm_consensus.features.routes.protocol.view import RouteView
 
 CLEARANCE = 800
-# Waypoints in m, chains of edges, and the three routes.
+# Waypoints in m (those of the bend in 0.45 m), chains of edges, and the three routes.
 GRAPHS = {
     'tee': ('a00 b10 c20 d11 e30', 'abce bd', ('abd', 'cba', 'ec')),
     'bay': ('a00 b10 c20 d30 e11 f40', 'abcdf be', ('abe', 'dcba', 'fdc')),
     'cross': ('a00 b20 c02 d22 e40', 'adcbe', ('ad', 'bc', 'eb')),
     'loop': ('a02 b22 c42 d72 e92 f50 g54 h24', 'abcde fdgcf bh', ('abcde', 'fdgcf', 'h')),
+    # A corner that is cut, with steps that are shorter than the clearance.
+    'bend': ('a00 b10 c20 d31 e32 f33 g50 h05', 'abcdef cg fh', ('abcde', 'fh', 'gcb')),
     'ring': ('a00 b10 c20 d21 e22 f12 g02 h01', 'abcdefgha', ('abcd', 'cdef', 'gha')),
 }
 
@@ -48,7 +50,8 @@ class Search:
 
     def __init__(self, graph, faults, horizon):
         spots, chains, routes = GRAPHS[graph]
-        at = {s[0]: (1000 * int(s[1]), 1000 * int(s[2])) for s in spots.split()}
+        unit = 450 if graph == 'bend' else 1000
+        at = {s[0]: (unit * int(s[1]), unit * int(s[2])) for s in spots.split()}
         self.edges = {(at[a], at[b]) for c in chains.split() for a, b in pairwise(c + c[::-1])}
         self.routes = {n: tuple(at[s] for s in r) for n, r in zip('xyz', routes, strict=True)}
         self.faults, self.horizon, self.views, self.statuses = faults, horizon, {}, set()
@@ -166,8 +169,10 @@ def test_holding_is_safe_and_live_at_a_junction():
     [pytest.param(x, marks=pytest.mark.slow if x == 'cross' else pytest.mark.soak) for x in GRAPHS],
 )
 def test_holding_is_safe_and_live_with_any_fault(graph):
-    # The loop has too many states for the faults that lead to any waypoint.
-    faults = ('lose', 'yield') if graph == 'loop' else ('lose', 'yield', 'replace', 'carry')
+    # These two have too many states for the faults that lead to any waypoint.
+    faults = (
+        ('lose', 'yield') if graph in ('loop', 'bend') else ('lose', 'yield', 'replace', 'carry')
+    )
     search = Search(graph, faults, 2000).run()
     assert search.completed
     assert graph != 'loop' or ops.RouteStatus.CIRCULAR in search.statuses

@@ -7,6 +7,7 @@ import random
 import numpy as np
 import pytest
 
+from swarm_consensus.features.routes.driving.legs import leg_end
 from swarm_consensus.features.routes.protocol import operations as ops
 from swarm_consensus.features.routes.protocol import planner_search
 from swarm_consensus.features.routes.protocol.parking import in_the_way
@@ -35,6 +36,15 @@ def mm(cell):
 
 def roadmap_of(rows):
     return load_roadmap(FloorGrid(np.array([[c == '#' for c in row] for row in rows]), 0.7), 0.25)
+
+
+def steps_of(plan):
+    return np.diff(plan.points[: plan.operation.goal + 1], axis=0) @ (1, 1j)
+
+
+def turns_of(plan):
+    steps = steps_of(plan)
+    return abs(np.angle(steps[1:] / steps[:-1]))
 
 
 class Floor:
@@ -69,7 +79,7 @@ class Floor:
         self.table.execute(ops.ReportProgress((report,)), 0)
 
     def finish(self):
-        for _ in range(300):
+        for _ in range(900):
             for name in self.view.routes:
                 self.advance(name)
             if all(r.reached == len(r.points) - 1 for r in self.view.routes.values()):
@@ -91,8 +101,8 @@ def test_route_leads_to_the_exact_goal_and_on_to_a_parking_spot():
 
 def test_route_in_the_open_has_one_bend():
     plan = Floor(roadmap_of(['.' * 24] * 14), a=(2, 2)).go('a', (20, 10))
-    steps = np.diff(plan.points[: plan.operation.goal + 1], axis=0)
-    assert np.diff(steps, axis=0).any(axis=1).sum() == 1
+    turns = turns_of(plan)
+    assert turns[turns > 0.01].sum() == pytest.approx(np.pi / 4, abs=0.02)
 
 
 def test_new_route_begins_with_what_is_held_and_does_not_turn_back():
@@ -101,8 +111,9 @@ def test_new_route_begins_with_what_is_held_and_does_not_turn_back():
     old = floor.view.routes['a']
     plan = floor.go('a', (2, 6))
     assert old.held > 1 and plan.points[: old.held + 1] == old.points[: old.held + 1]
-    steps = np.diff(plan.points[: plan.operation.goal + 1], axis=0)
-    assert all(a @ b >= 0 for a, b in pairwise(steps))
+    # Between two waypoints, a turn on the spot can be the faster way.
+    plan = floor.go('a', (2, 6), keep=old.points.index(mm((12, 6))))
+    assert turns_of(plan).max() < np.pi / 2 + 0.01
 
 
 @pytest.mark.parametrize('goal', [DEAD_END, DOOR, (0, 0)])
@@ -115,10 +126,11 @@ def test_robots_with_one_goal_queue(goal):
 
 def test_fast_robot_uses_the_gap_before_a_slow_one_and_does_not_delay_it():
     floor = Floor(slow=(0, 0), fast=(10, 3))
-    slow = floor.go('slow', (11, 1), speed=0.2)
+    floor.go('slow', (11, 1), speed=0.2)
+    before = floor.planner.estimates(floor.view, floor.view.time_ms)
     assert floor.go('fast', (6, 6)).arrival_s < 8
     times = floor.planner.estimates(floor.view, floor.view.time_ms)
-    assert times.arrivals_ms['slow'][slow.operation.goal] / 1000 == slow.arrival_s
+    assert times.arrivals_ms['slow'] == before.arrivals_ms['slow']
 
 
 def test_robot_waits_for_held_floor():
@@ -282,3 +294,30 @@ def test_urgent_routes_arrive_earlier_and_delay_only_the_robots_that_give_way():
             assert after['c'][goal] <= before['c'][goal] + 2000
             floor.finish()
     assert min(gains) >= 0 and max(gains) > 2
+
+
+# Two corridors of 1.4 m at a right angle.
+BEND = ['.' * 10] * 2 + ['#' * 8 + '..'] * 8
+
+
+def test_corner_is_rounded_in_short_steps_with_a_gap_to_the_wall():
+    site = load_roadmap(
+        FloorGrid(np.array([[c == '#' for c in x] for x in BEND]), 0.7), 0.2, margin=0.5
+    )
+    floor = Floor(site, a=(1, 0.5))
+    plan = floor.go('a', (8.5, 8))
+    line = (np.array(plan.points[: plan.operation.goal + 1]) / 1000).tolist()
+    assert floor.view.routes['a'].points == plan.points
+    assert turns_of(plan).sum() > 1.4 and turns_of(plan).max() < 0.6
+    assert leg_end(line) == len(line) - 1, 'the driver would stop'
+    assert abs(steps_of(plan)).max() < 500
+    assert min(site.floor.clearance_along(*step, 1.0) for step in pairwise(line)) > 0.38
+
+
+def test_closed_part_of_an_edge_closes_the_edge():
+    floor = Floor(a=(3, 3))
+    points = floor.plan('a', (11, 3)).points
+    part = points[points.index(mm(DOOR)) :][:2]
+    assert part not in floor.planner.graph.numbers
+    floor.do(ops.CloseFloor(ops.FloorClosure('blocked', *part, area=False)))
+    assert floor.plan('a', (11, 3)).reason == NoRouteReason.CLOSED

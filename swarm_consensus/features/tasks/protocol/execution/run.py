@@ -45,8 +45,14 @@ class RobotDriver(Protocol):
     def occupy(self, busy: bool, work_s: float) -> None:
         """Say whether a task or a stop keeps the robot from parking, and how long the work is."""
 
-    def drive(self, now_ns: int, place: Point3, yaw: float, on_end: EndCallback, /) -> None:
-        """Drive to a place. This replaces the previous drive, whose `on_end` is not called."""
+    def drive(
+        self, now_ns: int, place: Point3, yaw: float, on_end: EndCallback, /, *, any_yaw: bool
+    ) -> None:
+        """
+        Drive to a place. This replaces the previous drive, whose `on_end` is not called.
+
+        :param any_yaw: whether the robot may keep the heading with which it arrives.
+        """
 
     def cancel(self) -> None:
         """Request the end of the drive; safe to call repeatedly."""
@@ -176,7 +182,9 @@ class ExecutionRun:
         if call == DRIVE:
             self._goal = self._target.point
             self._cancels[call] = self._driver.cancel
-            self._driver.drive(now_ns, self._target.place, self._goal_yaw(located), on_end)
+            yaw = self._goal_yaw(located)
+            any_yaw = self.plan.heading is None
+            self._driver.drive(now_ns, self._target.place, yaw, on_end, any_yaw=any_yaw)
         else:
             self._cancels[call] = self._start_work(call - FIRST_WORK, on_end)
 
