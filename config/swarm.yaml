@@ -203,6 +203,8 @@ topics:
   #route_goal: route_goal
   # Topic. Where this robot may drive.
   #held_path: held_path
+  # Topic. The goal whose path the driver follows.
+  #path_confirmation: path_confirmation
   # Topic. Who needs this robot's place.
   #place_demand: place_demand
   # Topic. An obstacle to look for.
@@ -544,6 +546,12 @@ consensus:
   #tasks_cost_per_m: 0.01
   # How many tasks a robot plans ahead. Between 1 and 64.
   #tasks_bundle_max: 5
+  # Whether a robot that has a task bids for all open tasks, and not only for those that need
+  # several robots. This saves distance, but free robots then stand while tasks wait for it.
+  #tasks_busy_bids: false
+  # A robot on its way to a load hands the transport back if a robot that has become free would
+  # deliver it this much sooner. 0: never. Between 0 and 86400 s.
+  #tasks_handover_gain: 15.0
   # How long a robot keeps its tasks without a committed renewal of its duty. Between 0.1 and 3600
   # s.
   #tasks_duty: 5.0
@@ -1087,12 +1095,17 @@ simulation:
   # Velocity topic of the robots, e.g. `cmd_vel`, with which `sim_node` offers `navigate_to_pose`
   # and `follow_path` for each robot instead of Nav2. Empty: disabled. `worker: nav2` sets it.
   #navigator: ""
-  # The controller with which the model of Nav2 serves `follow_path`. One of pure_pursuit, mppi.
+  # The controller with which the model of Nav2 serves `follow_path`, and in the fast world also
+  # `navigate_to_pose`. One of pure_pursuit, mppi.
   #controller: pure_pursuit
   # Source of the robots' poses. `amcl`: a model of AMCL, with its covariance and its error.
-  # `simple`: exact poses, but in the fast world an error of 5 cm without a covariance. `exact`:
-  # exact poses in all simulations. One of simple, exact, amcl.
+  # `simple`: exact poses, but in the fast world `localization_error` without a covariance.
+  # `gaussian`: the same with its covariance. `exact`: exact poses in all simulations. One of
+  # simple, exact, amcl, gaussian.
   #localization: simple
+  # In the fast world: the standard deviation on each axis of `simple` and `gaussian` poses. Between
+  # 0 and 10 m.
+  #localization_error: 0.05
   # The median standard deviation that the model of AMCL reports. With stock parameters, 0.4 in a
   # warehouse and 0.25 in small rooms; 0.05 with `config/nav2/fleet.yaml`. Between 0.01 and 10 m.
   #amcl_deviation: 0.4

@@ -18,7 +18,7 @@ from swarm_consensus.cli._support.simulation_source import SimulationSource, obj
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.geometry.occupancy import OCCUPIED
 from swarm_consensus.simulation.in_process import SLOT_NS, InProcessSwarm
-from swarm_consensus.simulation.nav2.course import Polyline
+from swarm_consensus.simulation.nav2.planned_path import ControlledPath
 from swarm_consensus.views.console.panel import Panel
 from swarm_consensus.views.console.scene import SimulationScene
 from swarm_consensus.views.fleet_map.floor import floor_of_grid
@@ -125,7 +125,7 @@ def fleet_survey(fleet: KinematicFleet) -> Callable[[], SimulationScene]:
         routes={
             name: (robot.body.at[:2], *robot.nav2.course.waypoints)
             for name, robot in fleet.robots.items()
-            if isinstance(robot.nav2.course, Polyline)
+            if isinstance(robot.nav2.course, ControlledPath)
         },
         workers=tuple(name for name, robot in fleet.robots.items() if robot.on_duty),
         floor=floor,

@@ -184,6 +184,20 @@ class KinematicBody:
                 return linear_mps * step / MONITOR_STEPS, angular_radps * step / MONITOR_STEPS
         return command
 
+    def kept_off_robots(self, command: Velocity) -> Velocity:
+        """Slow down on the approach to a robot in the scan, as Nav2's collision monitor does."""
+        linear_mps, angular_radps = command
+        near = self.floor.beside(self, MONITOR_S * abs(linear_mps) + WALL_GAP_M)
+        least_m = [min(WALL_GAP_M, body_gap_m(self, self.at, other)) for other in near]
+        pose = self.at
+        for step in range(MONITOR_STEPS if near else 0):
+            pose = advance(pose, command, MONITOR_S / MONITOR_STEPS)
+            if any(
+                body_gap_m(self, pose, x) < gap_m for x, gap_m in zip(near, least_m, strict=True)
+            ):
+                return linear_mps * step / MONITOR_STEPS, angular_radps
+        return command
+
     def _hits(self, pose: Pose) -> bool:
         """Record the contacts at a pose, and return whether moving there deepens one."""
         floor = self.floor

@@ -26,16 +26,13 @@ from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.dock import DOCK_SERVERS, ChargingDock, DockServer
 from swarm_consensus.simulation.fleet.floor import SharedFloor
 from swarm_consensus.simulation.fleet.robot import STEP_NS, FleetRobot
+from swarm_consensus.simulation.fleet.time_use import FleetTimes
 from swarm_consensus.simulation.in_process import InProcessSwarm
 from swarm_consensus.simulation.nav2.model import REST
 from swarm_consensus.simulation.node.parameters import SimulationSettings
 
 # The virtual duration of a search for a route.
 SEARCH_NS = SECOND // 50
-# The default standard deviation of the localization error.
-NOISE_M = 0.05
-# A robot that stands with a smaller gap to another one counts as blocked.
-BLOCKED_GAP_M = 0.6
 # A parking spot may be exactly one radius from a wall, so a start has this tolerance.
 START_TOLERANCE_M = 1e-3
 
@@ -49,14 +46,13 @@ class KinematicFleet:
     :param settings: the seed, the batteries, the docks, the localization and the controller.
     :param workers: the settings of the workers that differ from the defaults.
     :param gates: the settings of the robots that have a gate.
-    :param noise_m: standard deviation on each axis of the error of the `simple` localization.
     :param solid: False lets robots pass through each other, to study a fleet without traffic.
     :param body_class: a subclass can add physics.
     :raises ValueError: a robot is not in the swarm, or does not fit at its start.
     :ivar chargers: the places that supply power; change them to inject a fault.
     :ivar docks: by charger; empty if robots charge at the locations.
     :ivar driving_s: the time that all robots had a goal.
-    :ivar blocked_s: the part of it in which a robot stood within BLOCKED_GAP_M of another.
+    :ivar times: what the time of the robots went to.
     """
 
     def __init__(
@@ -69,7 +65,6 @@ class KinematicFleet:
         workers: Mapping[str, NavWorkerSettings] | None = None,
         gates: Mapping[str, VelocityGateSettings] | None = None,
         chargers: Sequence[Point] = (),
-        noise_m: float = NOISE_M,
         solid: bool = True,
         body_class: type[KinematicBody] = KinematicBody,
     ) -> None:
@@ -78,7 +73,7 @@ class KinematicFleet:
         self.chargers = chargers
         self.robots: dict[str, FleetRobot] = {}
         self.driving_s = 0.0
-        self.blocked_s = 0.0
+        self.times = FleetTimes()
         self._swarm = swarm
         self._settings = settings
         self._workers = workers or {}
@@ -93,7 +88,7 @@ class KinematicFleet:
             where = f"'{name}' starts at {x_m:g}, {y_m:g}"
             if not self.floor.walls.contains((x_m, y_m)):
                 raise ValueError(f'{where}, outside the map')
-            localization = settings.new_localization(name, start, noise_m)
+            localization = settings.new_localization(name, start, settings.localization_error)
             site = swarm.world.config(name).of(SiteSettings).site
             own = site.roadmap if site is not None and site.roadmaps else roadmap
             body = body_class(self.floor, own, start, settings.new_battery(name), localization)
@@ -206,17 +201,12 @@ class KinematicFleet:
             for dock in self.docks.values():
                 dock.observe(body)
             body.battery.update(body.position, now_ns / SECOND, self._power_places(body))
+            runtime = self._swarm.world.runtime(name)
+            self.times.count(robot, None if runtime is None else runtime.state, step_s)
             if name in self._powered_off:
                 body.move(REST, step_s)
                 continue
             robot.step(now_ns)
             if robot.has_goal:
                 self.driving_s += step_s
-                if self._is_blocked(body):
-                    self.blocked_s += step_s
         self._swarm.world.at(now_ns + STEP_NS, self._step)
-
-    def _is_blocked(self, body: KinematicBody) -> bool:
-        if body.speed_mps != 0.0:
-            return False
-        return bool(self.floor.beside(body, BLOCKED_GAP_M))

@@ -8,7 +8,7 @@ from typing import Protocol
 
 import numpy as np
 from numpy.typing import NDArray
-from scipy.ndimage import distance_transform_edt
+from scipy.ndimage import distance_transform_edt, map_coordinates
 
 from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.features.site.graph.grid import FloorGrid
@@ -99,6 +99,12 @@ class SharedFloor:
         cells = lower * (1.0 - up) + upper * up
         # A wall begins half a cell before the centre of its cell.
         return float(cells - 0.5) * self.walls.resolution
+
+    def walls_m(self, places: NDArray[np.float64]) -> NDArray[np.float64]:
+        """Return `wall_m` for each row of an array."""
+        rows, columns = self.walls.rows_and_columns(places)
+        cells = map_coordinates(self._distances, (rows + 0.5, columns + 0.5), np.float64, order=1)
+        return np.asarray((cells - 0.5) * self.walls.resolution)
 
     def near(self, body: FloorBody, range_m: float) -> list[FloorBody]:
         """Return the other bodies whose centre is within a range of a body's."""

@@ -1,58 +1,41 @@
 """
-The planner and the controller of a simulated robot's Nav2.
+The planner and the costmaps of a simulated robot's Nav2.
 
-As with Nav2, a robot drives around the robots that it sees if there is room, and halts otherwise.
+As with Nav2, each plan leads around the robots that the lidar sees, if there is room. Its line is
+as smooth as a route, and the same controller follows it, so that the two can be compared.
 Robots that meet in a door block each other until a recovery happens to part them.
 """
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import takewhile
 import math
 
+import numpy as np
+
 from swarm_consensus.core.geometry.types import Point, Pose
+from swarm_consensus.features.routes.driving.legs import dense
+from swarm_consensus.features.site.graph.curves import smoothed
 from swarm_consensus.features.site.graph.exits import departures
 from swarm_consensus.simulation.fleet.body import ROBOT_GAP_M, KinematicBody
+from swarm_consensus.simulation.fleet.detours import REACH_M, detour
 from swarm_consensus.simulation.fleet.floor import FloorBody, position_of
-from swarm_consensus.simulation.nav2.course import Polyline, Velocity, turn_rate
+from swarm_consensus.simulation.nav2.given_path import GivenPath
 from swarm_consensus.simulation.nav2.localization import transferred
-from swarm_consensus.simulation.nav2.model import REST
+from swarm_consensus.simulation.nav2.planned_path import ControlledPath
 
 # A path may end this far from an occupied goal, as with Nav2's default planner.
 TOLERANCE_M = 0.5
 # The number of places at that distance which the planner tries.
 RING_PLACES = 12
-# The controller checks this far ahead; near the end of its path less, but at least AHEAD_MIN_M.
-AHEAD_M = 0.5
-AHEAD_MIN_M = 0.1
-# A robot whose heading is within this angle of a clear direction need not turn first.
-ALIGNED_RAD = 0.05
 # A costmap's padding and its cells bring walls this much nearer.
 COSTMAP_PADDING_M = 0.04
-# The deviations from its path that the controller tries, in rad, the smallest first.
-SWERVES = [0.0] + [side * 0.3 * step for step in range(1, 6) for side in (-1, 1)]
-
-
-class LidarPath(Polyline):
-    """A path whose controller avoids what the lidar sees."""
-
-    def __init__(self, points: Sequence[Point], speed_mps: float, body: KinematicBody) -> None:
-        super().__init__(points, speed_mps)
-        self._body = body
-
-    def toward(self, yaw: float, pose: Pose) -> Velocity:
-        body = self._body
-        ahead_m = min(AHEAD_M, max(AHEAD_MIN_M, self.left_m - AHEAD_MIN_M))
-        clear = next((yaw + each for each in SWERVES if body.is_clear(yaw + each, ahead_m)), None)
-        if clear is None:
-            return REST
-        _, _, heading = pose
-        turn = math.remainder(clear - heading, math.tau)
-        if abs(turn) > ALIGNED_RAD and not body.is_clear(heading, ahead_m):
-            return 0.0, turn_rate(turn)
-        linear, angular = super().toward(clear, pose)
-        # Slow down in time to stop at the end.
-        return min(linear, self.left_m), angular
+# The controller gets the path up to this waypoint.
+NEAR_WAYPOINTS = 8
+# The planner leaves the graph if the robot would pass another one, or a wall, with a smaller gap.
+PASSING_GAP_M = 0.4
+WALL_PASSING_GAP_M = 0.1
 
 
 class RoadmapChassis:
@@ -63,7 +46,8 @@ class RoadmapChassis:
         cleared, as the stock one does if the rays behind them have no return. Add one as a fault.
     """
 
-    def __init__(self, body: KinematicBody, speed_mps: float) -> None:
+    def __init__(self, body: KinematicBody, speed_mps: float, controller: type[GivenPath]) -> None:
+        self._controller = controller
         self.ghosts: list[Point] = []
         self._body = body
         self._speed_mps = speed_mps
@@ -88,7 +72,7 @@ class RoadmapChassis:
             return False
         return body.floor.wall_m(true_place) >= body.half_width_m + COSTMAP_PADDING_M
 
-    def plan(self, start: Pose, goal: Pose, now_s: float) -> LidarPath | None:
+    def plan(self, start: Pose, goal: Pose, now_s: float) -> ControlledPath | None:
         roadmap = self._body.roadmap
         here = start[:2]
         if roadmap.can_turn_round(here):
@@ -101,23 +85,43 @@ class RoadmapChassis:
         end = self._end_of_path(here, goal[:2], robots)
         if end is None:
             return None
-        # The controller could not reach a waypoint next to another robot.
-        between = [each for each in points[1:-1] if self._is_apart(each, robots, 2 * ROBOT_GAP_M)]
-        return LidarPath([here, *between, end], self._speed_mps, self._body)
+        points[-1] = end
+        near = [each.point for each in smoothed(roadmap, points[:NEAR_WAYPOINTS])]
+        _, _, yaw = goal
+        line = self._around([(x, y) for x, y, _ in dense(near, yaw, self._speed_mps)], robots)
+        controller = self._controller(
+            dense(line, yaw, self._speed_mps), self.is_free, self._speed_mps
+        )
+        return ControlledPath(controller, points[NEAR_WAYPOINTS:], now_s)
+
+    def _around(self, line: list[Point], robots: Sequence[FloorBody]) -> list[Point]:
+        """Replace the beginning of a dense line by a detour, if it needs one and there is one."""
+        body = self._body
+        estimate = body.estimate
+        ahead = takewhile(lambda each: math.dist(each, line[0]) < REACH_M, line)
+        places = [transferred(each, estimate, body.at) for each in ahead]
+        wall_gap_m = body.floor.walls_m(np.array(places)).min() - body.half_width_m
+        is_apart = all(self._is_apart(each, robots, PASSING_GAP_M) for each in places)
+        if is_apart and wall_gap_m >= WALL_PASSING_GAP_M:
+            return line
+        way = detour(body, places[-1], robots)
+        if way is None:
+            return line
+        return [*(transferred(each, body.at, estimate) for each in way), *line[len(places) - 1 :]]
 
     def _end_of_path(self, here: Point, goal: Point, robots: Sequence[FloorBody]) -> Point | None:
         """Return the goal, or the nearest free place around it if a robot stands there."""
-        if self._is_apart(goal, robots, ROBOT_GAP_M):
-            return goal
         body = self._body
-        x_m, y_m = goal
+        x_m, y_m = transferred(goal, body.estimate, body.at)
+        if self._is_apart((x_m, y_m), robots, ROBOT_GAP_M):
+            return goal
         angles = [step * math.tau / RING_PLACES for step in range(RING_PLACES)]
         ring = [
             (x_m + TOLERANCE_M * math.cos(angle), y_m + TOLERANCE_M * math.sin(angle))
             for angle in angles
         ]
         free = [
-            place
+            transferred(place, body.at, body.estimate)
             for place in ring
             if self._is_apart(place, robots, 0.0) and body.floor.wall_m(place) > body.radius_m
         ]

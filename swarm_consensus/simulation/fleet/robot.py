@@ -13,8 +13,10 @@ from dataclasses import replace
 import math
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
+from swarm_consensus.features.routes.driving.controller import ARRIVED_M
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.driving.scan import ObstacleFinder
 from swarm_consensus.features.routes.protocol.agent_position import dock_lines
@@ -34,7 +36,7 @@ from swarm_consensus.simulation.fleet.store import RuntimeStore
 from swarm_consensus.simulation.in_process import START_S
 from swarm_consensus.simulation.nav2.course import Velocity
 from swarm_consensus.simulation.nav2.given_path import GivenPath
-from swarm_consensus.simulation.nav2.model import REST, Nav2Model
+from swarm_consensus.simulation.nav2.model import GOAL_TOLERANCE_M, REST, Nav2Model
 
 # The period of a robot's steps. As in nav_worker, a robot with nothing to do steps less often.
 STEP_NS = SECOND // 10
@@ -51,7 +53,7 @@ class FleetRobot:
 
     :param put: passes a request to the robot's runtime.
     :param stop_ns: the runtime's `tasks_stop_time`.
-    :param controller: the controller of `follow_path`.
+    :param controller: Nav2's controller.
     :param gate: with right of way, these settings limit the robot to the floor that it holds.
     :param dock: the docking server; None if the robot charges where it stands.
     :ivar routes: the driver that uses `follow_path` if the site has right of way, or None.
@@ -73,10 +75,13 @@ class FleetRobot:
     ) -> None:
         self.body = body
         self.dock = dock
-        self.chassis = RoadmapChassis(body, settings.speed)
+        self.chassis = RoadmapChassis(body, settings.speed, controller)
+        self.top_speed_mps = settings.speed
         self.store = RuntimeStore(put)
         self.nav2 = Nav2Model(
             self.chassis,
+            # route_driver makes up for the stock tolerance, so both end equally near their goals.
+            reached_m=GOAL_TOLERANCE_M if site.right_of_way else ARRIVED_M,
             speed_mps=settings.speed,
             controller=controller,
             newest_pose=lambda: body.localization.newest_pose(body.at),
@@ -98,7 +103,7 @@ class FleetRobot:
             self.routes = self._client.driver
         else:
             self._client = ModelActionClient(self.nav2)
-        self._name = name
+        self.name = name
         self._put = put
         # The simulated battery reports a fraction, whatever the real one does.
         charging = replace(settings.charging, battery_unit='fraction')
@@ -109,7 +114,7 @@ class FleetRobot:
 
     def start_worker(self, now_ns: int) -> None:
         """Start the worker, or kill it and start it again. The other parts keep running."""
-        name = self._name
+        name = self.name
         site = self._site.site
         driver = self._client.driver
         # Like route_driver, the driver keeps the robot in place until the worker has spoken.
@@ -147,6 +152,14 @@ class FleetRobot:
     def has_goal(self) -> bool:
         """Whether the robot is on its way to the place of a task."""
         return self.routes.has_goal if self.routes else self.nav2.goal is not None
+
+    @property
+    def goal(self) -> Point | None:
+        """The place to which the robot is on its way."""
+        if self.routes:
+            return self.routes.goal
+        x_m, y_m, _ = self.nav2.target
+        return (x_m, y_m) if self.has_goal else None
 
     def order(self, now_ns: int, order: TaskRenewal | TaskStop) -> None:
         """Queue an order for the next step, since the runtime is still in its own."""
@@ -193,6 +206,9 @@ class FleetRobot:
         linear_mps, _ = velocity
         if linear_mps < 0.0 and not self.body.is_clear(self.body.yaw + math.pi, BACK_UP_CLEAR_M):
             return REST
+        # With right of way, the monitor would hide the contacts that a run must find.
+        if self.routes is None:
+            velocity = self.body.kept_off_robots(velocity)
         return self.body.monitored(velocity)
 
     def _wall_s(self) -> float:

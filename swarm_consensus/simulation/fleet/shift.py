@@ -132,6 +132,7 @@ class TransportShift:
     :param loss: fraction of IP packets that the radio loses.
     :param solid: see `KinematicFleet`.
     :param may_leave_out: see `fleet_of`.
+    :param backlog: the number of unfinished transports, if not one per robot.
     :param slow: each frame takes one tick, which saves CPU time.
     :raises ValueError: the site has too few parking spots, or a start is invalid.
     :ivar records: the newest record of each transport.
@@ -147,6 +148,7 @@ class TransportShift:
         solid: bool = True,
         slow: bool = False,
         may_leave_out: bool = False,
+        backlog: int = 0,
     ) -> None:
         seed = SimulationSettings.from_values(file.simulation).seed
         robots = settings_of(file)
@@ -164,6 +166,7 @@ class TransportShift:
         )
         self.records: dict[str, TaskRecord] = {}
         self._places = _transport_places(site)
+        self._backlog = backlog or len(self.fleet.robots)
         self._margin_m = site.margin
         # A transport is in `_adding` until the log has it, and then in `_live` until it ends.
         self._adding: dict[str, _NewTransport] = {}
@@ -189,22 +192,25 @@ class TransportShift:
         """Return the results so far, as text."""
         fleet = self.fleet
         robots = fleet.robots.values()
+        blocked_s = fleet.times.for_robots_s
         lines = self._transport_lines()
         if self._margin_m < MARGIN_M and any(each.routes for each in robots):
             lines.append(f'warning   robots can touch with this site.margin; use {MARGIN_M} m')
         if len(robots) < len(self.swarm.robots):
             count = f'{len(robots)} of {len(self.swarm.robots)} robots drive'
             lines.append(f'warning   only {count}, for lack of parking spots; {MORE_PARKING}')
-        if fleet.blocked_s > JAMMED_SHARE * fleet.driving_s and not any(x.routes for x in robots):
+        if blocked_s > JAMMED_SHARE * fleet.driving_s and not any(x.routes for x in robots):
             lines.append('warning   robots block each other; set `site.right_of_way: true`')
         levels = [each.body.battery.level for each in robots]
         lines += [
-            f'blocked   {fleet.blocked_s:.0f} of {fleet.driving_s:.0f} s with a goal',
+            f'blocked   {blocked_s:.0f} of {fleet.driving_s:.0f} s with a goal',
             f'contacts  {fleet.floor.robot_contacts} between robots, '
             f'{fleet.floor.wall_contacts} with walls',
             f'distance  {sum(each.body.driven_m for each in robots):.0f} m',
             f'battery   {min(levels):.0%} to {max(levels):.0%}',
         ]
+        for number, (use, share) in enumerate(fleet.times.shares().items()):
+            lines.append(f'{"" if number else "time":10}{100 * share:4.1f} %  {use.value}')
         for finding in fleet.findings():
             lines.append(f'finding   {" ".join(finding.robots) or "swarm"}: {finding.text}')
         return lines
@@ -263,7 +269,7 @@ class TransportShift:
         """Create the missing transports and request those that are due, once a second."""
         swarm = self.swarm
         now_ns = swarm.world.now_ns
-        while len(self._live) + len(self._adding) < len(self.fleet.robots):
+        while len(self._live) + len(self._adding) < self._backlog:
             name = f'load_{len(self.records) + len(self._adding) + 1}'
             add = AddTask(Task(name, 0.0, 0.0, work=WORK_S))
             self._adding[name] = _NewTransport(AddTaskWithPlaces(add, self._ends()))

@@ -15,6 +15,8 @@ from swarm_consensus.simulation.nav2.course import Velocity
 SEARCH_M = 1.5
 # That search does not get past a wider gap between two poses.
 GAP_M = 0.6
+# The controller's server tolerates an obstacle for this long.
+TOLERATED_S = 0.3
 
 
 class GivenPath(ABC):

@@ -59,14 +59,14 @@ class Localization(Protocol):
 
 class NoisyLocalization:
     """
-    An error that changes smoothly while the robot drives, without a covariance.
+    An error that changes smoothly while the robot drives.
 
     :param noise_m: the standard deviation of the error on each axis; 0 gives exact poses.
+    :param reports: whether it has a covariance.
     """
 
-    deviation_m = 0.0
-
-    def __init__(self, start: Pose, noise_m: float, random: Random) -> None:
+    def __init__(self, start: Pose, noise_m: float, random: Random, reports: bool = False) -> None:
+        self.deviation_m = noise_m if reports else 0.0
         x_m, y_m, _ = start
         self._place: Point = x_m, y_m
         self._noise_m = noise_m

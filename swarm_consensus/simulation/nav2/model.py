@@ -16,7 +16,8 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point, Pose
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.simulation.nav2.course import Chassis, PlannedPath, Velocity, turn_rate
-from swarm_consensus.simulation.nav2.given_path import GivenPath
+from swarm_consensus.simulation.nav2.given_path import TOLERATED_S, GivenPath
+from swarm_consensus.simulation.nav2.planned_path import ControlledPath
 from swarm_consensus.simulation.nav2.pursuit import PurePursuit
 
 # Nav2's `error_msg` for each code.
@@ -44,6 +45,7 @@ RETRIES = 6
 CONTROLLER = 'FollowPath'
 GOAL_CHECKER = 'general_goal_checker'
 PROGRESS_CHECKER = 'progress_checker'
+GOAL_TOLERANCE_M = 0.25
 REST: Velocity = (0.0, 0.0)
 # The period of the planner, and the time that it needs to find no path.
 PLAN_S = 1.0
@@ -57,8 +59,6 @@ STUCK_CHANGE = 0.05
 TF_TIMEOUT_S = 1.2
 # Zero velocities follow the end of a goal for this long.
 ZEROS_S = 1.0
-# `follow_path` tolerates an obstacle for this long.
-TOLERATED_S = 0.3
 
 Server = Literal['controller_server', 'planner_server', 'bt_navigator', 'all']
 _Behaviour = Generator[Velocity | None, None, Nav2Code]
@@ -153,13 +153,14 @@ class Nav2Model:
     :param newest_pose: returns the pose by the newest transform, which the goal checker uses. By
         default, that is the pose of the chassis.
     :ivar goal: id of the active goal.
+    :ivar target: the pose of the newest `navigate_to_pose` goal.
     :ivar course: the path that the controller follows.
     """
 
     def __init__(
         self,
         chassis: Chassis,
-        reached_m: float = 0.25,
+        reached_m: float = GOAL_TOLERANCE_M,
         reached_rad: float = 0.25,
         speed_mps: float = 0.5,
         *,
@@ -178,8 +179,7 @@ class Nav2Model:
         self._controller = controller
         self._newest_pose = newest_pose
         self._now_s = -math.inf
-        # The pose of the newest `navigate_to_pose` goal.
-        self._target: Pose = (0.0, 0.0, 0.0)
+        self.target: Pose = (0.0, 0.0, 0.0)
         # The running behaviour, and when it last ran. It may outlive its goal; see `kill`.
         self._tree: _Behaviour | None = None
         self._driven_s = -math.inf
@@ -252,7 +252,7 @@ class Nav2Model:
         if self.goal is not None:
             self._results.append(Nav2Result(self.goal, GoalEnd.ABORTED))
         self._begin(goal, now_s)
-        self._target = target
+        self.target = target
         if self.course is None:
             self._tree = self._navigate()
             self._survived = Nav2Code.NONE
@@ -472,7 +472,7 @@ class Nav2Model:
                     return code
                 reached = reached and _same_end(previous, self.course)
                 plan_due_s = now_s + PLAN_S
-                _, _, heading = self._target
+                _, _, heading = self.target
             if self.course is None:
                 yield None
                 continue
@@ -487,6 +487,8 @@ class Nav2Model:
                 return Nav2Code.NONE
             if not self._chassis.has_scan(now_s):
                 yield REST
+            elif reached and isinstance(self.course, ControlledPath):
+                yield self.course.controller.turn(off_rad, now_s)
             elif reached:
                 yield 0.0, turn_rate(off_rad)
             elif (velocity := self.course.steer(pose, now_s)) is not None:
@@ -499,10 +501,13 @@ class Nav2Model:
         x_m, y_m, _ = pose
         if not self._chassis.on_map((x_m, y_m)):
             return Nav2Code.PLAN_START_OUTSIDE_MAP
-        target_x_m, target_y_m, _ = self._target
+        target_x_m, target_y_m, _ = self.target
         if not self._chassis.on_map((target_x_m, target_y_m)):
             return Nav2Code.PLAN_GOAL_OUTSIDE_MAP
-        self.course = self._chassis.plan(pose, self._target, self._now_s)
+        replaced = self.course
+        self.course = self._chassis.plan(pose, self.target, self._now_s)
+        if isinstance(replaced, ControlledPath) and isinstance(self.course, ControlledPath):
+            self.course.controller.take_over(replaced.controller)
         return Nav2Code.PLAN_NO_VALID_PATH if self.course is None else Nav2Code.NONE
 
 

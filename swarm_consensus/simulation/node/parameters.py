@@ -53,11 +53,14 @@ class SimulationSettings(SettingsGroup):
     """Velocity topic of the robots, e.g. `cmd_vel`, with which `sim_node` offers `navigate_to_pose`
     and `follow_path` for each robot instead of Nav2. Empty: disabled. `worker: nav2` sets it."""
     controller: Literal['pure_pursuit', 'mppi'] = 'pure_pursuit'
-    """The controller with which the model of Nav2 serves `follow_path`."""
-    localization: Literal['simple', 'exact', 'amcl'] = 'simple'
+    """The controller with which the model of Nav2 serves `follow_path`, and in the fast world
+    also `navigate_to_pose`."""
+    localization: Literal['simple', 'exact', 'amcl', 'gaussian'] = 'simple'
     """Source of the robots' poses. `amcl`: a model of AMCL, with its covariance and its error.
-    `simple`: exact poses, but in the fast world an error of 5 cm without a covariance. `exact`:
-    exact poses in all simulations."""
+    `simple`: exact poses, but in the fast world `localization_error` without a covariance.
+    `gaussian`: the same with its covariance. `exact`: exact poses in all simulations."""
+    localization_error: Annotated[float, Option(0.0, 10.0, 'm')] = 0.05
+    """In the fast world: the standard deviation on each axis of `simple` and `gaussian` poses."""
     amcl_deviation: Annotated[float, Option(0.01, 10.0, 'm')] = 0.4
     """The median standard deviation that the model of AMCL reports. With stock parameters, 0.4 in
     a warehouse and 0.25 in small rooms; 0.05 with `config/nav2/fleet.yaml`."""
@@ -98,11 +101,12 @@ class SimulationSettings(SettingsGroup):
         return Mppi if self.controller == 'mppi' else PurePursuit
 
     def new_localization(self, robot: str, start: Pose, noise_m: float = 0.0) -> Localization:
-        """Return the localization of one robot; `noise_m` is the error of the `simple` one."""
+        """Return the localization of one robot; `noise_m` is the error of the simpler models."""
         random = Random(f'{self.seed}/{robot}')
         if self.localization == 'amcl':
             return AmclModel(start, self.amcl_deviation, random)
-        return NoisyLocalization(start, noise_m if self.localization == 'simple' else 0.0, random)
+        error_m = 0.0 if self.localization == 'exact' else noise_m
+        return NoisyLocalization(start, error_m, random, reports=self.localization == 'gaussian')
 
 
 SIMULATION_PARAMETERS = SimulationSettings.parameters()

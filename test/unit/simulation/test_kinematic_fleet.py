@@ -59,7 +59,10 @@ def test_body_needs_time_to_accelerate_and_to_brake():
 
 
 def test_localization_error_has_the_given_deviation():
-    body, errors = fleet_of((5.0, 1.0, 0.0), noise_m=0.1)[2].body, []
+    body, errors = (
+        fleet_of((5.0, 1.0, 0.0), settings=SimulationSettings(localization_error=0.1))[2].body,
+        [],
+    )
     for _ in range(300):
         drive(body, (0.5, 0.5), 40)
         errors.append(body.estimate[0] - body.at[0])
@@ -68,7 +71,9 @@ def test_localization_error_has_the_given_deviation():
 
 @pytest.mark.parametrize(('yaw', 'end_m', 'counts'), [(0.0, 7.6, (0, 2)), (math.pi, 0.2, (2, 0))])
 def test_each_contact_is_counted_once_by_the_true_pose(yaw, end_m, counts):
-    _, fleet, robot, _ = fleet_of((2.0, 2.0, yaw), EAST, noise_m=0.5)
+    _, fleet, robot, _ = fleet_of(
+        (2.0, 2.0, yaw), EAST, settings=SimulationSettings(localization_error=0.5)
+    )
     for _ in range(2):
         drive(robot.body, (0.5, 0.0), 200)
         assert robot.body.at[0] == pytest.approx(end_m, abs=0.011)
@@ -85,7 +90,7 @@ def test_robots_pass_each_other_in_a_room_but_not_in_a_door(floor, passed):
     east.nav2.send(1, (*WEST[:2], math.pi), 0.0)
     swarm.run(25.0)
     assert (west.body.at[0] > 7.5 and east.body.at[0] < 2.5) == passed
-    assert (fleet.blocked_s > 20.0) != passed
+    assert (fleet.times.for_robots_s > 20.0) != passed
     assert fleet.floor.wall_contacts == fleet.floor.robot_contacts == 0
 
 

@@ -29,7 +29,7 @@ IN_PEN, DOOR = (2.6, 2.6), (5.05, 3.0)
 WALLED, RESTARTED, BLIND = 'robot_1', 'robot_2', 'robot_3'
 # A batch of tasks arrives in each period, so robots are sometimes busy and sometimes idle.
 BATCH, PERIOD_S = 8, 16
-SIZES = {'short': (24, 90), 'full': (200, 640)}
+SIZES = {'short': (24, 120), 'full': (200, 900)}
 
 
 class Shift:
