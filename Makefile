@@ -65,9 +65,9 @@ demo-search:  ## five robots with cameras search four rooms in a simulation, in 
 	@$(SET_UP) demo sim $(if $(WATCH),view)
 	@$(BIN)/swarm sim --robots 5 --headless $(WATCH)
 
-demo-shift:  ## ten robots work and charge for an hour without an operator, through three faults
+demo-shift:  ## ten robots work and charge without an operator, through three faults
 	@$(SET_UP) demo $(if $(WATCH),view)
-	@$(BIN)/swarm sim worlds/shift/swarm.yaml --shift $(if $(WATCH),$(WATCH) --factor 20)
+	@$(BIN)/swarm sim worlds/shift/doors.yaml --shift --seconds 450 $(if $(WATCH),$(WATCH) --factor 20)
 
 demo-gazebo: gazebo  ## three robots search in Gazebo; the leader is killed half-way (SEED=n, GUI=1, LOGS=1)
 	@$(BIN)/swarm sim --gazebo $(if $(SEED),--seed $(SEED)) $(if $(filter-out 0,$(GUI)),--gui) \

@@ -34,15 +34,8 @@ simulation: {{radio_range: 100 m}}
 """
 
 
-def write(
-    directory: Path,
-    title: str,
-    size: tuple[int, int],
-    boxes: list[Box],
-    locations: dict[str, str],
-    more: str = '',
-) -> None:
-    """Write the map and the swarm.yaml of a site with outer walls."""
+def write_map(directory: Path, size: tuple[int, int], boxes: list[Box]) -> None:
+    """Write the map of a site with outer walls."""
     width, height = (round(side / CELL_M) for side in size)
     wall = round(WALL_M / CELL_M)
     image = Image.new('1', (width, height), 0)
@@ -53,6 +46,18 @@ def write(
     directory.mkdir(parents=True, exist_ok=True)
     image.save(directory / 'map.png', optimize=True)
     (directory / 'map.yaml').write_text(MAP)
+
+
+def write(
+    directory: Path,
+    title: str,
+    size: tuple[int, int],
+    boxes: list[Box],
+    locations: dict[str, str],
+    more: str = '',
+) -> None:
+    """Write the map and the swarm.yaml of a site."""
+    write_map(directory, size, boxes)
     lines = '\n'.join(f'    {name}: {pose}' for name, pose in locations.items())
     text = SWARM.format(title=title, name=directory.name, locations=lines, more=more)
     (directory / 'swarm.yaml').write_text(text)
@@ -85,7 +90,15 @@ def warehouse(directory: Path) -> None:
     write(directory, title, (24, 14), shelves, locations)
 
 
+def fire_doors(directory: Path) -> None:
+    """Write the map of shift/doors.yaml: a wall with two doors, and three rows of shelves."""
+    wall = [(4.9, low_m, 5.1, high_m) for low_m, high_m in ((0, 2.45), (3.35, 7.65), (8.55, 11))]
+    shelves = [(7.5, y_m, 16.0, y_m + 0.8) for y_m in (2.5, 5.1, 7.7)]
+    write_map(directory, (20, 11), [*wall, *shelves])
+
+
 if __name__ == '__main__':
     root = Path(sys.argv[1]) if sys.argv[1:] else Path(__file__).parents[1] / 'worlds'
     two_rooms(root / 'two_rooms')
     warehouse(root / 'warehouse')
+    fire_doors(root / 'fire_doors')

@@ -38,7 +38,7 @@ TESTED = {
     ),
     'make demo-shift': RunBy(
         'test_demo_passes_with_its_ten_robots_and_three_faults',
-        'swarm sim worlds/shift/swarm.yaml --shift',
+        'swarm sim worlds/shift/doors.yaml --shift',
     ),
     'DASHBOARD=1': RunBy('test_demo_serves_the_dashboard_and_ctrl_c_leaves_no_process'),
     'make bench ONLY=detection': RunBy(

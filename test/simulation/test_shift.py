@@ -10,6 +10,7 @@ import pytest
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.examples.demo.shift import comparison
+from swarm_consensus.examples.demo.shift.animation import ShiftAnimation
 from swarm_consensus.examples.demo.shift.monitor import IDLE_S
 from swarm_consensus.examples.demo.shift.run import FAULT_S, RECOVERY_S, UnattendedShift
 from swarm_consensus.simulation.robot_settings import resized
@@ -42,7 +43,7 @@ def test_demo_passes_with_its_ten_robots_and_three_faults(tmp_path, capsys, monk
     monkeypatch.setattr(UnattendedShift, 'result', record_result)
     gif = tmp_path / 'shift.gif'
     options = ['--shift', '--seconds', str(SHORT_SHIFT_S), '--animation', str(gif)]
-    code = main(['sim', str(FILE), *options])
+    code = main(['sim', str(FILE.with_name('doors.yaml')), *options])
     text = capsys.readouterr().out
     assert code == 0, text
     assert '10 robots' in text
@@ -54,6 +55,7 @@ def test_demo_passes_with_its_ten_robots_and_three_faults(tmp_path, capsys, monk
     assert min(map(int, table['tasks done'])) > 3
     assert table['occurrences begun'] == ['2', 'of', '2'] * 2
     assert table['findings that no fault explains'][0] == '0'
+    assert all(each.endswith('%') for each in table['other robots on the way'])
     with Image.open(gif) as image:
         assert image.n_frames > 100
 
@@ -66,6 +68,15 @@ def test_checks_find_an_empty_battery_an_idle_robot_in_an_aisle_and_a_finding():
     result = shift.result()
     assert (result.done, result.empty, result.idle_in_passage) == (0, 1, 1)
     assert 'worker-paused' in result.calls
+
+
+def test_animation_labels_a_robot_that_waits_for_a_charger():
+    file = resized(load_swarm(FILE.with_name('doors.yaml')), 3)
+    shift = UnattendedShift(file.with_sections(simulation={'battery_start': 0.3}), [])
+    shift.swarm.run(25)
+    animation = ShiftAnimation(shift)
+    labels = sorted(animation._state(*each) for each in shift.fleet.robots.items())
+    assert labels == ['charges', 'charges', 'waits for a charger']
 
 
 def test_application_has_under_40_lines():

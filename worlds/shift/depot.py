@@ -1,4 +1,4 @@
-"""The missions of the depot. The schedules in swarm.yaml start them."""
+"""The missions of the depot. The schedules in doors.yaml and swarm.yaml start them."""
 
 from swarm_consensus.missions import Mission
 

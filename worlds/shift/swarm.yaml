@@ -1,4 +1,4 @@
-# A shift without an operator: docs/shift.md explains this file, and `make demo-shift` runs it.
+# The shift of doors.yaml in an open warehouse, for the benchmarks. See docs/shift.md.
 swarm: depot
 robots: 10
 # The chargers limit this fleet, so robots use them from the start.

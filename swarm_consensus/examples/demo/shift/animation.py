@@ -11,14 +11,15 @@ from swarm_consensus.core.base.units import MINUTE_S, SECOND
 from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.examples.demo.gif import save_gif
 from swarm_consensus.examples.demo.shift.run import FAULT_S, UnattendedShift
+from swarm_consensus.features.shift.protocol import figures
 from swarm_consensus.simulation.fleet.robot import FleetRobot
 
 # The width of the image, and the heights of the caption above the plan and the legend below it.
 WIDTH_PX = 720
 CAPTION_PX = 30
 LEGEND_PX = 28
-# The distance between two entries of the legend.
-LEGEND_ENTRY_PX = 96
+# The width of an entry of the legend, without its text.
+LEGEND_ENTRY_PX = 30
 FRAMES_MAX = 300
 # Frames are recorded for this long after the start of a fault.
 RECORDED_S = 1.5 * FAULT_S
@@ -28,6 +29,7 @@ LIGHT_GREY = '#c4c8cf'
 COLORS = {
     'works': '#2266cc',
     'charges': GREEN,
+    'waits for a charger': '#9b4fc9',
     'no task': '#8a9099',
     'no quorum': '#d98c00',
     'down': '#d11a1a',
@@ -79,11 +81,12 @@ class ShiftAnimation:
             color = GREEN if location.charger else LIGHT_GREY
             pen.rectangle((x - 11, y - 11, x + 11, y + 11), outline=color, width=2)
         y = image.height - LEGEND_PX // 2
-        for number, (state, color) in enumerate(COLORS.items()):
-            x = 8 + LEGEND_ENTRY_PX * number
+        x = 8
+        for state, color in COLORS.items():
             pen.ellipse((x, y - 6, x + 12, y + 6), color)
             self._write(pen, (x + 17, y), state, anchor='lm')
-        self._write(pen, (WIDTH_PX - 8, y), 'line: held floor    bar: battery', anchor='rm')
+            x += LEGEND_ENTRY_PX + pen.textlength(state, self._font)
+        self._write(pen, (WIDTH_PX - 8, y), 'line: held floor  bar: battery', anchor='rm')
         return image
 
     def _frame(self, caption: str) -> Image.Image:
@@ -108,7 +111,11 @@ class ShiftAnimation:
             return 'no quorum' if swarm.world.up(name) else 'down'
         if robot.has_task:
             return 'works'
-        return 'charges' if robot.body.battery.charging else 'no task'
+        activity = robot.worker.activity()
+        if activity == figures.QUEUEING:
+            return 'waits for a charger'
+        # A worker that is busy without a task is on its way to or from a charger.
+        return 'charges' if activity == figures.CHARGING or robot.worker.busy else 'no task'
 
     def _draw_robot(self, pen: ImageDraw.ImageDraw, robot: FleetRobot, state: str) -> None:
         """Draw a robot's held floor, its body and its battery."""

@@ -13,11 +13,12 @@ from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.units import MINUTE_S
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.examples.demo.shift.run import ShiftFault, ShiftResult, UnattendedShift
+from swarm_consensus.simulation.fleet.time_use import TimeUse
 
 # The faults, by the part of the shift that has passed.
 FAULTS = (0.25, ShiftFault.LEADER), (0.45, ShiftFault.SPLIT), (0.7, ShiftFault.DEATH)
 # The virtual time between two lines of progress.
-PROGRESS_S = 300.0
+PROGRESS_S = 120.0
 
 
 def compare(
@@ -76,6 +77,11 @@ def _print_table(result: ShiftResult, result_without: ShiftResult) -> None:
     without = _column(result_without)
     for name, figure in _column(result).items():
         print(f'{name:34}{figure:>14}{without[name]:>14}')
+    print('\ntime of the robots')
+    for use in TimeUse:
+        shares = [each.times.get(use, 0.0) for each in (result, result_without)]
+        if any(shares):
+            print(f'{use.value:34}' + ''.join(f'{share:14.1%}' for share in shares))
     for code, text in result.calls.items():
         print(f'finding {code}, {text}')
 

@@ -25,6 +25,7 @@ from swarm_consensus.features.site.checks import site_settings
 from swarm_consensus.features.tasks.messages import TaskChanged
 from swarm_consensus.simulation.fleet.body import KinematicBody
 from swarm_consensus.simulation.fleet.shift import fleet_of
+from swarm_consensus.simulation.fleet.time_use import TimeUse
 from swarm_consensus.simulation.in_process import START_S, InProcessSwarm
 from swarm_consensus.simulation.node.parameters import SimulationSettings
 from swarm_consensus.simulation.robot_settings import settings_of
@@ -66,6 +67,7 @@ class ShiftResult:
 
     :param calls: the text of the first finding of each code that no fault explains.
     :param events: the faults that were injected.
+    :param times: the shares of the robots' time, by cause.
     """
 
     seconds: float
@@ -80,6 +82,7 @@ class ShiftResult:
     idle_in_passage: int
     calls: dict[str, str]
     events: tuple[InjectedFault, ...]
+    times: dict[TimeUse, float]
 
     @property
     def faults(self) -> int:
@@ -157,6 +160,7 @@ class UnattendedShift:
             idle_in_passage=len(self._bodies.idle_in_passage),
             calls=dict(self._unexplained),
             events=tuple(self.events),
+            times=self.fleet.times.shares(),
         )
 
     def _schedules(self) -> list[ScheduleRow]:
