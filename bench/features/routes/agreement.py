@@ -22,6 +22,7 @@ from swarm_consensus.features.tasks.protocol.record import TaskStatus
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.fleet import KinematicFleet
 from swarm_consensus.simulation.in_process import InProcessSwarm
+from swarm_consensus.simulation.node.parameters import SimulationSettings
 from swarm_consensus.simulation.robot_settings import resized, settings_of
 
 FILE = """
@@ -48,7 +49,7 @@ class RuntimeFleet:
             load.roadmap,
             {name: (*load.points[at], 0.0) for name, at in zip(names, load.starts, strict=True)},
             workers={x: NavWorkerSettings(speed=SPEED_M_S, capabilities=(x,)) for x in names},
-            noise_m=0.0,
+            settings=SimulationSettings(localization='exact'),
         )
         self._goals = {name: load.goals(index) for index, name in enumerate(names)}
         self._open: dict[str, str] = {}
@@ -81,7 +82,7 @@ class RuntimeFleet:
 
 
 def agreement_rows(name: str, map_file: Path, seconds: float) -> list[dict[str, Any]]:
-    """Run ten robots in both worlds. The model gets the mean speed of one robot that is alone."""
+    """Run ten robots in both worlds. Both pay for turning and braking."""
     file = parse_swarm(FILE.format(map=map_file.name, radius=RADIUS_M), map_file.with_stem('swarm'))
     site = site_settings(file).load()
     assert site is not None
@@ -91,7 +92,7 @@ def agreement_rows(name: str, map_file: Path, seconds: float) -> list[dict[str, 
     speed = way_m / (times_s[-1] - times_s[0] - WORK_S * (len(places) - 1))
     load = Workload(site.roadmap, len(file.robots), seconds)
     real = RuntimeFleet(file, load).run()
-    done, modelled = len(real.done), ModelledFleet(load, speed, faults=False).run()
+    done, modelled = len(real.done), ModelledFleet(load, faults=False).run()
     title, floor = f'{name}, {load.robots} robots, fast world', real.bodies.floor
     return [
         row(f'{title}: speed of one robot alone', speed, 'm/s', 'higher'),

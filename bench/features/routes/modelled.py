@@ -11,7 +11,7 @@ from scipy.sparse import csr_matrix
 from scipy.sparse.csgraph import connected_components
 from swarm_testing.route_world import LogModel, RouteWorld
 
-from bench.features.routes.workload import SPEED_M_S, WORK_S, Workload
+from bench.features.routes.workload import SPEED_M_S, WORK_S, Workload, lost_s
 from swarm_consensus.core.geometry.segments import close_pairs
 from swarm_consensus.features.routes.protocol.planner import RoutePlanner
 from swarm_consensus.features.routes.protocol.table import RouteTable
@@ -34,7 +34,7 @@ class ModelledFleet:
     :ivar apply_s: the CPU time of applying each entry.
     """
 
-    def __init__(self, load: Workload, speed: float = SPEED_M_S, *, faults: bool = True) -> None:
+    def __init__(self, load: Workload, *, faults: bool = True) -> None:
         self.load = load
         self.plan_s: list[float] = []
         self.apply_s: list[float] = []
@@ -51,9 +51,10 @@ class ModelledFleet:
             load.roadmap,
             [load.points[each] for each in load.starts],
             seed=load.seed,
-            speeds=speed,
+            speeds=SPEED_M_S,
             log=LOG if faults else LogModel(LOG.latency, LOG.jitter),
             next_task=self._next_task,
+            lost_s=lost_s,
             planner=planner,
             table_class=TimedTable,
         )

@@ -10,6 +10,8 @@ algorithm. It is extended for the graph of a site:
   paper, a robot may follow another bumper to bumper, also around a right angle.
 - An edge that is shorter than the spacing may be taken in one step with the adjacent edge.
 - A robot that is pushed into a dead end gets the higher priority. Without this, PIBT deadlocks.
+- Turning and braking cost time, which a robot owes like that of a long edge. Of the moves that
+  lead nearer, it prefers the fastest with that cost.
 """
 
 from __future__ import annotations
@@ -22,7 +24,7 @@ import numpy as np
 from scipy.sparse.csgraph import dijkstra
 from scipy.spatial import KDTree
 
-from bench.features.routes.workload import SPEED_M_S, WORK_S, Workload
+from bench.features.routes.workload import SPEED_M_S, WORK_S, Workload, lost_s
 
 # Without coordination, a blocked robot tries a random direction after this many steps.
 PATIENCE = 3
@@ -49,6 +51,8 @@ class SteppedFleet:
         self._reach = graph.spacing + 2 * max(max(x.values(), default=0) for x in self._moves)
         self.collide = cache(self._collide)
         self.at, self.to = list(load.starts), list(load.starts)
+        # The direction of the last move of each robot, and whether it has stood since.
+        self._headings, self._has_stood = [0j] * load.robots, [True] * load.robots
         self.near: list[list[int]] = []
         self.done, self.last_done_s = [0] * load.robots, [0.0] * load.robots
         self.priority = [self.random.random() for _ in robots]
@@ -65,6 +69,7 @@ class SteppedFleet:
             for robot, at in enumerate(self.at):
                 if self.remaining[robot][at] == 0.0:
                     ready_s[robot] += WORK_S
+                    self._has_stood[robot] = True
                     if ready_s[robot] <= load.seconds:
                         self.done[robot] += 1
                         self.last_done_s[robot] = ready_s[robot]
@@ -73,12 +78,17 @@ class SteppedFleet:
                 elif ready_s[robot] < now_s + half_s:
                     if stalls[robot] and stalls[robot][0][0] <= now_s:
                         ready_s[robot] = max(ready_s[robot], stalls[robot].pop(0)[1])
+                        self._has_stood[robot] = True
                     if ready_s[robot] < now_s + half_s:
                         free.append(robot)
             before = self.at
             self.step(free)
             for robot in free:
                 drive_s = self._moves[before[robot]].get(self.at[robot], 0.0) / SPEED_M_S
+                drive_s += self._lost_s(robot, before[robot], self.at[robot])
+                direction = self._direction(before[robot], self.at[robot])
+                self._headings[robot] = direction or self._headings[robot]
+                self._has_stood[robot] = not direction
                 ready_s[robot] = max(ready_s[robot] + drive_s, now_s + half_s)
             self.priority = [each + 1 for each in self.priority]
         return self
@@ -103,7 +113,7 @@ class SteppedFleet:
         ranked = sorted(
             (
                 remaining[to] >= remaining[here],
-                round(length + remaining[to], 4),
+                round(length + remaining[to] + SPEED_M_S * self._lost_s(robot, here, to), 4),
                 to in taken,
                 self.random.random(),
                 to,
@@ -111,6 +121,16 @@ class SteppedFleet:
             for to, length in (*self._moves[here].items(), (here, 0.0))
         )
         return [each[-1] for each in ranked]
+
+    def _direction(self, a: int, b: int) -> complex:
+        return complex(*self.load.points[b]) - complex(*self.load.points[a])
+
+    def _lost_s(self, robot: int, a: int, b: int) -> float:
+        if a == b:
+            return 0.0
+        return lost_s(
+            self._headings[robot], self._direction(a, b), has_stood=self._has_stood[robot]
+        )
 
     def _collide(self, a: int, b: int, c: int, d: int) -> bool:
         """Return whether the simultaneous moves from a to b and from c to d are too close."""

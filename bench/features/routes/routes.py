@@ -21,7 +21,7 @@ from swarm_consensus.features.site.graph.parking import SpotKind, plan_parking
 
 WORLDS = Path(__file__).parents[3] / 'worlds'
 # The goal as a share of PIBT's tasks: by the size of the fleet, and where one passage is saturated.
-SHARES, SATURATED_SHARE = {10: 0.95, 30: 0.9, 100: 0.9}, 0.65
+SHARES, SATURATED_SHARE = {10: 0.95, 30: 0.95, 100: 0.85}, 0.65
 SATURATED = {('two_rooms', 30), ('maze-32-32-2', 100)}
 DEAD, DEAD_OF = 3, 30
 

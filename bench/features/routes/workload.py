@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import cmath
 from collections.abc import Iterator
 from functools import cached_property
 from random import Random
@@ -10,12 +11,33 @@ import numpy as np
 from scipy.sparse import csr_matrix
 from scipy.sparse.csgraph import connected_components
 
+from swarm_consensus.features.site.graph.curves import TURN_MAX_RAD
 from swarm_consensus.features.site.graph.parking import SpotKind, plan_parking
 from swarm_consensus.features.site.graph.roadmap import Roadmap
+from swarm_consensus.simulation.fleet.body import ACCELERATION
+from swarm_consensus.simulation.nav2.course import TURN_MAX_RADPS
 
 SPEED_M_S, WORK_S = 0.7, 10.0
 # The mean time between two stalls of a robot, and the range of their durations.
 STALL_GAP_S, STALL_S = 120.0, (2.0, 16.0)
+# The base of the fast world, and the rate at which it turns on the spot.
+ACCELERATION_M_S2, TURN_RAD_S = ACCELERATION.linear_mps2, TURN_MAX_RADPS
+# Regulated Pure Pursuit loses about 0.5 s in a right angle.
+CURVE_S_PER_RAD = 0.3
+
+
+def lost_s(before: complex, after: complex, *, has_stood: bool) -> float:
+    """
+    Return the time that turning and braking add to a move, in all compared fleets.
+
+    PIBT cannot round a corner, so no fleet stops for one that a route could round.
+
+    :param before: the direction of the last move, or 0; `after` is that of this one.
+    """
+    turn_rad = abs(cmath.phase(after / before)) if before else 0.0
+    if has_stood or turn_rad > TURN_MAX_RAD:
+        return SPEED_M_S / ACCELERATION_M_S2 + turn_rad / TURN_RAD_S
+    return CURVE_S_PER_RAD * turn_rad
 
 
 class Workload:

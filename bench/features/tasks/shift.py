@@ -47,7 +47,7 @@ RETAINED = {
     'changes for watches': ('Watches._events', 'Watches._sizes'),
     'shift figures': ('KeyValueStore._items', 'KeyValueStore._keys'),
     'cached distances': ('SiteDistances._distances', 'SiteDistances._links'),
-    'cached segments of routes': ('PlannerGraph.touching',),
+    'cached segments of routes': ('PlannerGraph.touching', 'PlannerGraph.grazes_wall'),
 }
 
 
