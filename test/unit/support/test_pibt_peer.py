@@ -53,7 +53,8 @@ def test_pibt_keeps_the_spacing_and_no_robot_gets_stuck(pibt, aside):
     assert sum(fleet.done) < sum(pibt.GhostFleet(load).run().done)
 
 
-def test_one_robot_drives_at_its_speed_on_edges_of_any_length(pibt):
+def test_one_robot_drives_at_its_speed_on_edges_of_any_length(pibt, monkeypatch):
+    monkeypatch.setattr(pibt, 'lost_s', lambda *_, has_stood: 0.0)
     load = workload(pibt, 1, 3000)
     load.stalls = lambda robot: ()
     fleet = pibt.PibtFleet(load).run()
@@ -62,3 +63,12 @@ def test_one_robot_drives_at_its_speed_on_edges_of_any_length(pibt):
         exact_s += pibt.WORK_S + fleet._towards(goal)[at] / pibt.SPEED_M_S
         at = goal
     assert fleet.last_done_s[0] == pytest.approx(exact_s, rel=0.003)
+
+
+def test_turning_and_braking_cost_one_robot_the_same_on_both_sides(pibt):
+    load = workload(pibt, 1, 900)
+    load.stalls = lambda robot: ()
+    ours = importlib.import_module('bench.features.routes.modelled').ModelledFleet(
+        load, faults=False
+    )
+    assert ours.run() == pytest.approx(pibt.pibt_tasks(load), rel=0.04)

@@ -211,7 +211,7 @@ def test_robot_with_an_unknown_level_makes_room_after_the_timeout():
 def test_robot_that_runs_empty_on_its_way_calls_for_help():
     hall = Hall(1, 0.1)
     (robot,) = hall.robots
-    robot.drive = lambda *_: None
+    robot.drive = lambda *_, any_yaw: None
     assert hall.run(10) == ['to_charger'] and not robot.findings
     robot.connected, robot.level = False, 0.03
     hall.run(5)
@@ -329,7 +329,7 @@ def test_holder_charges_fully_while_another_robot_works_and_waits_for_the_next_t
     assert hall.run(20) == ['charging', 'charger_queue', ''] and waiter.at[0] > 7.0
     assert holder.core.refusal(hall.now_ns).code == 'charging'
     arrivals = []
-    waiter.drive = lambda now_ns, place, yaw, told: arrivals.append((place[:2], told))
+    waiter.drive = lambda now_ns, place, yaw, told, any_yaw: arrivals.append((place[:2], told))
     holder.level = 0.91
     assert hall.run(20)[0] == 'charging' and waiter.text == 'it waits for c0'
     waiter.at, told = arrivals.pop()
@@ -366,7 +366,7 @@ def test_robot_keeps_its_turn_while_it_finishes_a_transport():
     first.itineraries = [CARRIED]
     for robot in hall.robots:
         robot.step(0)
-        robot.drive = lambda *_: None
+        robot.drive = lambda *_, any_yaw: None
         begin(robot, PICKUP)
     hall.run(10)
     assert range_m(first) == 0.0 and range_m(second) > 0.0
@@ -379,7 +379,7 @@ def test_urgent_robot_with_a_long_task_does_not_keep_a_charger_from_one_that_is_
     hall = Hall(1, 0.9, 0.9)
     busy, ready = hall.robots
     busy.step(0)
-    busy.drive = lambda *_: None
+    busy.drive = lambda *_, any_yaw: None
     begin(busy)
     busy.level = 0.3
     hall.run(10)

@@ -15,6 +15,7 @@ from swarm_consensus.features.routes.protocol.planner import RoutePlanner
 from swarm_consensus.features.routes.protocol.plans import FoundRoute, NoRouteReason, RouteQuery
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.graph.cache import load_roadmap
+from swarm_consensus.features.site.graph.curves import CHORD_RAD
 from swarm_consensus.features.site.graph.grid import FloorGrid
 from swarm_consensus.features.site.graph.parking import ParkingRules, plan_parking
 from swarm_consensus.features.site.graph.roadmap import Roadmap
@@ -113,7 +114,8 @@ def test_new_route_begins_with_what_is_held_and_does_not_turn_back():
     assert old.held > 1 and plan.points[: old.held + 1] == old.points[: old.held + 1]
     # Between two waypoints, a turn on the spot can be the faster way.
     plan = floor.go('a', (2, 6), keep=old.points.index(mm((12, 6))))
-    assert turns_of(plan).max() < np.pi / 2 + 0.01
+    # An arc may begin at a right angle, and its first chord then adds to that.
+    assert turns_of(plan).max() < np.pi / 2 + CHORD_RAD / 2
 
 
 @pytest.mark.parametrize('goal', [DEAD_END, DOOR, (0, 0)])
