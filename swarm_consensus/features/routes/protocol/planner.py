@@ -58,6 +58,8 @@ _LONG_WORK_MS = 60_000
 # The search moves by whole edges, but the robots behind follow by shorter steps. They are assumed
 # to stay this much further back, or the search would find no time to get out of their way.
 _SLACK_CLEARANCES = 2
+# Each retry of a robot that is boxed in follows its present route this many times as far.
+_FOLLOWED_FACTOR = 4
 # A robot takes the nearest free spot of the first of these groups that has one.
 _SPOT_PREFERENCE = (
     (SpotKind.NAMED,),
@@ -117,7 +119,7 @@ class RoutePlanner:
             return NoRoute(NoRouteReason.UNREACHABLE)
         if query.goal and not self.roadmap.can_turn_round(query.goal):
             return NoRoute(NoRouteReason.NO_ROOM)
-        plain = self._plan_once(view, replace(query, passes=()), yaw)
+        plain = self._plan_or_follow(view, replace(query, passes=()), yaw)
         has_robots_to_pass = any(robot in view.routes for robot in query.passes)
         if query.goal and has_robots_to_pass and not query.last:
             passing = self._plan_passing(view, query, yaw, plain)
@@ -133,10 +135,30 @@ class RoutePlanner:
             replace(view, time_ms=now_ms), self.pause, self.graph.lane, slack_ms or {}
         )
 
-    def _plan_once(self, view: RouteView, query: RouteQuery, yaw: float) -> FoundRoute | NoRoute:
+    def _plan_or_follow(
+        self, view: RouteView, query: RouteQuery, yaw: float
+    ) -> FoundRoute | NoRoute:
+        """
+        Plan from the held floor, or else from further along the present route.
+
+        In a queue, only that route's own line may be free, and the graph does not contain it.
+        """
+        old = view.routes[query.robot]
+        found = self._plan_once(view, query, yaw)
+        followed = 0
+        while query.goal and _is_boxed_in(found) and old.reached + followed < len(old.points) - 1:
+            followed = _FOLLOWED_FACTOR * max(1, followed)
+            retried = self._plan_once(view, query, yaw, followed)
+            if isinstance(retried, FoundRoute):
+                return retried
+        return found
+
+    def _plan_once(
+        self, view: RouteView, query: RouteQuery, yaw: float, followed: int = 0
+    ) -> FoundRoute | NoRoute:
         """Rule out what fails at any time, which is cheap, and then search in time."""
         old = view.routes[query.robot]
-        kept = _KeptLeg(old, query)
+        kept = _KeptLeg(old, query, followed)
         graph = self.graph.for_clearance(old.clearance).at_speed(query.speed)
         if len(kept.points) > 1:
             yaw = bearing(*kept.points[-2:])
@@ -184,13 +206,19 @@ class RoutePlanner:
 
 
 class _KeptLeg:
-    """The held steps with which the new route begins, because the robot may be driving on them."""
+    """
+    The held steps with which the new route begins, because the robot may be driving on them.
 
-    def __init__(self, old: RobotRoute, query: RouteQuery) -> None:
+    :param followed: how many further steps of the present route belong to the leg.
+    """
+
+    def __init__(self, old: RobotRoute, query: RouteQuery, followed: int) -> None:
         # The index of the first point in the present route.
         self.start = old.reached if query.start is None else query.start
         last = old.held if query.keep is None else self.start + query.keep
-        self.points = old.points[self.start : max(last, self.start) + 1]
+        self.held_steps = len(old.points[self.start + 1 : last + 1])
+        self.points = old.points[self.start : self.start + self.held_steps + followed + 1]
+        self.is_held = len(self.points) == self.held_steps + 1
 
     def arrivals_ms(self, speed_mm_per_s: int, lane_of: LaneOf) -> list[int]:
         """Return the arrival at each point."""
@@ -228,6 +256,9 @@ class _Plan:
 
         slack_ms = _SLACK_CLEARANCES * floor.base.clearance * MS_PER_S // self._speed_mm_per_s
         self._estimates = planner.estimates(view, _now_ms(view, query), {query.robot: slack_ms})
+        if not kept.is_held:
+            arrivals_ms = self._estimates.arrivals_ms[query.robot][kept.start :]
+            self._kept_arrivals_ms = arrivals_ms[: len(kept.points)]
         self._timetable = Timetable(
             floor.base, self._estimates, query.robot, planner.pause, passed=query.passes
         )
@@ -271,16 +302,18 @@ class _Plan:
         return self._failure(self._floor.graph.entries[goal])
 
     def _start_visit(self) -> Visit:
-        """Return the arrival at the end of the kept leg, in the first gap there."""
+        """Return the arrival at the end of the kept leg."""
         node = self._floor.start
         part = self._floor.graph.parts[node]
         heading = None
         if len(self._kept.points) > 1:
             before, last = self._kept.points[-2:]
             heading = link_between(before, last, node=node, part=part)
-        until_ms = 0
-        if gaps := self._timetable.gaps(part):
-            _, until_ms = gaps[0]
+        # On held floor the robot is first, whatever the estimates say.
+        from_ms = 0 if self._kept.is_held else self._kept_arrivals_ms[-1]
+        until_ms = next(
+            (end_ms for _, end_ms in self._timetable.gaps(part) if end_ms >= from_ms), 0
+        )
         return Visit(node, self._kept_arrivals_ms[-1], until_ms, link=heading)
 
     def _new_search(self, closed: Mapping[Part, bool]) -> IntervalSearch:
@@ -385,8 +418,7 @@ class _Plan:
         added = to_goal + onward
         points = (*kept.points, *(each.point for each in added))
         arrivals_ms = self._kept_arrivals_ms + [each.time_ms for each in added]
-        kept_steps = len(kept.points) - 1
-        goal_index = kept_steps + len(to_goal)
+        goal_index = len(kept.points) - 1 + len(to_goal)
         operation = propose_route(
             self._view,
             query.robot,
@@ -394,7 +426,7 @@ class _Plan:
             times_ms=arrivals_ms,
             estimates_ms=self._estimates_for_order(),
             start=kept.start,
-            keep=kept_steps,
+            keep=kept.held_steps,
             tag=query.tag,
             goal=goal_index if has_goal else 0,
             work_ms=self._work_ms if has_goal else 0,
@@ -412,6 +444,13 @@ class _Plan:
             if robot in self._query.passes:
                 estimates_ms[robot] = [arrival_ms + _PASSED_DELAY_MS for arrival_ms in arrivals_ms]
         return estimates_ms
+
+
+def _is_boxed_in(found: FoundRoute | NoRoute) -> bool:
+    """Return whether a search has failed only because of robots that are going to move."""
+    return (
+        isinstance(found, NoRoute) and found.reason is NoRouteReason.BLOCKED and not found.blockers
+    )
 
 
 def _now_ms(view: RouteView, query: RouteQuery) -> int:

@@ -26,6 +26,8 @@ from swarm_consensus.features.site.graph.roadmap import Roadmap
 # time to apply a route grows with the square of the steps per metre.
 STEP_SPACINGS = 0.55
 LARGE_FLEET_STEP_SPACINGS = 1.5
+# For the same reason, no shorter step is divided.
+STEP_FINEST_M = 0.49
 
 
 class TimedPoint(NamedTuple):
@@ -54,7 +56,7 @@ class LegShaper:
         self._clearance_mm = clearance_mm
         self._speed_mm_per_s = speed_mm_per_s
         spacings = LARGE_FLEET_STEP_SPACINGS if is_large_fleet else STEP_SPACINGS
-        self._step_max_m = spacings * roadmap.graph.spacing
+        self._step_max_m = max(STEP_FINEST_M, spacings * roadmap.graph.spacing)
 
     def shaped(
         self, start: TimedPoint, leg: Sequence[TimedPoint], heading: complex = 0j
