@@ -15,8 +15,8 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.msg import Task, TaskState
 from swarm_consensus.srv import AddTask, ListTasks
 
-# The way to the task costs 8 %, and the first charge lasts for any detour of a robot that had begun
-# to park. A short `charge_timeout` lets a fault expire that a stalled process has caused.
+# The way to the task costs 13 %, since a battery that was full is charged again only below 90 %.
+# A short `charge_timeout` lets a fault expire that a stalled process has caused.
 SWARM = """
 swarm: depot
 storage: {{folder: state}}
@@ -30,7 +30,7 @@ site:
   locations: {{dock: {{at: [2.0, 4.0], heading: 180 deg, charger: true}}}}
 simulation:
   {{starts: [3.0, 4.0, 3.14], real_time_factor: 2, camera_rate: 0, scan_rate: 5, clock_rate: 25,
-    battery_start: 0.7, battery_charge_time: 10 s, battery_range: 50 m, battery_idle_time: 0}}
+    battery_start: 0.7, battery_charge_time: 10 s, battery_range: 30 m, battery_idle_time: 0}}
 """
 
 
