@@ -3,8 +3,9 @@
 from itertools import count, pairwise
 import math
 
-from swarm_consensus.simulation.nav2.course import Polyline, advance
+from swarm_consensus.simulation.nav2.course import advance
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model
+from swarm_testing.polyline import Polyline
 
 STEP_S = 0.05
 # The limits of the stock velocity smoother, in m/s² and rad/s².

@@ -21,10 +21,11 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.geometry.types import Pose
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.msg import KeyValueItem, Task, TaskOrder, WorkerState
-from swarm_consensus.simulation.nav2.course import Polyline, advance
+from swarm_consensus.simulation.nav2.course import advance
 from swarm_consensus.simulation.nav2.model import REST, GoalEnd, Nav2Model, Nav2State
 from swarm_consensus.simulation.node.nav2_server import FEEDBACK_HZ, Nav2Server
 from swarm_consensus.srv import Range, ReportTask
+from swarm_testing.polyline import Polyline
 
 PERIOD_S = 0.03
 SPEED_MPS = 4.0

@@ -3,8 +3,9 @@
 import math
 
 import pytest
+from swarm_testing.polyline import Polyline
 
-from swarm_consensus.simulation.nav2.course import Polyline, advance
+from swarm_consensus.simulation.nav2.course import advance
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model, Nav2State
 
 

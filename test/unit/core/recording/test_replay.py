@@ -130,6 +130,8 @@ class Studio:
             seed=given['random'].getrandbits(256),
             wall_ns=lambda: 0,
         )
+        # The fast world reads the replica of each robot, as it does of a plain runtime.
+        recorded.state = recorded._runtime.state
         outputs = self.told[path] = []
         step = recorded.step
 

@@ -1,6 +1,7 @@
 """The worker, the gate and the Nav2 model together stop a robot whose bt_navigator is killed."""
 
 import pytest
+from swarm_testing.polyline import Polyline
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.charging.protocol.battery import BatteryGauge
@@ -15,7 +16,7 @@ from swarm_consensus.features.tasks.protocol.execution.execution import (
     ExecutionPlan,
 )
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
-from swarm_consensus.simulation.nav2.course import Polyline, advance
+from swarm_consensus.simulation.nav2.course import advance
 from swarm_consensus.simulation.nav2.model import REST, Nav2Model, Nav2State
 
 
