@@ -40,7 +40,7 @@ TURN_RAD = 0.5
 HEADING_RAD = 0.1
 # The limit of the distance that is added to a path because the controller stops short.
 EXTENSION_MAX_M = 0.5
-# Before an obstacle, this much less is added. It is within ARRIVED_M.
+# The path's extension is this much shorter in front of an obstacle. It must be below ARRIVED_M.
 SPARED_M = 0.08
 # The time that a robot needs to come to rest, before it gets the next goal.
 SETTLE_NS = 2 * SECOND // 5
@@ -197,7 +197,7 @@ class PathController:
                 self._tight_end = active.end
 
     def stays_on(self, floor: Sequence[Point]) -> bool:
-        """Return whether the controller has ended each goal that leads beyond some points."""
+        """Return whether each `follow_path` goal without a result ends on a point of `floor`."""
         in_control = self.available and not self.taken_over
         return in_control and all(end in floor for end in self._open_ends.values())
 

@@ -118,7 +118,7 @@ HEARTBEAT_S = 1.0
 LINGER_S = 1.0
 # A robot without a goal stays this long on a poor spot before it looks for a better spot.
 CORRIDOR_S = 20.0
-# A robot that must wait for another takes a route that reaches its goal this much earlier.
+# A waiting robot switches to a new route only if that saves at least this much time.
 GAIN_S = 2.0
 # After this many refusals, a proposal accepts the last place in the order.
 LAST_AFTER_REFUSALS = 2
@@ -220,7 +220,7 @@ class RouteAgent:
             goal.prepare_next = point is not None
 
     def confirm_path(self) -> None:
-        """Take the driver's word that it follows no path from before the last `go_to`."""
+        """Record that the driver has dropped all paths from before the last `go_to`."""
         self._shortening.on_confirmation()
 
     def release(self) -> None:

@@ -386,7 +386,7 @@ class _Plan:
         """Return the route with its legs shaped, if the table would accept that."""
         view = self._view
         if isinstance(self._query, RoomQuery):
-            # A shortcut could lead nearer to the robots that this one must leave.
+            # This route moves away from other robots, and a shortcut could approach them again.
             return None
         shaper = LegShaper(
             self._planner.roadmap,
@@ -408,7 +408,7 @@ class _Plan:
             return None
         found = self._proposal(to_goal, onward)
         _, outcome = execute(view, found.operation, _now_ms(view, self._query))
-        # Another robot's turn says nothing about the shape.
+        # BUSY means that another robot may propose first, so the geometry was not checked.
         return found if outcome.status in (RouteStatus.DONE, RouteStatus.BUSY) else None
 
     def _proposal(self, to_goal: list[TimedPoint], onward: list[TimedPoint]) -> FoundRoute:

@@ -18,9 +18,9 @@ from swarm_consensus.features.site.graph.roadmap import Roadmap
 
 # A shortcut spans at most this many spacings, because it takes two lanes of an aisle.
 SHORTCUT_SPACINGS = 3.3
-# It must be this much shorter than the steps that it replaces.
+# A shortcut must be this much shorter than the steps that it replaces.
 SHORTCUT_GAIN_M = 0.03
-# It adds no sharper turn than this, for which the robot might have to stop.
+# A shortcut must not create a sharper turn than this, or the robot might have to stop there.
 SHORTCUT_TURN_RAD = 0.9
 # A controller drives through a smaller turn without an arc. A larger one is made on the spot.
 TURN_MIN_RAD = 0.6
