@@ -52,6 +52,7 @@ def box_pairs(a: Ints, b: Ints, clearance_mm: int) -> tuple[Ints, Ints]:
     a_high += clearance_mm
     b_low, b_high = _boxes(b)
     # The segments of `a` lie together, so the box around all of them excludes most of `b`.
+    # At 100 robots this is faster than a query of a grid or a k-d tree, even of one that exists.
     is_around = (a_low.min(axis=1)[:, None] < b_high) & (a_high.max(axis=1)[:, None] > b_low)
     around = np.flatnonzero(is_around[0] & is_around[1])
     near = np.ones((len(a), len(around)), bool)

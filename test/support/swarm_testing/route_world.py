@@ -326,10 +326,8 @@ class RouteWorld:
         elif length := math.dist(robot.at, path[1]):
             heading = complex(*path[1]) - complex(*robot.at)
             lost_s = self._lost_s(robot.heading, heading, has_stood=self.now > robot.moved)
-            robot.heading, robot.moved = (
-                heading,
-                self.now + max(length / robot.speed, 1e-6) + lost_s,
-            )
+            robot.heading = heading
+            robot.moved = self.now + max(length / robot.speed, 1e-6) + lost_s
             robot.leg = path[1], self.now, robot.moved
             self.at(robot.leg[2], self._end_leg, robot, robot.leg)
 

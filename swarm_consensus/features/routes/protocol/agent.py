@@ -630,10 +630,12 @@ class RouteAgent:
             self._retries.set_askers(in_the_way(view, self.robot))
         may_plan = not (row.conflicts or row.lost) and self._docks.stage is DockStage.AWAY
         if may_plan and shortened_end is None and self._may_request(view):
-            if self._width.is_too_narrow(route):
-                self._look_for_room(route)
-            else:
+            if not self._width.is_too_narrow(route):
                 self._plan_if_needed(view, row, route)
+            elif route.prepared:
+                self._give_up_leg(view, route)
+            else:
+                self._look_for_room(route)
         self._publish_wanted(view, row)
         self._report_progress(row, route)
         if row.conflicts:
@@ -658,6 +660,13 @@ class RouteAgent:
         if self._is_heartbeat_due() or report != route.reported:
             route.reported = report
             self._effects.append(SendProgress(report))
+
+    def _give_up_leg(self, view: RouteView, route: ActiveRoute) -> None:
+        """Free a prepared leg that has become too narrow. The robot stays at its goal."""
+        give_up = ops.YieldFloor(
+            self.robot, view.version, self._pending.new_ticket(), start=0, keep=0
+        )
+        self._propose(give_up, PendingProposal(start=0, goal_number=route.goal_number))
 
     def _look_for_room(self, route: ActiveRoute) -> None:
         """Start the search of a cramped robot, once the others have had time to pass."""

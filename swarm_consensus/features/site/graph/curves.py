@@ -119,14 +119,14 @@ def _adds_corner(line: list[LinePoint], start: int, end: int, heading: complex) 
     last = line[end].at - line[end - 1].at
     onward = line[min(end + 1, len(line) - 1)].at - line[end].at
     return any(
-        _angle_rad(beside, shortcut) > max(SHORTCUT_TURN_RAD, _angle_rad(beside, step))
+        abs(_angle_rad(beside, shortcut)) > max(SHORTCUT_TURN_RAD, abs(_angle_rad(beside, step)))
         for beside, step in ((heading, first), (onward, last))
     )
 
 
 def _angle_rad(one: complex, other: complex) -> float:
-    """Return the angle between two directions; 0 if one of them is missing."""
-    return abs(cmath.phase(other / one)) if one and other else 0.0
+    """Return the signed angle from one direction to another; 0 if one of them is missing."""
+    return cmath.phase(other / one) if one and other else 0.0
 
 
 def _rounded(line: list[LinePoint], is_free: StepTest) -> list[LinePoint]:
@@ -152,9 +152,7 @@ def _rounded(line: list[LinePoint], is_free: StepTest) -> list[LinePoint]:
 
 def _turn_rad(before: LinePoint, corner: LinePoint, after: LinePoint) -> float:
     """Return the turn at a corner; it is positive to the left."""
-    if corner.at in (before.at, after.at):
-        return 0.0
-    return cmath.phase((after.at - corner.at) / (corner.at - before.at))
+    return _angle_rad(corner.at - before.at, after.at - corner.at)
 
 
 def _turn_to_round_rad(before: LinePoint, corner: LinePoint, after: LinePoint) -> float:

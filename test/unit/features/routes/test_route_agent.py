@@ -18,7 +18,7 @@ from swarm_consensus.features.routes.protocol.agent import RouteAgent
 from swarm_consensus.features.routes.protocol.agent_effects import Propose
 from swarm_consensus.features.routes.protocol.agent_position import DockLine
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker
-from swarm_consensus.features.routes.protocol.agent_width import CRAMPED
+from swarm_consensus.features.routes.protocol.agent_width import CRAMPED, FloorWidth
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.planner import RoutePlanner
 from swarm_consensus.features.routes.protocol.plans import FoundRoute, RoomQuery
@@ -545,3 +545,14 @@ def test_prepared_leg_is_not_driven_for_another_goal(goal):
     world.run(80)
     assert phase(world) == RoutePhase.PARKED and DEAD_END not in passed
     assert world.done == (goal is not None)
+
+
+def test_robot_that_cannot_widen_its_floor_gives_up_a_prepared_leg(monkeypatch):
+    world = prepared_world()
+    narrow_mm = row(world).clearance
+    # This is the answer when a neighbour stands too near.
+    monkeypatch.setattr(FloorWidth, 'fitting_mm', lambda *arguments: narrow_mm)
+    world.blur(0, 0.4)
+    world.run(36)
+    assert row(world).points == (point_to_mm(DOOR),)
+    assert phase(world) == RoutePhase.ARRIVED
