@@ -73,6 +73,7 @@ endif()
 file(GLOB services CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} srv/*.srv action/*.action)
 # What is part of another stands before it: the sources are compiled in this order, many at once.
 set(interface_files
+  msg/AwaitedSignals.msg
   msg/Belief.msg
   msg/ClassTraffic.msg
   msg/ClosedArea.msg
@@ -103,6 +104,7 @@ set(interface_files
   msg/RadioLinks.msg
   msg/RadioStatus.msg
   msg/RobotMotion.msg
+  msg/RobotSummary.msg
   msg/RouteGoal.msg
   msg/RoutePose.msg
   msg/RouteState.msg
@@ -124,12 +126,14 @@ set(interface_files
   msg/SwarmStatus.msg
   msg/Task.msg
   msg/TaskExplanation.msg
+  msg/TaskOutlook.msg
   msg/TaskPlace.msg
   msg/TaskItinerary.msg
   msg/TaskOrder.msg
   msg/TaskState.msg
   msg/TaskStep.msg
   msg/WorkerCondition.msg
+  msg/WorkerDirective.msg
   msg/WorkerState.msg
   msg/WorkerSummary.msg
   ${services}

@@ -136,6 +136,8 @@ topics:
   #task_order: task_order
   # Topic. Steps of transports, and tasks with a location or heading, that this robot has to do.
   #task_step: task_step
+  # Topic. What this robot's worker has to do without a task.
+  #worker_directive: worker_directive
   # Topic. The battery of this robot, for nav_worker.
   #battery_state: battery_state
   # Topic. Changes of tasks, as this robot applies them.
@@ -211,6 +213,10 @@ topics:
   #obstacle_query: obstacle_query
   # Topic. What the driver sees.
   #obstacle_report: obstacle_report
+  # Topic. True parks all robots.
+  #park_all: park_all
+  # Topic. True confirms the step at which this robot waits.
+  #confirm_button: confirm_button
   # Service. Propose a value.
   #propose: propose
   # Service. Read a subject or the log.
@@ -247,6 +253,10 @@ topics:
   #add_task_with_data: add_task_with_data
   # Service. Add a transport, or a task with a location name or a heading.
   #add_task_with_places: add_task_with_places
+  # Service. Add a task for one robot, or a transport with confirmations.
+  #add_task_with_terms: add_task_with_terms
+  # Service. Confirm the step at which a transport waits.
+  #confirm_step: confirm_step
   # Service. Say where the load of a waiting transport is.
   #resolve_transport: resolve_transport
   # Service. Cancel a task.
@@ -300,6 +310,10 @@ topics:
   #list_searches: list_searches
   # Service. Start or cancel a search, or answer a question.
   #change_search: change_search
+  # Service. List what each robot does, and when tasks are expected to be done.
+  #list_fleet: list_fleet
+  # Service. Give an order to one robot, park or release all, or change a location.
+  #control_fleet: control_fleet
   # Action. Wait for the decision on a subject.
   #decide: decide
   # Action. Drive this robot to a place; Nav2 offers it.
@@ -552,6 +566,9 @@ consensus:
   # A robot on its way to a load hands the transport back if a robot that has become free would
   # deliver it this much sooner. 0: never. Between 0 and 86400 s.
   #tasks_handover_gain: 15.0
+  # After "park all", a robot may take this long to finish a pickup or a drop-off that it has begun.
+  # An interrupted pickup needs a person. Between 0 and 3600 s.
+  #tasks_park_grace: 30.0
   # How long a robot keeps its tasks without a committed renewal of its duty. Between 0.1 and 3600
   # s.
   #tasks_duty: 5.0

@@ -30,6 +30,13 @@ from swarm_consensus.core.decisions.types import ANY_REVISION, Level, Status
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.core.runtime_types.events import RobotStatus
+from swarm_consensus.features.controls.client import ControlOutcome
+from swarm_consensus.features.controls.listing import (
+    AwaitedSignals,
+    FleetListing,
+    RobotSummary,
+    TaskOutlook,
+)
 from swarm_consensus.features.event_log.client.values import (
     AppendedRecords,
     LogPage,
@@ -115,10 +122,13 @@ __all__ = [
     'AppendedRecords',
     'AssignedTask',
     'AsyncioSwarmClient',
+    'AwaitedSignals',
     'ClientClosedError',
     'ClosedArea',
     'Contribution',
+    'ControlOutcome',
     'Decision',
+    'FleetListing',
     'FleetMotion',
     'FindingOutcome',
     'FloorOutcome',
@@ -167,6 +177,7 @@ __all__ = [
     'RobotMotion',
     'RobotNotFoundError',
     'RobotStatus',
+    'RobotSummary',
     'Role',
     'RouteList',
     'RoutePhase',
@@ -193,6 +204,7 @@ __all__ = [
     'StreamList',
     'SwarmClient',
     'SwarmClientError',
+    'TaskOutlook',
     'TopicRefusedError',
     'TaskEnd',
     'DutyReason',

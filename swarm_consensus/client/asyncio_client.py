@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
 from swarm_consensus.features.access.client import AsyncioKeyMethods
+from swarm_consensus.features.controls.client import AsyncioControlMethods
 from swarm_consensus.features.event_log.client.methods import AsyncioEventLog
 from swarm_consensus.features.findings.client import AsyncioFindingMethods
 from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods
@@ -52,4 +53,5 @@ class AsyncioSwarmClient(
     site: AsyncioSiteMethods
     routes: AsyncioRouteMethods
     schedules: AsyncioScheduleMethods
+    controls: AsyncioControlMethods
     search: AsyncioSearchMethods

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from swarm_consensus.core.client.base_client import BaseClient
 from swarm_consensus.features.access.client import KeyMethods
+from swarm_consensus.features.controls.client import ControlMethods
 from swarm_consensus.features.event_log.client.methods import EventLog
 from swarm_consensus.features.findings.client import FindingMethods
 from swarm_consensus.features.keyvalue.client.methods import KeyValueMethods
@@ -45,4 +46,5 @@ class RobotClient(BaseClient, KeyValueMethods, MissionMethods, ModelMethods, Fin
     site: SiteMethods
     routes: RouteMethods
     schedules: ScheduleMethods
+    controls: ControlMethods
     search: SearchMethods

@@ -24,6 +24,7 @@ FEATURES = (
     'driving',
     'shift',
     'charging',
+    'controls',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

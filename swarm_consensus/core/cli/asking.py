@@ -11,6 +11,7 @@ from typing import Any
 
 from swarm_consensus.core.base.garbage import paused_garbage_collector
 from swarm_consensus.core.cli.arguments import file_name, seconds
+from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.cli.silence import silence_hint
 
 
@@ -72,7 +73,11 @@ def add_robot_arguments(
     :param positional_file: see `add_file_arguments`.
     """
     add_file_arguments(parser, positional=positional_file)
-    parser.add_argument('--robot', required=True, help='robot to connect to; any robot can answer')
+    parser.add_argument(
+        '--robot',
+        default='',
+        help='robot to ask (default: $SWARM_ROBOT, else one on this host, else any that answers)',
+    )
     parser.add_argument('--namespace', help="the robot's namespace, if it differs from its name")
     parser.add_argument(
         '--timeout', type=seconds, default=timeout, help='timeout in seconds (default: %(default)s)'
@@ -100,13 +105,57 @@ def robot_actions(
     return action
 
 
-def ask(arguments: argparse.Namespace, question: Callable[[Any], Awaitable[int]]) -> int:
+def use_robot(arguments: argparse.Namespace, robot: str) -> None:
+    """Ask this robot, in the namespace that the swarm.yaml gives it."""
+    listed = arguments.described.robots if arguments.described else ()
+    arguments.robot = robot
+    arguments.namespace = next((each.namespace for each in listed if each.name == robot), None)
+
+
+def choose_robot(arguments: argparse.Namespace) -> bool:
+    """
+    Set the robot to ask unless the user has named one, and return whether it was chosen here.
+
+    :raises RobotNotFoundError: no robot answers.
+    """
+    if arguments.robot:
+        return False
+    if not arguments.namespace and (named := os.environ.get('SWARM_ROBOT')):
+        use_robot(arguments, named)
+        return True
+    is_chosen = not arguments.namespace
+    names = {x.namespace: x.name for x in arguments.described.robots} if arguments.described else {}
+    if is_chosen:
+        from swarm_consensus.core.cli.any_robot import find_any_robot
+
+        arguments.namespace = find_any_robot(names, arguments.timeout)
+    arguments.robot = names.get(arguments.namespace, arguments.namespace.rpartition('/')[2])
+    return is_chosen
+
+
+def exit_code(answer: Any) -> int:
+    """Return the exit code of an answer, and print the reason of a failure."""
+    if answer.status.answered:
+        return 0
+    print(escaped(f'{answer.status.name}: {answer.reason}'), file=sys.stderr)
+    return 1
+
+
+def ask(
+    arguments: argparse.Namespace,
+    question: Callable[[Any], Awaitable[int]],
+    *,
+    done: str = '',
+    names_robot: bool = False,
+) -> int:
     """
     Run `question` against the robot and return its exit code, or 1 if it is unreachable.
 
     The domain and middleware come from the environment, as for any ROS program.
 
     :param question: takes a connected client, which has all methods of `AsyncioSwarmClient`.
+    :param done: is printed after a success, but only to a terminal.
+    :param names_robot: whether the answer depends on the robot, so that a chosen one is named.
     """
     # Restrict discovery to localhost unless the environment overrides it.
     os.environ.setdefault('ROS_AUTOMATIC_DISCOVERY_RANGE', 'LOCALHOST')
@@ -116,19 +165,23 @@ def ask(arguments: argparse.Namespace, question: Callable[[Any], Awaitable[int]]
         from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
         from swarm_consensus.core.client.errors import RobotNotFoundError, SwarmClientError
 
-    where: dict[str, Any] = {'namespace': arguments.namespace} if arguments.namespace else {}
-    if arguments.timeout > DISCOVERY_TIMEOUT_S:
-        where['discovery_timeout'] = arguments.timeout
-    robot = '' if arguments.namespace else arguments.robot
-
     async def asking() -> int:
-        async with AsyncioBaseClient(robot, **where) as client:
+        async with AsyncioBaseClient(
+            '' if arguments.namespace else arguments.robot,
+            namespace=arguments.namespace or '',
+            discovery_timeout=max(DISCOVERY_TIMEOUT_S, arguments.timeout),
+        ) as client:
             return await question(client)
 
     try:
-        return asyncio.run(asking())
+        if choose_robot(arguments) and names_robot:
+            print(f'asking {arguments.robot}; --robot chooses another', file=sys.stderr)
+        code = asyncio.run(asking())
     except (SwarmClientError, ValueError) as error:
         print(error, file=sys.stderr)
         if isinstance(error, RobotNotFoundError):
             print(silence_hint(arguments.described), file=sys.stderr)
         return 1
+    if done and code == 0 and sys.stdout.isatty():
+        print(escaped(done))
+    return code

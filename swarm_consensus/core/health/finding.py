@@ -36,6 +36,7 @@ class Finding:
     :param shared: whether every robot derives it from the log; there is at most one for each code.
     :param event: for a finding about past events, the growing number of the newest; otherwise 0.
         Only such a finding can be acknowledged.
+    :param about: the task, mission, robot, area or charger on which its fix acts, or ''.
     """
 
     code: str
@@ -46,6 +47,7 @@ class Finding:
     # Recordings compare the repr with that of earlier releases.
     shared: bool = field(default=False, repr=False)
     event: int = field(default=0, repr=False)
+    about: str = field(default='', repr=False)
 
     def __str__(self) -> str:
         return f'{self.text}: {self.fix}' if self.fix else self.text
@@ -58,8 +60,8 @@ class Finding:
         return self.code, _MEASURED.sub('', self.text)
 
     def to_json(self) -> dict[str, Any]:
-        """Return the fields as JSON data; `shared` and `event` only if they are set."""
-        data = {k: v for k, v in asdict(self).items() if v or k not in ('shared', 'event')}
+        """Return the fields as JSON data; the last three only if they are set."""
+        data = {k: v for k, v in asdict(self).items() if v or k not in ('shared', 'event', 'about')}
         return {**data, 'severity': self.severity.value, 'robots': list(self.robots)}
 
 
@@ -84,6 +86,7 @@ def findings_from_text(text: str) -> tuple[Finding, ...]:
                 tuple(map(str, each['robots'])),
                 bool(each.get('shared')),
                 int(each.get('event', 0)),
+                str(each.get('about', '')),
             )
             for each in json.loads(text)
         )

@@ -53,6 +53,8 @@ class PartContext:
     :param perception: the part that tracks objects, for parts created later; empty without it.
     :param audit: the event log's function that writes the stream `audit`; empty on a shared link.
     :param positions: callbacks for each position that the worker reports; None means unknown.
+    :param locations: the present locations of the site. The list is replaced in one assignment.
+    :param activity_observers: called in the runtime thread with each `OwnActivity`.
     :param format_in_force: returns the format that the swarm currently uses; thread-safe.
     :param link_problems: returns what impairs the link, given the robots that are reachable; for
         the runtime thread.
@@ -77,6 +79,8 @@ class PartContext:
     perception: list[Any] = field(default_factory=list)
     audit: list[Callable[[bytes, Callable[[str], None]], None]] = field(default_factory=list)
     positions: list[Callable[[Any], None]] = field(default_factory=list)
+    locations: list[Any] = field(default_factory=list)
+    activity_observers: list[Callable[[Any], None]] = field(default_factory=list)
     format_in_force: Callable[[], int] = lambda: 1
     link_problems: Callable[[Sequence[str]], tuple[str, ...]] = lambda _heard: ()
     keyring: Keyring | None = None

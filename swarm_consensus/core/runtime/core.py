@@ -40,15 +40,22 @@ class StepInterlock:
     Interlock between the feature that stops the robot and the features that move it.
 
     :param stopped: names of the stops active on this robot; '' if there are none.
+    :param parked: why all robots must park; '' if they need not.
     :param may_start: given the time, returns whether a step that is not harmless may start.
-    :param on_change: called as soon as `stopped` has changed.
+    :param on_change: called as soon as `paused` has changed.
     :param busy: returns whether a step that is not harmless, or its orphaned goal, may be running.
     """
 
     stopped: str = ''
+    parked: str = ''
     may_start: Callable[[int], bool] = lambda now_ns: True
     on_change: Callable[[list[Output]], None] = lambda outputs: None
     busy: Callable[[], bool] = lambda: False
+
+    @property
+    def paused(self) -> str:
+        """Why the work of all robots waits, or ''."""
+        return self.stopped or self.parked
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -46,7 +46,7 @@ def quorum_finding(status: RobotStatus) -> Finding | None:
     if needed := [text for each in groups if (text := _voters_to_start(status, each))]:
         fix = (
             f'start or reconnect {", and ".join(dict.fromkeys(needed))}; '
-            'if most are gone for good, see `swarm recover`'
+            'if most are gone for good, see `swarm recover --help`'
         )
     return Finding(
         'no-quorum',
@@ -69,7 +69,7 @@ def _of_log(status: RobotStatus) -> Iterator[Finding]:
         yield Finding(
             'log-lost',
             'the log of this robot was lost; it does not count until it is readmitted',
-            'keep it in reach of a quorum; if the others have none, see `swarm recover`',
+            'keep it in reach of a quorum; if the others have none, see `swarm recover --help`',
         )
     if status.accused:
         yield Finding(
@@ -119,5 +119,5 @@ def _of_voters(status: RobotStatus) -> Iterator[Finding]:
         yield Finding(
             'no-spare-voter',
             'there are two voters, so the loss of either ends the quorum',
-            'promote a learner with `swarm members --promote`',
+            f'promote a learner with `swarm members --promote {min(status.learners)}`',
         )

@@ -34,6 +34,7 @@ from swarm_consensus.core.state.commands import (
     TaskWithDataCommand,
     TimeCommand,
     TransactionCommand,
+    task_command,
 )
 from swarm_consensus.core.state.deduplication import Deduplication
 from swarm_consensus.core.state.image import (
@@ -62,6 +63,7 @@ from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 from swarm_consensus.features.missions.protocol.activity_policy import TASK_STEP_FORMAT
 from swarm_consensus.features.missions.protocol.operations import MissionResult, MissionResultStatus
 from swarm_consensus.features.tasks.protocol.book import TaskBook
+from swarm_consensus.features.tasks.protocol.control_table import ControlTable
 from swarm_consensus.features.tasks.protocol.data import apply_with_places, forget_data
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces
 from swarm_consensus.features.tasks.protocol.itinerary_table import (
@@ -72,6 +74,7 @@ from swarm_consensus.features.tasks.protocol.itinerary_table import (
 from swarm_consensus.features.tasks.protocol.objects import apply_with_keys
 from swarm_consensus.features.tasks.protocol.operations import (
     CancelTask,
+    Report,
     TaskResult,
     TaskResultStatus,
 )
@@ -174,6 +177,11 @@ class ReplicatedState:
     def roster(self) -> WorkerRoster:
         """Return the workers; tasks and workers change together."""
         return self.of(WorkerRoster)
+
+    @property
+    def controls(self) -> ControlTable:
+        """Return the orders of operators; a confirmation and its task change together."""
+        return self.of(ControlTable)
 
     @property
     def missions(self) -> Missions:
@@ -337,15 +345,15 @@ class ReplicatedState:
             )
         else:
             answer, tasks = self.roster.apply_to_book(
-                self.tasks, self.index, leases.time_ms, command.operation
+                self.tasks, self.index, leases.time_ms, command.operation, self.controls
             )
             events = self._forget_data(tasks)
         changed = answer.status is TaskResultStatus.DONE
         return Applied(command.request_id, answer, changed, events, tasks)
 
     def _perform(self, done: list[Applied], operation: Any) -> Outcome | None:
-        if isinstance(operation, CancelTask):
-            done.append(self._do(TaskCommand('', cancel=operation)))
+        if isinstance(operation, CancelTask | Report):
+            done.append(self._do(task_command('', operation, 0, 0)))
         else:
             kind = ItineraryCommand if isinstance(operation, AddTaskWithPlaces) else MissionCommand
             done.append(self._do(kind('', 0, 0, operation)))

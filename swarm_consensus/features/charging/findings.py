@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+import shlex
 
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.features.charging.protocol.board import HOLDERS
@@ -23,8 +24,8 @@ def charging_findings(charging: Charging) -> Iterator[Finding]:
         yield Finding('robot-stranded', text, fix, Severity.ERROR)
     for name, holder in charging.queue.lost.items():
         text = f'{name} is held by {holder[:NAME_CHARACTERS_MAX]}, which is silent'
-        fix = f'once the charger is clear, run `swarm kv delete {HOLDERS}{name}`'
-        yield Finding('charger-held', text, fix)
+        fix = f'once the charger is clear, run `swarm kv delete {shlex.quote(HOLDERS + name)}`'
+        yield Finding('charger-held', text, fix, about=name)
     for name, reason in charging.queue.board.faults.items():
         text = f'{name} did not charge {reason[:REASON_CHARACTERS_MAX]}'
         fix = 'check the charger and that robot; the next successful charge clears this'

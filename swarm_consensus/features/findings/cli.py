@@ -3,11 +3,9 @@
 from __future__ import annotations
 
 import argparse
-import sys
 from typing import Any
 
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
-from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.cli.asking import add_robot_arguments, ask, exit_code
 
 GROUP = 'operate'
 
@@ -22,9 +20,6 @@ def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
 
     async def acknowledge(client: Any) -> int:
-        outcome = await client.acknowledge(arguments.code, timeout=arguments.timeout)
-        if not outcome.done:
-            print(escaped(f'{outcome.status.name}: {outcome.reason}'), file=sys.stderr)
-        return 0 if outcome.done else 1
+        return exit_code(await client.acknowledge(arguments.code, timeout=arguments.timeout))
 
-    return ask(arguments, acknowledge)
+    return ask(arguments, acknowledge, done=f'Acknowledged {arguments.code}.', names_robot=True)

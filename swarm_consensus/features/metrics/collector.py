@@ -49,6 +49,8 @@ class RobotMetrics:
         self._labels = labels
         self._build = (package_version(), commit(), str(NEWEST_FORMAT))
         self._stops = 0
+        self._activity: dict[tuple[str], int] = {}
+        self._may_be_off: dict[tuple[str], int] = {}
         # When the current wait for right of way began, and the time of the last held path.
         self._wait: tuple[float | None, float] | None = None
         self._rendering = threading.Lock()
@@ -96,6 +98,11 @@ class RobotMetrics:
     def set_stops(self, count: int) -> None:
         """Store the number of stops that hold."""
         self._stops = count
+
+    def set_activity(self, activity: str, may_be_off: Iterable[str]) -> None:
+        """Store what the robot does, and which robots are parked out of service."""
+        self._activity = {(activity,): 1}
+        self._may_be_off = {(robot,): 1 for robot in may_be_off}
 
     def set_waiting(self, waiting: bool | None, now_s: float) -> None:
         """Store whether the robot waits for right of way; None if that is no longer reported."""
@@ -145,6 +152,13 @@ class RobotMetrics:
             yield _gauge('status_age_seconds', 'Time since the last status of the loop.', age_s)
         if (sample := vitals.fresh()) is not None:
             yield _gauge('stops', 'Fleet stops that are active on this robot.', self._stops)
+            yield _gauges('activity', '1 for what the robot does.', ('activity',), self._activity)
+            yield _gauges(
+                'peer_out_of_service',
+                '1 for a robot that may be switched off.',
+                ('peer',),
+                self._may_be_off,
+            )
             if (wait := self._wait) is not None:
                 waited_s = 0.0 if wait[0] is None else wait[1] - wait[0]
                 yield _gauge('route_waiting_seconds', 'Current wait for right of way.', waited_s)

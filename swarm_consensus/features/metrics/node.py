@@ -10,7 +10,7 @@ from collections.abc import Callable
 from http import HTTPStatus
 import time
 import traceback
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from rclpy.clock import Clock, ClockType
 
@@ -63,6 +63,7 @@ class MetricsEndpoint(NodePart):
             self._vitals, {'swarm': config.swarm, 'robot': config.robot}
         )
         context.disk_writes.observers.append(self._metrics.written)
+        context.activity_observers.append(self._on_activity)
         context.status_observers.append(self._on_status)
         for topic, take in (('decision', self._on_decision), ('stop_state', self._on_stop_state)):
             context.taps.add(self._node.resolve_topic_name(topic), take, listens=False)
@@ -146,6 +147,10 @@ class MetricsEndpoint(NodePart):
             # The decision is from before this boot.
             return
         self._metrics.decided(level, status, decision.latency)
+
+    def _on_activity(self, own: Any) -> None:
+        assert self._metrics is not None
+        self._metrics.set_activity(own.activity, own.may_be_off)
 
     def _on_stop_state(self, _kind: type, state: StopState) -> None:
         assert self._metrics is not None

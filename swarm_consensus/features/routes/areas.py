@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 import re
 from typing import TYPE_CHECKING
 
@@ -12,25 +13,32 @@ from swarm_consensus.features.routes.protocol.operations import (
     FloorClosure,
     in_range_m,
 )
-from swarm_consensus.features.site.locations import NO_SITE
+from swarm_consensus.features.site.locations import NO_SITE, Location, find_location
 
 if TYPE_CHECKING:
     from swarm_consensus.features.site.site import Site
 
 
 def closure_of(
-    site: Site | None, name: str, place: str | tuple[float, ...], radius_m: float, why: str
+    site: Site | None,
+    name: str,
+    place: str | tuple[float, ...],
+    radius_m: float,
+    why: str,
+    locations: Sequence[Location] | None = None,
 ) -> FloorClosure:
     """
     Return a square around a location, or a rectangle; raise ValueError if it is invalid.
 
     :param place: the name of a location, or x, y, x, y of two opposite corners in metres.
+    :param locations: the present ones; None for those of swarm.yaml.
     """
     if site is None:
         raise ValueError(NO_SITE)
     if not re.fullmatch(r'[\w.-]{1,64}', name):
         raise ValueError('the name of an area has 1 to 64 letters, digits, `_`, `-` or `.`')
-    corners = _square(site, place, radius_m) if isinstance(place, str) else place
+    known = site.locations if locations is None else locations
+    corners = _square(known, place, radius_m) if isinstance(place, str) else place
     if not in_range_m(*corners):
         raise ValueError(f'each coordinate must be within {COORDINATE_MAX_MM // MM_PER_M} m of 0')
     x_a, y_a, x_b, y_b = corners
@@ -43,11 +51,11 @@ def closure_of(
     return FloorClosure(name, point_to_mm(low), point_to_mm(high), area=True, reason=why)
 
 
-def _square(site: Site, location: str, radius_m: float) -> tuple[float, ...]:
+def _square(locations: Sequence[Location], location: str, radius_m: float) -> tuple[float, ...]:
     # This form of the test also refuses NaN.
     if not radius_m > 0:
         raise ValueError(f'the radius is {radius_m:g}, but must be greater than 0 m')
-    x, y = site.location(location).point
+    x, y = find_location(locations, location).point
     return x - radius_m, y - radius_m, x + radius_m, y + radius_m
 
 

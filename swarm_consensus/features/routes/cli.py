@@ -21,6 +21,12 @@ if TYPE_CHECKING:
 GROUP = 'operate'
 ACTIONS = 'list', 'close', 'reopen', 'clear', 'manual', 'auto'
 _DEFAULT_RADIUS_M = 1.0
+_DONE = {
+    'reopen': 'Reopened {}.',
+    'clear': 'The floor of {} is free.',
+    'manual': '{} can be driven by hand.',
+    'auto': '{} drives on routes again.',
+}
 
 
 def _place(text: str) -> str | tuple[float, ...]:
@@ -102,7 +108,8 @@ def run(arguments: argparse.Namespace) -> int:
     if problem:
         print(problem, file=sys.stderr)
         return 2
-    return ask(arguments, lambda client: _run_action(arguments, client.routes, client))
+    done = _DONE.get(arguments.action, '').format(arguments.name)
+    return ask(arguments, lambda client: _run_action(arguments, client.routes, client), done=done)
 
 
 async def _run_action(

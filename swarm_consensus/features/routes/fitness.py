@@ -31,10 +31,10 @@ def lost_text(settings: SiteSettings, pose: RoutePose) -> str:
     )
 
 
-def pose_findings(settings: SiteSettings, pose: RoutePose) -> Iterator[Finding]:
+def pose_findings(settings: SiteSettings, pose: RoutePose, robot: str) -> Iterator[Finding]:
     """Yield what is wrong with a pose."""
     if text := lost_text(settings, pose):
-        fix = 'give its localization the true pose, or drive it by hand (`swarm routes manual`)'
+        fix = f'give it its true pose, or drive it by hand (`swarm routes manual {robot}`)'
         yield Finding('localization-poor', text, fix, Severity.ERROR)
     site = settings.site
     if site is None:
@@ -47,7 +47,7 @@ def pose_findings(settings: SiteSettings, pose: RoutePose) -> Iterator[Finding]:
         yield Finding('robot-off-map', text, fix, Severity.ERROR)
     elif site.floor.is_keepout(pose.point):
         text = 'the robot is in a keepout zone, at ({:.1f}, {:.1f})'.format(*pose.point)
-        fix = 'localize it again, or drive it out by hand (`swarm routes manual`)'
+        fix = f'localize it again, or drive it out by hand (`swarm routes manual {robot}`)'
         yield Finding('robot-off-map', text, fix, Severity.ERROR)
 
 

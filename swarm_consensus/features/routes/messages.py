@@ -101,6 +101,7 @@ class PlaceDemand(FeatureOutput):
 
     mission: str = ''
     waiting: tuple[str, ...] = ()
+    has_order: bool = False
 
 
 @value

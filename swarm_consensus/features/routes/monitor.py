@@ -21,6 +21,7 @@ from swarm_consensus.features.routes.protocol.operations import FloorClosure
 from swarm_consensus.features.routes.protocol.parking import owners_near, wanted_steps
 from swarm_consensus.features.routes.protocol.view import RobotRoute, RouteView
 from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.features.tasks.runtime.locations import locations_of
 
 # A location names a point up to this distance.
 NEAR_M = 5.0
@@ -74,7 +75,6 @@ class RouteMonitor:
 
     def __init__(self, core: Core) -> None:
         self._core = core
-        self._locations = core.config.of(SiteSettings).named()
         # The time at which each present episode or cause was first observed.
         self._since_ns: dict[_Episode | WaitCause, int] = {}
         # The same for each present finding about the pose, by its code.
@@ -148,7 +148,7 @@ class RouteMonitor:
     def fitness(self, pose: RoutePose | None, now_ns: int) -> list[Finding]:
         """Return the lasting findings about this robot's pose."""
         settings = self._core.config.of(SiteSettings)
-        found = list(pose_findings(settings, pose)) if pose else []
+        found = list(pose_findings(settings, pose, self._core.config.robot)) if pose else []
         since_ns = first_seen(self._unfit_since_ns, [each.code for each in found], now_ns)
         self._unfit_since_ns = since_ns
         return [each for each in found if now_ns - since_ns[each.code] >= UNFIT_S * SECOND]
@@ -174,8 +174,12 @@ class RouteMonitor:
         if unlocated := view.unlocated():
             text = f'{unlocated[0]} is driven by hand, and its position is unknown; all robots wait'
             fix = f'localize it, or remove it and run `swarm routes clear {unlocated[0]}`'
-            return Finding('robot-lost', text, fix, shared=True)
-        lost = [each for each in observed if each.state == 'lost']
+            return Finding('robot-lost', text, fix, shared=True, about=unlocated[0])
+        lost = [
+            each
+            for each in observed
+            if each.state == 'lost' and not self._is_retired(each, observed)
+        ]
         if not lost:
             return None
         worst = max(
@@ -190,7 +194,13 @@ class RouteMonitor:
             effect = f'blocks the floor {place}; waiting: {waiting}'
         text = f'{robot} no longer reports, and {effect}' + and_more(len(lost), 'lost robot')
         fix = f'bring it back, or remove it and run `swarm routes clear {robot}`'
-        return Finding('robot-lost', text, fix, shared=True)
+        return Finding('robot-lost', text, fix, shared=True, about=robot)
+
+    def _is_retired(self, lost: _Observed, observed: list[_Observed]) -> bool:
+        """Return whether a robot was switched off out of service, and hinders no other."""
+        robot = lost.route.robot
+        hinders = lost.route.unconfirmed or _queue(robot, observed)
+        return self._core.state.controls.may_be_off(robot) and not hinders
 
     def _conflict_finding(
         self, view: RouteView, observed: list[_Observed], now_ns: int
@@ -202,13 +212,15 @@ class RouteMonitor:
                 place = self._describe(view, each, now_ns).place
                 text = f'{each.route.robot} and {others} hold the same floor {place}'
                 fix = 'neither drives; check their localization, or move one away by hand'
-                return Finding('floor-conflict', text, fix, Severity.ERROR, shared=True)
+                return Finding(
+                    'floor-conflict', text, fix, Severity.ERROR, shared=True, about=each.route.robot
+                )
         return None
 
     def _location_near(self, at: PointMm) -> str:
         """Return the name of the nearest location, or '' if none is near."""
         point = point_to_metres(at)
-        distances = ((math.dist(each.point, point), each.name) for each in self._locations)
+        distances = ((math.dist(each.point, point), each.name) for each in locations_of(self._core))
         distance_m, name = min(distances, default=(math.inf, ''))
         return name if distance_m <= NEAR_M else ''
 

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import partial
-import json
 from typing import TYPE_CHECKING, Any
 
 from std_msgs.msg import UInt64
@@ -14,6 +13,7 @@ from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop.driver import Driver
+from swarm_consensus.core.node.audit import audit_change
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.ros.same_fields import to_message
@@ -26,9 +26,6 @@ from swarm_consensus.srv import ClearRobot, CloseArea, ListRoutes, SetManual
 
 if TYPE_CHECKING:
     from swarm_consensus.features.routes.searches import RouteSearches
-
-# The caller chooses the name of the robot, so an audit record keeps only this many characters.
-_AUDITED_NAME_MAX = 128
 
 
 class RouteServices(NodePart):
@@ -45,7 +42,7 @@ class RouteServices(NodePart):
         super().__init__(context)
         self._settings = context.config.of(SiteSettings)
         self._failed = context.failed
-        self._audit = context.audit
+        self._context = context
         self._searches: RouteSearches | None = None
         self._serve(ListRoutes, 'list_routes', self._on_list)
         self._serve(CloseArea, 'close_area', self._on_close)
@@ -124,7 +121,14 @@ class RouteServices(NodePart):
             return response
         place = request.location or tuple(map(float, request.corners))
         try:
-            area = closure_of(self._settings.site, request.area, place, request.radius, request.why)
+            area = closure_of(
+                self._settings.site,
+                request.area,
+                place,
+                request.radius,
+                request.why,
+                self._context.locations,
+            )
         except ValueError as error:
             response.status = int(Status.REFUSED)
             response.reason = str(error)
@@ -136,8 +140,9 @@ class RouteServices(NodePart):
         self, request: ClearRobot.Request, response: ClearRobot.Response
     ) -> ClearRobot.Response:
         await self._change(operations.ClearRobot(request.robot), request, response)
-        if response.status != Status.REFUSED:
-            self._audit_clear(request.robot, Status(response.status))
+        audit_change(
+            self._context, 'clear_robot', {'robot': request.robot}, Status(response.status)
+        )
         return response
 
     async def _on_manual(
@@ -145,23 +150,6 @@ class RouteServices(NodePart):
     ) -> SetManual.Response:
         await self._change(operations.SetManual(request.robot, request.manual), request, response)
         return response
-
-    def _audit_clear(self, robot: str, status: Status) -> None:
-        # A station's gateway audits its calls, but not those on the robot's own graph.
-        record = json.dumps(
-            {
-                'request': 'clear_robot',
-                'arguments': {'robot': robot[:_AUDITED_NAME_MAX]},
-                'outcome': {'status': status.name.lower()},
-            }
-        )
-        self._node.get_logger().warning(record)
-        for write in self._audit:
-            write(record.encode(), self._on_audited)
-
-    def _on_audited(self, problem: str) -> None:
-        if problem:
-            self._node.get_logger().error(f'the audit record of a clear may be lost: {problem}')
 
     async def _change(
         self, operation: operations.OperatorChange, request: Any, response: Any

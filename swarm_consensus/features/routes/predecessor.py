@@ -81,4 +81,5 @@ def predecessor_findings(view: RouteView) -> Iterator[Finding]:
             + and_more(len(names), 'such area'),
             f'check that no robot is left there, and run `swarm routes reopen {names[0]}`',
             shared=True,
+            about=names[0],
         )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
+from typing import TYPE_CHECKING
 
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import HOUR_S, SECOND
@@ -23,6 +24,7 @@ from swarm_consensus.features.routes.listing import RouteListRequest, RouteListR
 from swarm_consensus.features.routes.manifest import FORMAT
 from swarm_consensus.features.routes.monitor import RouteMonitor, WaitCause
 from swarm_consensus.features.routes.obstacle_watch import ObstacleWatch
+from swarm_consensus.features.routes.parking_progress import parking_progress
 from swarm_consensus.features.routes.predecessor import (
     NewDiskMark,
     floor_to_close,
@@ -46,9 +48,13 @@ from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.routes.protocol.view import RouteView
 from swarm_consensus.features.site.blockages import FloorState
 from swarm_consensus.features.site.settings import MARGIN_MIN_M, SiteSettings
+from swarm_consensus.features.tasks.protocol.directive import ParkingState
 from swarm_consensus.features.tasks.protocol.priorities import giving_way
 from swarm_consensus.features.tasks.runtime.next_leg import ExpectedGoal, NextLeg
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.routes.protocol.planner import RoutePlanner
 
 # A robot whose pose is older counts as not localized, and stops reporting.
 POSE_NS = 3 * SECOND
@@ -95,6 +101,7 @@ class RouteFeature(Feature):
         self._floor = core.shared(FloorState)
         self._searches = core.shared(RobotSearches)
         self._next_leg = core.shared(NextLeg)
+        self._parking = core.shared(ParkingState)
         self._new_disk = NewDiskMark(core)
 
         # The newest inputs of the driver, and the time at which the pose was measured.
@@ -106,6 +113,7 @@ class RouteFeature(Feature):
 
         # None until right of way is in force and the driver has sent a pose.
         self._agent: RouteAgent | None = None
+        self._planner: RoutePlanner | None = None
         # The view of the agent's last step; None if it has had an input since.
         self._stepped_view: RouteView | None = None
         # The expected goal at that step.
@@ -191,6 +199,9 @@ class RouteFeature(Feature):
         if self._next_leg.goal != self._expected and not self._core.replays_older:
             self._expected = self._next_leg.goal
             self._stepped_view = None
+        if self._agent and self._agent.must_park != self._parking.is_ordered:
+            self._agent.must_park = self._parking.is_ordered
+            self._stepped_view = None
         stopped = bool(self._core.interlock.stopped)
         if self._is_path_due(view, stopped, now_ns):
             self._publish(self._held_path(view, stopped, now_ns, outputs), now_ns, outputs)
@@ -199,6 +210,7 @@ class RouteFeature(Feature):
                 self._floor.lacks_route = self._agent is not None and self._agent.lacks_route
                 self._publish_demand(view, now_ns, outputs)
                 self._new_disk.store()
+                self._share_with_controls(now_ns)
         if self._leading_term and ticked:
             for operation in self._batcher.step(now_ns / SECOND, view):
                 self._propose(operation)
@@ -231,6 +243,12 @@ class RouteFeature(Feature):
             ticks = min(ticks, ticks_until(round(BATCH_S * SECOND), 0, tick_ns))
         return ticks
 
+    def _share_with_controls(self, now_ns: int) -> None:
+        pose = self._located_pose(now_ns)
+        self._parking.pose = None if pose is None else (*pose.point, pose.yaw)
+        if self._parking.is_ordered and self._held and self._planner:
+            self._parking.progress = parking_progress(self._held, self._planner)
+
     def _publish_demand(self, view: RouteView, now_ns: int, outputs: list[Output]) -> None:
         mission = self._searches.holder or self._searches.mover
         is_due = now_ns >= self._demand_due_ns or (self._demand and self._demand.mission != mission)
@@ -238,7 +256,8 @@ class RouteFeature(Feature):
         if not is_due or self._freshness.was_never_current:
             return
         self._demand_due_ns = now_ns + CHECK_NS
-        demand = messages.PlaceDemand(mission, waiting_behind(view, self._core.config.robot))
+        waiting = waiting_behind(view, self._core.config.robot)
+        demand = messages.PlaceDemand(mission, waiting, self._parking.has_order)
         if demand != self._demand:
             self._demand = demand
             outputs.append(demand)
@@ -303,6 +322,7 @@ class RouteFeature(Feature):
         site = self._settings.site
         assert site is not None, 'the settings refuse right of way without a map'
         planner = planner_of(site)
+        self._planner = planner
         self._agent = RouteAgent(
             self._core.config.robot,
             planner,

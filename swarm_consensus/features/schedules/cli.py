@@ -7,7 +7,7 @@ from datetime import datetime
 import sys
 from typing import Any
 
-from swarm_consensus.core.cli.asking import add_robot_arguments, ask
+from swarm_consensus.core.cli.asking import add_robot_arguments, ask, exit_code
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.features.schedules.cron import surprises
@@ -95,9 +95,7 @@ def run(arguments: argparse.Namespace) -> int:
             answer = await client.schedules.create(name, definition, timeout=timeout)
         else:
             answer = await getattr(client.schedules, action)(name, timeout=timeout)
-        if answer.status is Status.DECIDED:
-            return 0
-        print(escaped(f'{answer.status.name}: {answer.reason}'), file=sys.stderr)
-        return 1
+        return exit_code(answer)
 
-    return ask(arguments, request)
+    done = '' if action in ('list', 'trigger') else f'The schedule {name} is {action}d.'
+    return ask(arguments, request, done=done)

@@ -25,7 +25,7 @@ class ScheduleServices(NodePart):
 
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
-        self._site = context.config.of(SiteSettings)
+        self._locations = context.locations
         self._serve(ListSchedules, 'list_schedules', self._on_list)
         self._serve(ChangeSchedule, 'change_schedule', self._on_change)
 
@@ -69,5 +69,6 @@ class ScheduleServices(NodePart):
             return table.UpdateSchedule(asked.name, table.ScheduleAction(asked.operation))
         from swarm_consensus.features.schedules.definition import settings_from_json, spec_of
 
-        spec = spec_of(asked.name, settings_from_json(asked.definition), self._site)
+        site = SiteSettings(locations=tuple(each.text() for each in self._locations))
+        spec = spec_of(asked.name, settings_from_json(asked.definition), site)
         return table.DefineSchedule(asked.name, spec)

@@ -42,6 +42,7 @@ class StuckRuns:
                     'ended',
                     f'end it with `swarm {kind}s cancel {shlex.quote(row.last)}`, or raise '
                     '`schedules_stuck_after`',
+                    about=row.last,
                 )
 
 

@@ -73,7 +73,11 @@ def lines(event: SharedEvent) -> list[str]:
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
     question = _QUESTIONS[arguments.action]
-    return ask(arguments, lambda client: question(arguments, client.shared))
+    changes = arguments.action in ('put', 'add', 'remove', 'increment')
+    done = f'Changed {arguments.key}.' if changes else ''
+    return ask(
+        arguments, lambda client: question(arguments, client.shared), done=done, names_robot=True
+    )
 
 
 def _tell(outcome: SharedOutcome) -> int:

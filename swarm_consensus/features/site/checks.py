@@ -221,7 +221,12 @@ def _metres(tree: Tree, path: str) -> float:
 
 
 def _heading_rad(tree: Tree, path: str) -> float:
-    match = _ANGLE.fullmatch(tree.text.strip()) if isinstance(tree, Text) else None
+    return heading_from(tree.text if isinstance(tree, Text) else '', path)
+
+
+def heading_from(text: str, path: str) -> float:
+    """Return an angle such as `90 deg` in rad; a ValueError calls it `path`."""
+    match = _ANGLE.fullmatch(text.strip())
     if match is None:
         raise ValueError(f'{path} must be an angle, such as `90 deg` or `1.57 rad`')
     number, unit = match.group('number', 'unit')

@@ -22,6 +22,7 @@ _SUGGESTIONS_MAX = 5
 _NAME_LENGTH_MAX = 64
 # A name has no comma, so that it is never mistaken for coordinates.
 _NAME_PUNCTUATION = ' _-.'
+_OBJECT_ID = re.compile(r'object_\d+')
 _NUMBER = r'([-+]?(?:[\d.]\S*|nan|inf))'
 _TEXT = re.compile(rf'(.+) {_NUMBER} {_NUMBER}(?: heading {_NUMBER})?( charger)?( parking)?')
 _AREA_TEXT = re.compile(rf'(.+) {_NUMBER} {_NUMBER} {_NUMBER} {_NUMBER}')
@@ -53,7 +54,7 @@ class Location:
             )
         if self.charger and self.parking:
             raise ValueError(f'location "{self.name}" cannot be both a charger and a parking spot')
-        if re.fullmatch(r'object_\d+', self.name):
+        if _OBJECT_ID.fullmatch(self.name):
             raise ValueError(f'invalid location name {self.name!r}: it is the id of a map object')
         if not all(map(math.isfinite, (self.x, self.y, self.heading or 0.0))):
             raise ValueError(f'location "{self.name}" has a number that is not finite')
@@ -113,6 +114,11 @@ def _is_name(name: str) -> bool:
     # The categories of letters, marks and numbers; scripts such as Thai need the marks.
     is_plain = all(unicodedata.category(x)[0] in 'LMN' or x in _NAME_PUNCTUATION for x in name)
     return is_plain and len(name) <= _NAME_LENGTH_MAX and name[:1].isalnum() and name[-1] != ' '
+
+
+def is_location_name(name: str) -> bool:
+    """Return whether a location can have this name."""
+    return _is_name(name) and not _OBJECT_ID.fullmatch(name)
 
 
 def canonical(name: str) -> str:

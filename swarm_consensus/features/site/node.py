@@ -7,18 +7,20 @@ from typing import Any
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.same_fields import to_message
-from swarm_consensus.features.site.locations import NO_SITE, Location
+from swarm_consensus.features.site.locations import NO_SITE, Location, find_location
 from swarm_consensus.features.site.settings import RECORDED, SiteSettings
 from swarm_consensus.msg import SiteLocation
 from swarm_consensus.srv import ListLocations
 
 
 class SiteServices(NodePart):
-    """Answers without the runtime, because the site does not change while the node runs."""
+    """Answers without the runtime, from the locations that it has last reported."""
 
     def __init__(self, context: PartContext) -> None:
         super().__init__(context)
         self._site = context.config.of(SiteSettings).site
+        self._locations = context.locations
+        self._locations[:] = context.config.of(SiteSettings).named()
         self._serve(ListLocations, 'list_locations', self._on_list)
 
     def recorded_settings(self) -> dict[str, Any]:
@@ -38,8 +40,9 @@ class SiteServices(NodePart):
             response.reason = NO_SITE
             return response
         response.digest = site.digest
+        known = tuple(self._locations)
         try:
-            found = (site.location(request.name),) if request.name else site.locations
+            found = (find_location(known, request.name),) if request.name else known
         except ValueError as error:
             response.reason = str(error)
             return response

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 import math
 
 from swarm_consensus.core.geometry.types import Point
@@ -134,3 +135,12 @@ def describe_point(point: Point) -> str:
     """Return a point to the centimetre."""
     x_m, y_m = point
     return f'({x_m:.2f}, {y_m:.2f})'
+
+
+def check_new_location(site: Site, location: Location) -> None:
+    """Raise ValueError if swarm.yaml could not have a location, beside those that it has."""
+    others = (each for each in site.locations if each.name != location.name)
+    extended = replace(site, locations=(*others, location), _by_roadmap={})
+    problems = [dict(unusable_locations(each)).get(location) for each in extended.sizes()]
+    if all(problems):
+        raise ValueError(f'{describe_point(location.point)} {problems[0]}')

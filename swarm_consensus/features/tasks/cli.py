@@ -9,15 +9,20 @@ import sys
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.cli.arguments import metres, place_or_name, quantity, seconds
-from swarm_consensus.core.cli.asking import ask, robot_actions
+from swarm_consensus.core.cli.asking import ask, exit_code, robot_actions
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.features.tasks.client.explanations import TaskTexts, if_available, obstacle
 from swarm_consensus.features.tasks.client.places import itinerary_text
-from swarm_consensus.features.tasks.protocol.itinerary import Itinerary, LoadResolution
+from swarm_consensus.features.tasks.protocol.itinerary import (
+    DROPOFF,
+    PICKUP,
+    Itinerary,
+    LoadResolution,
+)
 
 if TYPE_CHECKING:
-    from swarm_consensus.features.tasks.client.methods import AsyncioTasks, TaskOutcome
+    from swarm_consensus.features.tasks.client.methods import AsyncioTasks
     from swarm_consensus.features.tasks.client.state import TaskState
 
 # Exit codes, besides 0 for success.
@@ -26,6 +31,13 @@ _EXIT_MISUSE = 2
 _EXIT_NOT_DONE = 3
 _EXIT_END_UNKNOWN = 4
 
+_STEPS = (PICKUP, DROPOFF)
+_DONE = {
+    'add': 'Added the task {}.',
+    'cancel': 'Cancelled {}. If a robot has its load, it ends with `swarm tasks resolve`.',
+    'confirm': 'Confirmed the step of {}.',
+    'resolve': 'Recorded where the load of {} is.',
+}
 _LOADS = {
     'at-pickup': LoadResolution.AT_PICKUP,
     'at': LoadResolution.AT_PLACE,
@@ -40,6 +52,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     action = robot_actions(parser, timeout=5.0)
     add = action('add', 'Add a task at a place or at an object, or a transport.')
     cancel = action('cancel', 'Cancel a task; its assigned robots stop first.')
+    confirm = action('confirm', 'Confirm the pickup or the drop-off at which a transport waits.')
     resolve = action('resolve', 'Report where the load of a waiting transport is.')
     listing = action('list', 'Print tasks by name, with why each waits or went to its robot.')
     add.add_argument('task', help='name of the task')
@@ -85,6 +98,17 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         '--group', default='', help='group whose tasks run in the order given by --order'
     )
     add.add_argument('--order', type=int, default=0, help='position of the task within its group')
+    add.add_argument('--by', default='', metavar='ROBOT', help='the only robot that may do it')
+    add.add_argument(
+        '--confirm',
+        action='append',
+        default=[],
+        choices=_STEPS,
+        help='wait at this step until a person confirms it; may be repeated',
+    )
+    add.add_argument(
+        '--confirm-timeout', type=seconds, default=0.0, help='a longer wait is a finding'
+    )
     add.add_argument('--data', default='', help='additional data for the assigned robot')
     add.add_argument(
         '--attempts', type=int, default=3, help='maximum number of failed attempts (default: 3)'
@@ -98,6 +122,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     add.add_argument('--wait-timeout', type=seconds, help='like --wait, for at most these seconds')
     cancel.add_argument('task')
     cancel.add_argument('why', nargs='?', default='', help='reason to record for the cancellation')
+    confirm.add_argument('task')
+    confirm.add_argument('--step', choices=_STEPS, help='confirm only this step')
     resolve.add_argument('task')
     resolve.add_argument(
         'load',
@@ -144,14 +170,9 @@ def run(arguments: argparse.Namespace) -> int:
         print(problem, file=sys.stderr)
         return _EXIT_MISUSE
     question = _QUESTIONS[arguments.action]
-    return ask(arguments, lambda client: question(arguments, client.tasks))
-
-
-def _report(outcome: TaskOutcome) -> int:
-    if outcome.done:
-        return 0
-    print(escaped(f'{outcome.status.name}: {outcome.reason}'), file=sys.stderr)
-    return _EXIT_FAILED
+    waits = arguments.action == 'add' and (arguments.wait or arguments.wait_timeout is not None)
+    done = '' if waits else _DONE.get(arguments.action, '').format(arguments.task)
+    return ask(arguments, lambda client: question(arguments, client.tasks), done=done)
 
 
 async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
@@ -174,6 +195,10 @@ async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
             group=arguments.group,
             order=arguments.order,
             priority=arguments.priority,
+            robot=arguments.by,
+            confirm_pickup=PICKUP in arguments.confirm,
+            confirm_dropoff=DROPOFF in arguments.confirm,
+            confirm_timeout=arguments.confirm_timeout,
             data=arguments.data,
             attempts_max=arguments.attempts,
             timeout=arguments.timeout,
@@ -182,7 +207,7 @@ async def _add(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
         print(error, file=sys.stderr)
         return _EXIT_MISUSE
     if not outcome.done:
-        return _report(outcome)
+        return exit_code(outcome)
     if why := outcome.reason or await _missing_equipment(arguments, client):
         print(escaped(f'the task was added, but waits: {why}'), file=sys.stderr)
     if arguments.wait_timeout is not None:
@@ -213,7 +238,12 @@ async def _wait(client: AsyncioTasks, task: str, timeout_s: float) -> int:
 
 
 async def _cancel(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
-    return _report(await client.cancel(arguments.task, arguments.why, timeout=arguments.timeout))
+    return exit_code(await client.cancel(arguments.task, arguments.why, timeout=arguments.timeout))
+
+
+async def _confirm(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
+    step = arguments.step or ''
+    return exit_code(await client.confirm(arguments.task, step, timeout=arguments.timeout))
 
 
 async def _resolve(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
@@ -224,7 +254,7 @@ async def _resolve(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
         why=arguments.why,
         timeout=arguments.timeout,
     )
-    return _report(outcome)
+    return exit_code(outcome)
 
 
 async def _list(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
@@ -271,6 +301,7 @@ async def _list(arguments: argparse.Namespace, client: AsyncioTasks) -> int:
 _QUESTIONS: dict[str, Callable[[argparse.Namespace, AsyncioTasks], Awaitable[int]]] = {
     'add': _add,
     'cancel': _cancel,
+    'confirm': _confirm,
     'resolve': _resolve,
     'list': _list,
 }

@@ -45,6 +45,8 @@ _RESOLVE = Right(
     changes=NameSpace.TASK,
 )
 
+_CONFIRM = Right('confirm_step', Use.CHANGE, 'Confirm a pickup or a drop-off.', 'task')
+
 LOAD_KEY = 'load'
 NEW_DISK_KEY = 'load_unchecked'
 
@@ -62,6 +64,7 @@ MANIFEST = Manifest(
             needed=lambda core: (
                 core.state.tasks.needs_time
                 or bool(core.state.roster.rows or core.state.tasks.records())
+                or bool(core.state.controls.order_index(core.config.robot))
             ),
             status=lambda config: {'task_problems': (), 'bids_bent': 0},
         ),
@@ -82,6 +85,7 @@ MANIFEST = Manifest(
     commands=(
         LogCommandKind(17, 'protocol.roster:WorkerRoster', format=19),
         LogCommandKind(18, 'protocol.itinerary_table:ItineraryTable', format=20),
+        LogCommandKind(22, 'protocol.control_table:ControlTable', format=26),
     ),
     records=(
         RecordKind(LOAD_KEY, 1, 'runtime.records:KeptLoad'),
@@ -105,6 +109,7 @@ MANIFEST = Manifest(
                 'stop_state',
                 'task_order',
                 'task_step',
+                'worker_directive',
                 'battery_state',
                 'drive_status',
                 'tf',
@@ -154,6 +159,14 @@ MANIFEST = Manifest(
             stations=offer(_READ, depth=20),
         ),
         topic(
+            'worker_directive',
+            'WorkerDirective',
+            "What this robot's worker has to do without a task.",
+            OUT,
+            rank=20,
+            stations=LOCAL,
+        ),
+        topic(
             'battery_state',
             'sensor_msgs/msg/BatteryState',
             'The battery of this robot, for nav_worker.',
@@ -192,6 +205,20 @@ MANIFEST = Manifest(
             rank=17,
             stations=offer(_ADD),
             channel=ChannelValues('TaskRequest', 'TaskResponse', idempotent=True),
+        ),
+        service(
+            'add_task_with_terms',
+            'AddTaskWithTerms',
+            'Add a task for one robot, or a transport with confirmations.',
+            rank=17,
+            stations=offer(_ADD),
+        ),
+        service(
+            'confirm_step',
+            'ConfirmStep',
+            'Confirm the step at which a transport waits.',
+            rank=18,
+            stations=offer(_CONFIRM),
         ),
         service(
             'resolve_transport',

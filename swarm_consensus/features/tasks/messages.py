@@ -9,6 +9,8 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX, Worker
+from swarm_consensus.features.tasks.protocol.control_values import TermsOperation
+from swarm_consensus.features.tasks.protocol.directive import Directive
 from swarm_consensus.features.tasks.protocol.explanations import (
     UNKNOWN,
     TaskExplanation,
@@ -90,6 +92,16 @@ class TaskRequest(FeatureInput):
 
     key: int
     operation: Annotated[AddTask | AddTaskWithData | CancelTask | ItineraryOperation, _OPERATIONS]
+    request_id: str
+    timeout_ns: int
+
+
+@value
+class TermsRequest(FeatureInput):
+    """Local request to add a task with terms, or to confirm a step; answered by a TaskResponse."""
+
+    key: int
+    operation: TermsOperation
     request_id: str
     timeout_ns: int
 
@@ -191,7 +203,7 @@ class DrainRequest(FeatureInput):
 
 
 WorkerInput = WorkerUpdate | WorkerPause | WorkerConditionUpdate | TaskEnded
-TaskInput = TaskRequest | TasksRequest | ExplainRequest | WorkerInput | DrainRequest
+TaskInput = TaskRequest | TermsRequest | TasksRequest | ExplainRequest | WorkerInput | DrainRequest
 
 
 @value
@@ -295,3 +307,10 @@ class TaskStop(FeatureOutput):
     task: str
     award: int
     reason: str
+
+
+@value
+class DirectiveChanged(FeatureOutput):
+    """The worker's directive; sent after a boot, and with each change."""
+
+    directive: Directive

@@ -45,6 +45,9 @@ class TaskSettings(FeatureSettings):
     handover_gain_ns: Annotated[int, Option(0.0, 86_400.0, 's')] = 15 * SECOND
     """A robot on its way to a load hands the transport back if a robot that has become free would
     deliver it this much sooner. 0: never."""
+    park_grace_ns: Annotated[int, Option(0.0, 3600.0, 's')] = 30 * SECOND
+    """After "park all", a robot may take this long to finish a pickup or a drop-off that it has
+    begun. An interrupted pickup needs a person."""
     duty_ns: Annotated[int, Option(0.1, 3600.0, 's')] = 5 * SECOND
     """How long a robot keeps its tasks without a committed renewal of its duty."""
     renew_ns: Annotated[int, Option(0.02, 1800.0, 's', name='renew_period')] = SECOND

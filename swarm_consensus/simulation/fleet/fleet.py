@@ -18,7 +18,12 @@ from swarm_consensus.features.routes.searches import search
 from swarm_consensus.features.site.graph.roadmap import Roadmap
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.stop.settings import VelocityGateSettings
-from swarm_consensus.features.tasks.messages import ExplainResponse, TaskRenewal, TaskStop
+from swarm_consensus.features.tasks.messages import (
+    DirectiveChanged,
+    ExplainResponse,
+    TaskRenewal,
+    TaskStop,
+)
 from swarm_consensus.features.tasks.settings import TaskSettings
 from swarm_consensus.features.tasks.worker.findings import worker_findings
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
@@ -180,6 +185,8 @@ class KinematicFleet:
             return
         elif isinstance(output, TaskRenewal | TaskStop):
             robot.order(now_ns, output)
+        elif isinstance(output, DirectiveChanged):
+            robot.direct(output.directive)
         elif isinstance(output, HeldPath) and robot.routes:
             robot.routes.held = output
         elif isinstance(output, ObstacleQuery) and robot.routes:

@@ -24,6 +24,7 @@ from swarm_consensus.features.shift.protocol.log import ShiftLog
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.stop.settings import VelocityGateSettings
 from swarm_consensus.features.tasks.messages import TaskRenewal, TaskStop
+from swarm_consensus.features.tasks.protocol.directive import Directive
 from swarm_consensus.features.tasks.worker.plans import new_core
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 from swarm_consensus.simulation.fleet.body import KinematicBody
@@ -110,6 +111,7 @@ class FleetRobot:
         self._settings = replace(settings, charging=charging)
         self._site = site
         self._stop_ns = stop_ns
+        self._directive = Directive()
         self.start_worker(now_ns)
 
     def start_worker(self, now_ns: int) -> None:
@@ -130,6 +132,7 @@ class FleetRobot:
             runtime=self.store,
             wall_s=self._wall_s,
         )
+        self.worker.directed.direct(self._directive)
         self._orders = RuntimeOrders(
             name, self.worker, put=self._put, settings=self._settings, stop_ns=self._stop_ns
         )
@@ -160,6 +163,11 @@ class FleetRobot:
             return self.routes.goal
         x_m, y_m, _ = self.nav2.target
         return (x_m, y_m) if self.has_goal else None
+
+    def direct(self, directive: Directive) -> None:
+        """Pass a directive to the worker, and keep it as its latched topic does."""
+        self._directive = directive
+        self.worker.directed.direct(directive)
 
     def order(self, now_ns: int, order: TaskRenewal | TaskStop) -> None:
         """Queue an order for the next step, since the runtime is still in its own."""

@@ -16,20 +16,32 @@ from swarm_consensus.core.recovery.generation import restored_generation
 from swarm_consensus.core.settings.swarm_file import parse_swarm
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state, restore_state
+from swarm_consensus.features.controls.messages import ControlRequest
+from swarm_consensus.features.controls.runtime import ControlFeature
 from swarm_consensus.features.findings.messages import AcknowledgeRequest
 from swarm_consensus.features.routes.areas import closure_of
 from swarm_consensus.features.routes.messages import RouteRequest
 from swarm_consensus.features.routes.protocol.operations import CloseFloor, ReopenFloor
 from swarm_consensus.features.routes.protocol.table import RouteTable
 from swarm_consensus.features.site.checks import site_settings
+from swarm_consensus.features.tasks.client.places import task_place
 from swarm_consensus.features.tasks.manifest import LOAD_KEY
 from swarm_consensus.features.tasks.messages import (
     DrainRequest,
     ExplainRequest,
     TaskEnded,
     TaskRequest,
+    TermsRequest,
 )
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
+from swarm_consensus.features.tasks.protocol.control_values import (
+    AddTaskWithTerms,
+    ConfirmStep,
+    OrderRobot,
+    ParkAll,
+    RobotAction,
+    TaskTerms,
+)
 from swarm_consensus.features.tasks.protocol.itinerary import (
     AddTaskWithPlaces,
     LoadResolution,
@@ -49,8 +61,9 @@ worker: nav2
 site:
   map: {map}
   robot_radius: 0.2
-  right_of_way: true
+  right_of_way: {right_of_way}
   margin: {margin}
+  {site}
   locations: {{west_1: [2.5, 2.0], west_2: [2.5, 4.0], west_3: [2.5, 6.0],
     east_1: [11.5, 2.0], east_2: [11.5, 4.0], east_3: [11.5, 6.0], {locations}}}
 consensus:
@@ -73,7 +86,10 @@ class Depot:
     """The fleet on virtual time; `settings` fill the gaps of FILE. Changes return their success."""
 
     def __init__(self, robots, seed=1, **settings):
-        defaults = dict.fromkeys(('starts', 'locations', 'consensus', 'simulation', 'more'), '')
+        defaults = dict.fromkeys(
+            ('site', 'starts', 'locations', 'consensus', 'simulation', 'more'), ''
+        )
+        defaults['right_of_way'] = True
         self._settings = {**defaults, 'margin': 0.5, 'robots': robots, 'seed': seed, **settings}
         file = self._file()
         self.site = site_settings(file).load()
@@ -147,6 +163,13 @@ class Depot:
         (found,) = self.ask(ExplainRequest, task, '', '', 10).tasks
         return f'{found.code}: {found.text}'
 
+    def listing(self):
+        feature = self.world.runtime(self._most_current()).feature(ControlFeature)
+        return feature.listing(self.world.now_ns)
+
+    def doing(self, robot):
+        return next(each for each in self.listing().robots if each.robot == robot)
+
     def findings(self):
         return {each.code: f'{each.text}; {each.fix}' for each in self.fleet.findings()}
 
@@ -161,10 +184,23 @@ class Depot:
     def change(self, kind, *fields, robot=''):
         return self.ask(kind, *fields, '', TIMEOUT_NS, robot=robot).status.name == 'DECIDED'
 
-    def add(self, task, *locations, work=2.0):
+    def add(self, task, *locations, work=2.0, **terms):
         places = [TaskPlace(*self.site.location(each).point, 0.0, each) for each in locations]
         add = AddTask(Task(task, 0.0, 0.0, work=work))
-        return self.change(TaskRequest, AddTaskWithPlaces(add, tuple(places)))
+        placed = AddTaskWithPlaces(add, tuple(places))
+        if terms:
+            return self.change(TermsRequest, AddTaskWithTerms(placed, TaskTerms(**terms)))
+        return self.change(TaskRequest, placed)
+
+    def confirm(self, task, step=''):
+        return self.change(TermsRequest, ConfirmStep(task, step))
+
+    def order(self, robot, action, at='', **options):
+        place = task_place(at, self.site.locations) if at else None
+        return self.change(ControlRequest, OrderRobot(robot, RobotAction[action], place, **options))
+
+    def park_all(self, parked=True):
+        return self.change(ControlRequest, ParkAll(parked))
 
     def resolve(self, task, resolution):
         return self.change(TaskRequest, ResolveTransport(task, LoadResolution[resolution]))
@@ -253,3 +289,9 @@ async def nudge(mission, _):
 
 def move(context, _):
     """An activity that is not declared harmless."""
+
+
+async def room_service(mission, room):
+    """A mission that waits for a signal, and then looks up a location."""
+    await mission.wait_signal('ready')
+    return (await mission.location(room)).x

@@ -6,7 +6,8 @@ import argparse
 import asyncio
 import sys
 
-from swarm_consensus.core.cli.asking import add_robot_arguments
+from swarm_consensus.core.cli.asking import add_robot_arguments, choose_robot
+from swarm_consensus.core.client.errors import RobotNotFoundError
 from swarm_consensus.core.settings.swarm_checks import rule_warnings
 from swarm_consensus.features.agents.settings import AssistantSettings
 
@@ -43,6 +44,12 @@ def run(arguments: argparse.Namespace) -> int:
     from swarm_consensus.features.agents.assistant.robot_link import RobotLink
     from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods
 
+    try:
+        if choose_robot(arguments):
+            print(f'asking {arguments.robot}; --robot chooses another', file=sys.stderr)
+    except (RobotNotFoundError, ValueError) as error:
+        print(error, file=sys.stderr)
+        return 1
     namespace = arguments.namespace or ''
     robot = '' if arguments.namespace else arguments.robot
 

@@ -58,6 +58,8 @@ class RobotSituation:
     :param can_drive: whether nothing keeps it from an errand.
     :param lent: whether a mission has it.
     :param loaded: whether it carries a load.
+    :param may_charge: False keeps it off the chargers, whatever its level.
+    :param must_charge: True sends it to a charger until it is nearly full.
     :param blocked: the floor through which no route leads.
     """
 
@@ -68,6 +70,8 @@ class RobotSituation:
     lent: bool = False
     loaded: bool = False
     blocked: BlockedFloor | None = None
+    may_charge: bool = True
+    must_charge: bool = False
 
 
 class ChargingStatus(NamedTuple):
@@ -138,6 +142,16 @@ class Charging:
     def stays(self) -> bool:
         """Whether the robot must not be parked."""
         return self.visit.charger is not None or self.visit.docked is not None
+
+    @property
+    def level(self) -> float | None:
+        """The level at the last step; None if it is unknown."""
+        return self._level
+
+    @property
+    def is_nearly_full(self) -> bool:
+        """Whether further charging gains little."""
+        return (self._level or 0.0) >= min(self.gauge.full, self.gauge.top) - CALL_AHEAD
 
     @property
     def at_charger(self) -> bool:
@@ -258,6 +272,8 @@ class Charging:
                 self._measure_range(now_ns, at)
         if self._level is not None and self._ways.ways_m and self.visit.charger is None:
             self._need.judge(self._level, self._way_share())
+            if robot.must_charge and not self.is_nearly_full:
+                self._need.urgency = max(self._need.urgency, Urgency.URGENT)
 
     def _measure_range(self, now_ns: int, at: RobotLocation) -> None:
         gauge = self.gauge
@@ -311,8 +327,7 @@ class Charging:
         danger = DANGER_SHARE * gauge.settings.battery_reserve
         waiting = self.queue.waiting(self._need.room_level)
         in_danger = any(each.level < danger for each in waiting)
-        is_nearly_full = self._level >= min(gauge.full, gauge.top) - CALL_AHEAD
-        return in_danger or is_nearly_full or not self._tops_up
+        return in_danger or self.is_nearly_full or not self._tops_up
 
     def _read_period_ns(self) -> int:
         queue = self.queue
@@ -360,7 +375,12 @@ class Charging:
 
     def _request(self, now_ns: int, robot: RobotSituation, usable: list[str]) -> QueueRequest:
         need = self._need
-        is_able = robot.can_drive and self._level is not None and not self.visit.stuck
+        is_able = (
+            robot.can_drive
+            and robot.may_charge
+            and self._level is not None
+            and not self.visit.stuck
+        )
         queues = is_able and need.urgency >= Urgency.EARLY
         is_urgent = need.urgency >= Urgency.URGENT or (queues and self._keeps_turn)
         entry = ChargeEntry(
@@ -426,7 +446,7 @@ class Charging:
         visit = self.visit
         if visit.charger is None:
             return False
-        if robot.has_task or (robot.lent and not self.off_duty):
+        if robot.has_task or not robot.may_charge or (robot.lent and not self.off_duty):
             return True
         # A robot that cannot get there does not keep a charger from the others.
         is_closed = visit.charger.name in self._ways.closed
@@ -437,7 +457,7 @@ class Charging:
         spot = self._spot
         here = self._ways.here
         called = self.queue.charger if self.queue.stage is QueueStage.CALLED else ''
-        if robot.has_task or self.stays or (self._parks and not called):
+        if robot.has_task or self.stays or not robot.may_charge or (self._parks and not called):
             spot.clear()
             self._waits_near = ''
             return

@@ -18,6 +18,8 @@ class ErrandKind(Enum):
     DRIVE = auto()
     # Drive to a parking spot.
     PARK = auto()
+    # Drive to the place of a directive. The worker adds these itself.
+    DIRECTED = auto()
     # These two call the dock, wherever the robot stands.
     DOCK = auto()
     UNDOCK = auto()

@@ -141,7 +141,7 @@ def run(arguments: argparse.Namespace) -> int:
         return 1
     question = _QUESTIONS[arguments.action]
     try:
-        return ask(arguments, lambda client: question(arguments, client.log))
+        return ask(arguments, lambda client: question(arguments, client.log), names_robot=True)
     except KeyboardInterrupt:
         return 0
 

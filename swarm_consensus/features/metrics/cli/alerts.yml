@@ -20,11 +20,12 @@ groups:
           summary: '{{ $labels.robot }} has no quorum, but other robots of {{ $labels.swarm }} have one.'
           description: Run `swarm doctor` on this robot.
 
-      # The other robots report a clean shutdown.
+      # The other robots report a clean shutdown, and a robot that is out of service.
       - alert: SwarmRobotDown
         expr: |
           up{job="swarm_consensus"} == 0
           unless on (swarm, robot) label_replace(swarm_consensus_peer_left, "robot", "$1", "peer", "(.*)")
+          unless on (swarm, robot) label_replace(swarm_consensus_peer_out_of_service, "robot", "$1", "peer", "(.*)")
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -166,6 +166,8 @@ async def _wait(arguments: argparse.Namespace, client: AsyncioMissionMethods) ->
 def _tell(change: MissionChange) -> int:
     if change.done:
         print(f'done at index {change.index}')
+        if change.reason:
+            print(escaped(f'warning: {change.reason}'), file=sys.stderr)
         return 0
     print(escaped(f'{change.status.name}: {change.reason}'), file=sys.stderr)
     return 1

@@ -178,7 +178,7 @@ class MissionMethods(ClientMethods):
         timeout: float = 5.0,
         request_id: str = '',
     ) -> PollingFuture[MissionChange]:
-        """Send a signal to a mission; it is delivered once per request id."""
+        """Send a signal once per request id; `reason` warns if the mission does not await it."""
         signal = Signal(mission, name, json_of(payload).encode())
         return self._change_mission(signal, timeout, request_id)
 

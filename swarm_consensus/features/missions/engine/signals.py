@@ -30,6 +30,16 @@ class Signals:
         self._receivers: dict[str, deque[Future[object]]] = {}
         self._handlers: dict[str, Handler] = {}
 
+    @property
+    def awaited(self) -> list[str]:
+        """The names for which the mission waits."""
+        return [name for name, each in self._receivers.items() if not all(x.done for x in each)]
+
+    @property
+    def handled(self) -> list[str]:
+        """The names that have a handler."""
+        return list(self._handlers)
+
     def arrived(self, event: SignalReceived) -> None:
         """Deliver or buffer an incoming signal."""
         if self._course.continued is not None:

@@ -58,7 +58,6 @@ from swarm_consensus.features.missions.protocol.operations import (
 )
 from swarm_consensus.features.missions.runtime.observer import WATCHES_MAX
 from swarm_consensus.features.missions.settings import MissionSettings
-from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.msg import MissionState
 from swarm_consensus.srv import ChangeMission, ListMissions, QueryMission
 
@@ -77,8 +76,7 @@ class MissionServices(NodePart):
 
     def __init__(self, context: PartContext, events: Any) -> None:
         super().__init__(context)
-        locations = context.config.of(SiteSettings).named()
-        self._actions = RosActions(self._node, self._group, locations)
+        self._actions = RosActions(self._node, self._group, context.locations)
         self._registry = Registry()
         missions = context.values['missions']
         activities = context.values['activities']

@@ -147,7 +147,8 @@ class ActivityHost:
 
     def may_start(self, name: str, now_ns: int) -> bool:
         """Return whether the stop state allows an activity to start."""
-        return name in self._harmless or self._interlock.may_start(now_ns)
+        interlock = self._interlock
+        return name in self._harmless or (interlock.may_start(now_ns) and not interlock.parked)
 
     def moving(self) -> list[_Running]:
         """Return the running attempts that are not harmless."""
@@ -159,7 +160,7 @@ class ActivityHost:
 
     def stop_changed(self, outputs: list[Output]) -> None:
         """Interrupt the jobs when a stop starts. This needs neither the log nor the disk."""
-        stopped = self._interlock.stopped
+        stopped = self._interlock.paused
         if self._registry.activities:
             outputs.append(StoppedNotification(stopped))
         for running in self.moving() if stopped else ():

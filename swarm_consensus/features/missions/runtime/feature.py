@@ -9,7 +9,7 @@ same events, and only the one with the higher epoch succeeds.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 import hashlib
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
@@ -59,7 +59,14 @@ from swarm_consensus.features.missions.runtime.observer import MissionObserver
 from swarm_consensus.features.missions.runtime.requests import MISSIONS, MissionRequests
 from swarm_consensus.features.missions.runtime.robots import MissionRobots
 from swarm_consensus.features.missions.settings import MissionSettings
-from swarm_consensus.features.site.settings import SiteSettings
+from swarm_consensus.features.tasks.protocol.control_values import (
+    CONTROL_FORMAT,
+    SIGNAL_CHARACTERS_MAX,
+    SIGNALS_MAX,
+    MissionSignals,
+)
+from swarm_consensus.features.tasks.runtime.commands import CONTROLS
+from swarm_consensus.features.tasks.runtime.locations import locations_of
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 
 RENEW_NS = PAUSE_MS * MILLISECOND // 3
@@ -70,6 +77,8 @@ BATCH_BYTES_MAX = 24_000
 # Maximum number of history events per step, so that a replay does not block the robot.
 REPLAY_EVENTS_MAX = 2_000
 RETRY_NS = SECOND // 5
+# The least time between two descriptions of a mission's signals.
+DESCRIBE_NS = SECOND // 2
 # Delay between successive robots' attempts to claim free work.
 TURN_NS = 300 * MILLISECOND
 TURNS_MAX_NS = 2 * SECOND
@@ -95,7 +104,7 @@ class MissionPauses:
 
     def reason(self, row: MissionRow) -> str:
         """Return the stop that pauses a mission, or '' if there is none."""
-        stopped = self._core.interlock.stopped
+        stopped = self._core.interlock.paused
         return f'paused, {stopped}' if stopped and self._waits(row) else ''
 
     def step(self, now_ns: int) -> None:
@@ -143,7 +152,7 @@ class MissionPauses:
 class _Local:
     """A mission for which this robot is the worker."""
 
-    __slots__ = ('code', 'epoch', 'interpreter', 'retry_ns', 'run', 'under_way')
+    __slots__ = ('code', 'describe_ns', 'epoch', 'interpreter', 'retry_ns', 'run', 'under_way')
 
     def __init__(self, row: MissionRow, code: MissionCode) -> None:
         self.code = code
@@ -152,6 +161,7 @@ class _Local:
         self.interpreter = Interpreter(code.function, row.mission)
         self.under_way = False
         self.retry_ns = 0
+        self.describe_ns = 0
 
 
 class MissionFeature(Feature):
@@ -165,7 +175,6 @@ class MissionFeature(Feature):
         proposals = core.proposals
         registry = core.arguments.get('missions') or Registry()
         self._robot = config.robot
-        self._locations = config.of(SiteSettings).named()
         self._core = core
         self._registry = registry
         self._observer = core.shared(MissionObserver)
@@ -212,7 +221,7 @@ class MissionFeature(Feature):
             or self._activities.waits
             or self._robots.waits
             or self._free_ns
-            or (self._core.interlock.stopped and self._needs_lease)
+            or (self._core.interlock.paused and self._needs_lease)
             or self._core.state.missions.was_touched
         ):
             return 1
@@ -289,7 +298,7 @@ class MissionFeature(Feature):
         self._activities.step(now_ns, outputs)
         self._robots.step(now_ns)
         self._note_mover()
-        if ticked and self._core.interlock.stopped:
+        if ticked and self._core.interlock.paused:
             self._pauses.step(now_ns)
         if self._needs_lease and not self._lease.lease:
             self._lease.hold(now_ns)
@@ -403,9 +412,9 @@ class MissionFeature(Feature):
                 return
             local = _Local(row, code)
             self._locals[mission] = local
-            local.interpreter.locations = self._locations
             local.interpreter.core = self._core
         interpreter = local.interpreter
+        interpreter.locations = locations_of(self._core)
         before = interpreter.position
         whole = interpreter.advance(row.history, max(1, REPLAY_EVENTS_MAX - self._replayed))
         self._replayed += interpreter.position - before
@@ -426,6 +435,24 @@ class MissionFeature(Feature):
         pending = interpreter.pending
         if pending:
             self._append(row, local, pending, now_ns)
+        else:
+            self._describe_signals(row, local, now_ns)
+
+    def _describe_signals(self, row: MissionRow, local: _Local, now_ns: int) -> None:
+        """Tell the swarm which signals a mission awaits, since only its worker runs its code."""
+        state = self._core.state
+        signals = local.interpreter.signals
+        described = MissionSignals(
+            row.mission, row.begun, _names(signals.awaited), _names(signals.handled)
+        )
+        if state.format < CONTROL_FORMAT or described == state.controls.signals(
+            row.mission, row.begun
+        ):
+            return
+        self._unfinished[row.mission] = None
+        if now_ns >= local.describe_ns:
+            local.describe_ns = now_ns + DESCRIBE_NS
+            self._core.proposals.propose(CONTROLS, described, lambda outcome: None)
 
     def _append(
         self, row: MissionRow, local: _Local, pending: Sequence[MissionCommandEvent], now_ns: int
@@ -498,6 +525,12 @@ class MissionFeature(Feature):
         self._claiming.discard(mission)
         self._mine.discard(mission)
         self._robots.drop(mission)
+
+
+def _names(signals: Iterable[object]) -> tuple[str, ...]:
+    """Return the names that fit into the log; the mission's code may have used any value."""
+    texts = (each for each in signals if isinstance(each, str) and each.isprintable())
+    return tuple(sorted(each for each in texts if len(each) <= SIGNAL_CHARACTERS_MAX)[:SIGNALS_MAX])
 
 
 def _rank(mission: str, robot: str) -> bytes:

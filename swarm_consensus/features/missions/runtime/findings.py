@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterator
+import shlex
 from typing import NamedTuple
 
 from swarm_consensus.core.base.units import SECOND
@@ -80,11 +81,13 @@ class MissionFindings:
             yield Finding(
                 'mission-failed',
                 f"mission '{row.mission}' failed: {why}" + and_more(len(failed), 'mission'),
-                'see `swarm missions show`; then run `swarm acknowledge mission-failed`',
+                f'see `swarm missions show {shlex.quote(row.mission)}`; then run '
+                '`swarm acknowledge mission-failed`',
+                about=row.mission,
                 shared=True,
                 event=row.ended,
             )
-        blocked = () if self._core.interlock.stopped else self._blocked()
+        blocked = () if self._core.interlock.paused else self._blocked()
         self._since_ns = first_seen(self._since_ns, blocked, now_ns)
         stalled = {
             blockage.mission: blockage.reason
@@ -97,7 +100,9 @@ class MissionFindings:
                 'mission-stalled',
                 f"mission '{first}' is stalled: {stalled[first]}"
                 + and_more(len(stalled), 'mission'),
-                'see `swarm missions show`; start a robot that can continue it, or cancel it',
+                f'see `swarm missions show {shlex.quote(first)}`; start a robot that can '
+                'continue it, or cancel it',
+                about=first,
                 shared=True,
             )
 

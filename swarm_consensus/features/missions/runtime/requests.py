@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+import dataclasses
 from dataclasses import replace
 
 from swarm_consensus.core.base.reasons import EXPIRED
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.membership.log_members import LogMembers
 from swarm_consensus.core.runtime.proposals import OperationKind, Proposals
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
@@ -41,8 +43,10 @@ from swarm_consensus.features.missions.protocol.operations import (
     MissionResult,
     MissionResultStatus,
     Operation,
+    Signal,
 )
 from swarm_consensus.features.missions.protocol.rows import MissionRow
+from swarm_consensus.features.tasks.protocol.control_values import CONTROL_FORMAT, MissionSignals
 
 # Maximum number of items in one response.
 MISSIONS_COUNT_MAX = 1_000
@@ -99,6 +103,9 @@ class MissionRequests:
         self._log_members = log_members
         self._running = running
         self._paused = paused
+        # The warning for each signal that is under way, by the key of its request.
+        self._warnings: dict[int, str] = {}
+        self._signals = dataclasses.replace(MISSIONS, response=self._signal_response)
 
     def ask(self, request: Request, lease: int, now_ns: int, outputs: list[Output]) -> None:
         """
@@ -121,7 +128,30 @@ class MissionRequests:
         if isinstance(operation, BeginMission) and lease and self._registry.mission(operation.name):
             operation = replace(operation, robot=self._config.robot, lease=lease)
             request = replace(request, operation=operation)
-        self._proposals.request(MISSIONS, request, now_ns, outputs)
+        kind = MISSIONS
+        if isinstance(operation, Signal) and self._state.format >= CONTROL_FORMAT:
+            kind = self._signals
+            # The original of a retry has ended the wait.
+            if not (request.request_id and self._state.knows(request.request_id)):
+                self._warnings[request.key] = self._warning(operation)
+        self._proposals.request(kind, request, now_ns, outputs)
+
+    def _warning(self, signal: Signal) -> str:
+        """Return a warning if a mission is not known to wait for a signal, else ''."""
+        row = self._state.missions.running.get(signal.mission)
+        if row is None:
+            return ''
+        known = self._state.controls.signals(row.mission, row.begun)
+        if signal.name in (*known.awaited, *known.handled):
+            return ''
+        text = 'the mission does not wait for this signal now, and keeps it until it does'
+        return f'{text}; {_awaited_text(known)}' if known.awaited else text
+
+    def _signal_response(
+        self, key: int, status: Status, reason: str, result: MissionResult | None
+    ) -> MissionResponse:
+        warning = self._warnings.pop(key, '')
+        return MissionResponse(key, status, reason or warning, result)
 
     # -- reads -------------------------------------------------------------------------------------
 
@@ -185,7 +215,8 @@ class MissionRequests:
                 name = activity.scheduled.name
                 reason = f"activity '{name}' waits for '{robot}', which swarm.yaml does not name"
                 return replace(seen, reason=reason)
-        return seen
+        signals = self._state.controls.signals(row.mission, row.begun)
+        return replace(seen, reason=_awaited_text(signals)) if signals.awaited else seen
 
     def _query(self, request: MissionQueryRequest) -> MissionQueryResponse:
         row = self._state.missions.get(request.mission)
@@ -212,6 +243,10 @@ class MissionRequests:
         finally:
             if own:
                 interpreter.close()
+
+
+def _awaited_text(signals: MissionSignals) -> str:
+    return f'it waits for the signal {" or ".join(signals.awaited)}'
 
 
 def view(row: MissionRow) -> MissionView:

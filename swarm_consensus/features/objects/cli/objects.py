@@ -89,4 +89,4 @@ def run(arguments: argparse.Namespace) -> int:
             print(escaped(line(change)), flush=True)
         return 0
 
-    return ask(arguments, lambda client: question(client.objects))
+    return ask(arguments, lambda client: question(client.objects), names_robot=True)

@@ -119,7 +119,7 @@ def run(arguments: argparse.Namespace) -> int:
         )
         return shown(answer, bool(arguments.step), arguments.pictures)
 
-    return ask(arguments, lambda client: question(client.memory))
+    return ask(arguments, lambda client: question(client.memory), names_robot=True)
 
 
 def shown(answer: MemoryList, with_things: bool, folder: Path | None) -> int:

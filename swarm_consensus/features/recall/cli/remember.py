@@ -84,4 +84,6 @@ def run(arguments: argparse.Namespace) -> int:
             print(escaped(f'{outcome.status.name}: {outcome.reason}'), file=sys.stderr)
         return 0 if outcome.done else 1
 
-    return ask(arguments, lambda client: question(client.memory))
+    return ask(
+        arguments, lambda client: question(client.memory), done='Remembered.', names_robot=True
+    )

@@ -48,7 +48,6 @@ from swarm_consensus.features.recall.store.database import MemoryStore
 from swarm_consensus.features.recall.store.sketcher import SketchChange
 from swarm_consensus.features.recall.store.stems import word_stems
 from swarm_consensus.features.recall.store.worker import MemorySettings, MemoryWorker
-from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.msg import Decision, MissionState, TaskState
 from swarm_consensus.srv import Recall, Remember
 
@@ -167,7 +166,7 @@ class MemoryServices(NodePart):
         config = context.config
         self._failed = context.failed
         self._format_in_force = context.format_in_force
-        self._locations = {each.name: each for each in config.of(SiteSettings).named()}
+        self._locations = context.locations
         given = config.of(RecallSettings)
         self._settings = MemorySettings(
             model=given.memory_model,
@@ -265,7 +264,7 @@ class MemoryServices(NodePart):
     def _completed(self, request: RecallRequest) -> RecallRequest:
         """Return the request with its location, its word stems and the default timeout."""
         question = request.question
-        if (at := self._locations.get(question.near)) is not None:
+        if at := next((each for each in self._locations if each.name == question.near), None):
             query = replace(question.query, near=(at.x, at.y, question.within_m))
             question = replace(question, query=query, near='')
         stems = word_stems(question.query.text, analyzer_for(self._format_in_force()))
@@ -277,7 +276,8 @@ class MemoryServices(NodePart):
         near = request.question.near
         if answer.reason != unknown_place(near):
             return answer
-        return replace(answer, reason=answer.reason + did_you_mean(near, self._locations))
+        names = [each.name for each in self._locations]
+        return replace(answer, reason=answer.reason + did_you_mean(near, names))
 
     def _submit(self, request: RecallRequest, respond: Callable[[RecallResponse], None]) -> None:
         """Serve `recall` on the local channel."""

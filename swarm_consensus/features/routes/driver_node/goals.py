@@ -108,6 +108,10 @@ class ClientGoals:
         driver.step(now_ns, located, uncertainty_m, age_s)
 
     def _update_stay(self, now_ns: int) -> None:
+        if self.demand.has_order and self._stays:
+            self._stays = False
+            self._end(CallEnd.ABORTED, 0, 'the robot follows an order of an operator')
+            self._driver.cancel()
         has_goal = self._on_end is not None
         if has_goal:
             # The stay counts from the end of the goal.

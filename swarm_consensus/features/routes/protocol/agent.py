@@ -102,6 +102,7 @@ from swarm_consensus.features.routes.protocol.parking import can_claim, in_the_w
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.routes.protocol.plans import (
     FoundRoute,
+    NearestSpotQuery,
     NoRoute,
     NoRouteReason,
     RoomQuery,
@@ -176,6 +177,8 @@ class RouteAgent:
         self.path: tuple[Point, ...] = ()
         # The time at which `step` must be called again, if no input comes earlier.
         self.due_s = 0.0
+        # Whether an operator wants the robot on the nearest parking spot; set by the caller.
+        self.must_park = False
 
         self._planner = planner
         self._width = FloorWidth(robot, rule)
@@ -719,7 +722,16 @@ class RouteAgent:
         long_idle = goal.point is None and goal.has_lasted(CORRIDOR_S, self._now_s)
         may_improve = long_idle and self._now_s >= self._improvement.due_s
         leads_to_old_goal = route.tracker.reached < route.goal_index
-        if may_improve and self._planner.is_poor_spot(end):
+        if self.must_park:
+            is_due = self._now_s >= self._improvement.due_s or not goal.has_sought_spot
+            is_well_placed = self._planner.is_clear_spot(end) and (
+                goal.has_sought_spot or route.has_ended
+            )
+            wants_other_spot = is_due and not is_well_placed
+        else:
+            wants_other_spot = may_improve and self._planner.is_poor_spot(end)
+        if wants_other_spot:
+            goal.has_sought_spot = self.must_park
             self._improvement.due_s = self._now_s + CORRIDOR_S
             self._search(route, None, stays_long=True)
         elif must_replace or leads_to_old_goal or not self._planner.is_parking_spot(end):
@@ -734,7 +746,8 @@ class RouteAgent:
         """Ask for a route that begins with the points that the driver already has."""
         tracker = route.tracker
         work_s = self._goal.work_s if goal == self._goal.point else self._goal.next_work_s
-        query = RouteQuery(
+        kind = NearestSpotQuery if self.must_park and goal is None else RouteQuery
+        query = kind(
             self.robot,
             goal,
             work_s=work_s if goal else 0.0,

@@ -51,6 +51,8 @@ class AgentGoal:
     wanted: tuple[PointMm, ...] = ()
     # Whether the next search is for a parking spot, although there is a point.
     park_next: bool = False
+    # Whether the robot has searched for the nearest spot, after an operator's order to park.
+    has_sought_spot: bool = False
     # The point that is expected to be the next goal, the work there, and whether a search for it
     # is still to be made.
     next_point: Point | None = None

@@ -36,6 +36,7 @@ from swarm_consensus.features.routes.protocol.planner_times import (
 )
 from swarm_consensus.features.routes.protocol.plans import (
     FoundRoute,
+    NearestSpotQuery,
     NoRoute,
     NoRouteReason,
     RoomQuery,
@@ -82,6 +83,7 @@ class RoutePlanner:
         self.pause = pause
         self.locations_mm = [point_to_mm(point) for point in parking.rules.keep_free]
         self._spot_kinds = {self.graph.points[spot]: kind for spot, kind in parking.spots.items()}
+        self._clear_spots = {self.graph.points[spot] for spot in parking.clear_spots}
         self._spot_groups = [
             np.array([spot for spot, kind in parking.spots.items() if kind in kinds], np.int64)
             for kinds in _SPOT_PREFERENCE
@@ -104,6 +106,10 @@ class RoutePlanner:
     def is_parking_spot(self, point: PointMm) -> bool:
         """Return whether a point is a parking spot."""
         return point in self._spot_kinds
+
+    def is_clear_spot(self, point: PointMm) -> bool:
+        """Return whether a point is a parking spot that leaves doors and aisles clear."""
+        return point in self._clear_spots
 
     def is_poor_spot(self, point: PointMm) -> bool:
         """Return whether a robot that parks on a point takes a lane, or a spot in reserve."""
@@ -252,6 +258,8 @@ class _Plan:
         self._gain_ms = round(query.gain_s * MS_PER_S)
         self._kept_arrivals_ms = kept.arrivals_ms(self._speed_mm_per_s, floor.base.lane)
         spots = planner.spot_groups(floor.base.clearance)
+        if isinstance(query, NearestSpotQuery):
+            spots = [np.array(planner.parking.clear_spots, np.int64), *spots]
         self._end_choices = floor.end_choices(spots, stays_long=query.stays_long)
 
         slack_ms = _SLACK_CLEARANCES * floor.base.clearance * MS_PER_S // self._speed_mm_per_s

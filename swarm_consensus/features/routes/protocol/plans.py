@@ -50,6 +50,11 @@ class RoomQuery(RouteQuery):
 
 
 @value
+class NearestSpotQuery(RouteQuery):
+    """Ask for a route to the nearest parking spot that leaves doors and aisles clear."""
+
+
+@value
 class FoundRoute:
     """A route, and its proposal. It reaches its goal in `arrival_s`."""
 

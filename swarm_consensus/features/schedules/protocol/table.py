@@ -19,6 +19,7 @@ from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.state import replicated_type as base
 from swarm_consensus.features.missions.protocol.bounds import Name, Payload
 from swarm_consensus.features.missions.protocol.operations import BeginMission, CancelMission
+from swarm_consensus.features.tasks.protocol.control_table import ControlTable
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces
 from swarm_consensus.features.tasks.protocol.operations import CancelTask
 
@@ -46,6 +47,9 @@ class _State(Protocol):
 
     @property
     def missions(self) -> Missions: ...
+
+    @property
+    def controls(self) -> ControlTable: ...
 
 
 # The numbers of these enums are stored in the log and in snapshots.
@@ -336,7 +340,7 @@ def _updated(
 def _flush(state: _State, row: ScheduleRow, perform: _Perform) -> ScheduleRow:
     """Begin the buffered occurrence if the one before it has ended."""
     if row.buffered and not is_running(state, row.last):
-        return _begin(replace(row, buffered=''), row.buffered, perform)
+        return _begin(state, replace(row, buffered=''), row.buffered, perform)
     return row
 
 
@@ -348,7 +352,7 @@ def _add_occurrence(state: _State, row: ScheduleRow, work: str, perform: _Perfor
     """Begin, buffer or skip an occurrence, as the overlap policy says."""
     policy = row.spec.overlap
     if policy is OverlapPolicy.ALLOW_ALL or not is_running(state, row.last):
-        return _begin(row, work, perform)
+        return _begin(state, row, work, perform)
     if policy is OverlapPolicy.CANCEL_OTHER:
         cancel = CancelTask if row.last in state.tasks.live else CancelMission
         perform(cancel(row.last, f'replaced by {work}'))
@@ -359,13 +363,13 @@ def _add_occurrence(state: _State, row: ScheduleRow, work: str, perform: _Perfor
     return replace(row, skipped=row.skipped + 1)
 
 
-def _begin(row: ScheduleRow, work: str, perform: _Perform) -> ScheduleRow:
+def _begin(state: _State, row: ScheduleRow, work: str, perform: _Perform) -> ScheduleRow:
     """Begin the mission or task of a schedule with the id `work`, and count the result."""
     if (task := row.spec.task) is None:
         status = perform(BeginMission(work, row.spec.mission, row.spec.input)).status
     else:
         add = replace(task.add, task=replace(task.add.task, task=work))
-        status = perform(replace(task, add=add)).status
+        status = perform(state.controls.relocated(replace(task, add=add))).status
     # Missions and tasks have different enums for their results.
     if status.name == 'DONE':
         return replace(row, last=work, started=row.started + 1, problem='')

@@ -85,4 +85,4 @@ def run(arguments: argparse.Namespace) -> int:
             _save(listed.images, arguments.save)
         return 0
 
-    return ask(arguments, request)
+    return ask(arguments, request, done=f'Answered {name}.' if label or arguments.nothing else '')

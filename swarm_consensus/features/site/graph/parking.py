@@ -6,6 +6,7 @@ import cmath
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from enum import IntEnum
+from functools import cached_property
 from itertools import permutations
 import math
 
@@ -92,6 +93,12 @@ class ParkingPlan:
     spots: dict[int, SpotKind]
     may_park: Mask
     refused: tuple[Point, ...]
+
+    @cached_property
+    def clear_spots(self) -> list[int]:
+        """The spots that leave doors and aisles clear; one in reserve may be in front of a door."""
+        in_the_way = (SpotKind.CORRIDOR, SpotKind.RESERVE)
+        return [spot for spot, kind in self.spots.items() if kind not in in_the_way]
 
     def points(self, worst: SpotKind = SpotKind.RESERVE) -> dict[int, Point]:
         """Return the position of each spot up to a kind."""

@@ -6,17 +6,13 @@ from collections.abc import Callable, Collection, Sequence
 from contextlib import ExitStack
 import time
 from typing import Generic, TypeVar
-import uuid
 
-from rclpy.node import Node
-
+from swarm_consensus.core.cli.own_node import own_node
 from swarm_consensus.core.client.attributes import methods_of
 from swarm_consensus.core.client.base_client import BaseClient
 from swarm_consensus.core.client.discovery import SETTLED_S, robots_there
 from swarm_consensus.core.client.errors import SwarmClientError
 from swarm_consensus.core.client.polling_future import PollingFuture
-from swarm_consensus.core.ros.context import make_context, make_executor
-from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.features.stop.client import Fleet
 
 T = TypeVar('T')
@@ -35,16 +31,7 @@ class _Domain(Generic[T]):
         question: Callable[[Fleet], PollingFuture[T]],
         find_s: float,
     ) -> None:
-        context = make_context(domain_id)
-        stack.callback(context.try_shutdown)
-        name = f'swarm_client_{uuid.uuid4().hex[:8]}'
-        self._node = Node(
-            name, context=context, enable_rosout=False, start_parameter_services=False
-        )
-        stack.callback(destroy_last_node, self._node)
-        self.executor = make_executor(context)
-        stack.callback(self.executor.shutdown)
-        self.executor.add_node(self._node)
+        self._node, self.executor = own_node(stack, domain_id)
         self._stack = stack
         self._question = question
         self._search_until = time.monotonic() + find_s

@@ -65,6 +65,7 @@ from swarm_consensus.features.tasks.protocol.operations import (
     REASONS,
     REASONS_WITH_DATA,
     REASONS_WITH_PLACES,
+    REASONS_WITH_TERMS,
     TaskResultStatus,
 )
 from swarm_consensus.features.tasks.protocol.record import data_key
@@ -76,7 +77,9 @@ from swarm_consensus.srv import (
     AddTask,
     AddTaskWithData,
     AddTaskWithPlaces,
+    AddTaskWithTerms,
     CancelTask,
+    ConfirmStep,
     ExplainWork,
     ListTasks,
     ReportTask,
@@ -128,6 +131,18 @@ class _Addition:
         """Return the operation that adds the task, without its data."""
         return operations.AddTask(operations.new_task(**self.fields), self.attempts_max)
 
+    def request(self, kind: Any, places: Sequence[TaskPlace], priority: int, **terms: Any) -> Any:
+        """Return the request of a service that takes places."""
+        return kind.Request(
+            task=TaskMessage(**self.fields),
+            places=[to_message(TaskPlaceMessage(), each) for each in places],
+            data=octets(self.data),
+            priority=priority,
+            attempts_max=self.attempts_max,
+            request_id=self.request_id,
+            **terms,
+        )
+
 
 class Tasks(ClientMethods):
     """
@@ -157,6 +172,10 @@ class Tasks(ClientMethods):
         group: str = '',
         order: int = 0,
         priority: int = 0,
+        robot: str = '',
+        confirm_pickup: bool = False,
+        confirm_dropoff: bool = False,
+        confirm_timeout: float = 0.0,
         data: bytes | str = b'',
         attempts_max: int = 3,
         timeout: float = 2.0,
@@ -170,6 +189,10 @@ class Tasks(ClientMethods):
         :param to: a location or coordinates. The task is then a transport, which picks a load up at
             its place and carries it there; `work` is done at each end.
         :param priority: 0 to 9; higher goes first. A task at an object cannot have one.
+        :param robot: the only robot that may do it; not with a group, a team or an object.
+        :param confirm_pickup: the robot of a transport waits at the pickup until `confirm`.
+        :param confirm_dropoff: the same at the drop-off.
+        :param confirm_timeout: seconds after which such a wait is a finding; 0 for no limit.
         :param data: additional data for the robot, such as an order number; a string is stored as
             UTF-8.
         :param attempts_max: number of failures after which the task is FAILED.
@@ -200,7 +223,16 @@ class Tasks(ClientMethods):
             'order': order,
         }
         addition = _Addition(fields, data, attempts_max, self._connection.request_id(request_id))
-        if at_object or not (len(at) or len(to) or priority):
+        terms = {
+            'robot': carried(robot),
+            'confirm_pickup': bool(confirm_pickup),
+            'confirm_dropoff': bool(confirm_dropoff),
+            'confirm_timeout': float(confirm_timeout),
+        }
+        has_terms = any(terms.values())
+        if at_object and has_terms:
+            raise ValueError('a task at an object cannot have a robot or a confirmation')
+        if at_object or not (len(at) or len(to) or priority or has_terms):
             return self._add(addition, at_object, timeout)
         places = [at if len(at) else (fields['x'], fields['y'], z)]
         if len(to):
@@ -208,6 +240,9 @@ class Tasks(ClientMethods):
 
         def send(locations: Sequence[Location]) -> PollingFuture[TaskOutcome]:
             resolved = tuple(task_place(each, locations) for each in places)
+            if has_terms:
+                request = partial(addition.request, AddTaskWithTerms, resolved, priority, **terms)
+                return self._change(AddTaskWithTerms, 'add_task_with_terms', request, None, timeout)
             return self._add_at_places(addition, resolved, priority, timeout)
 
         return with_locations(self._connection, places, send, TaskOutcome, timeout)
@@ -227,16 +262,7 @@ class Tasks(ClientMethods):
             operation = AddWithPlaces(add, places, as_bytes(addition.data), priority)
             return TaskRequest(0, operation, addition.request_id, timeout_ns)
 
-        def message() -> Any:
-            return AddTaskWithPlaces.Request(
-                task=TaskMessage(**fields),
-                places=[to_message(TaskPlaceMessage(), each) for each in places],
-                data=octets(addition.data),
-                priority=priority,
-                attempts_max=addition.attempts_max,
-                request_id=addition.request_id,
-            )
-
+        message = partial(addition.request, AddTaskWithPlaces, places, priority)
         return self._change(AddTaskWithPlaces, 'add_task_with_places', message, value, timeout)
 
     def _add(
@@ -299,7 +325,7 @@ class Tasks(ClientMethods):
         self, task: str, why: str = '', *, timeout: float = 2.0, request_id: str = ''
     ) -> PollingFuture[TaskOutcome]:
         """
-        Cancel a task; it ends as soon as the assigned robots have stopped.
+        Cancel a task; it ends once its robots have stopped, and its load, if any, is resolved.
 
         :param why: recorded as the reason.
         """
@@ -312,6 +338,21 @@ class Tasks(ClientMethods):
             lambda timeout_ns: TaskRequest(0, cancel, request_id, timeout_ns),
             timeout,
         )
+
+    def confirm(
+        self, task: str, step: str = '', *, timeout: float = 2.0, request_id: str = ''
+    ) -> PollingFuture[TaskOutcome]:
+        """
+        Confirm the step at which a transport waits; REFUSED if it does not wait.
+
+        :param step: `pickup` or `dropoff`, so that a late call cannot confirm the next step.
+        """
+        request = ConfirmStep.Request(
+            task=carried(task),
+            step=carried(step),
+            request_id=self._connection.request_id(request_id),
+        )
+        return self._change(ConfirmStep, 'confirm_step', lambda: request, None, timeout)
 
     def resolve(
         self,
@@ -364,7 +405,7 @@ class Tasks(ClientMethods):
         kind: type,
         service: str,
         message: Callable[[], Any],
-        value: Callable[[int], TaskRequest | TaskAtObjectRequest],
+        value: Callable[[int], TaskRequest | TaskAtObjectRequest] | None,
         timeout: float,
     ) -> PollingFuture[TaskOutcome]:
         return self._connection.ask(
@@ -643,6 +684,7 @@ class AsyncioTasks(Twin):
     data = awaited(Tasks.data)
     wait = played(Tasks.wait)
     cancel = awaited(Tasks.cancel)
+    confirm = awaited(Tasks.confirm)
     resolve = awaited(Tasks.resolve)
     list = awaited(Tasks.list)
     explain = awaited(Tasks.explain)
@@ -718,7 +760,7 @@ def _outcome(status: Status, reason: str, index: int) -> TaskOutcome:
 
 _RESULTS = {
     reason: status
-    for each in (REASONS, REASONS_WITH_DATA, REASONS_WITH_PLACES)
+    for each in (REASONS, REASONS_WITH_DATA, REASONS_WITH_PLACES, REASONS_WITH_TERMS)
     for status, reason in each.items()
 }
 
@@ -747,10 +789,17 @@ def _measure_cancellation(request: CancelTask.Request) -> Iterator[Measure]:
     yield measure_request_id(request)
 
 
+def _measure_confirmation(request: ConfirmStep.Request) -> Iterator[Measure]:
+    yield measure_text('the name of the task', request.task, ID_CHARACTERS_MAX)
+    yield measure_request_id(request)
+
+
 _MEASURES: dict[type, Callable[[Any], Iterator[Measure]]] = {
     AddTask: _measure_task,
     AddTaskWithData: _measure_task_at_object,
     AddTaskWithPlaces: _measure_task_with_data,
+    AddTaskWithTerms: _measure_task_with_data,
+    ConfirmStep: _measure_confirmation,
     ResolveTransport: _measure_cancellation,
     CancelTask: _measure_cancellation,
 }

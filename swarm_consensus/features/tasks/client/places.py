@@ -15,7 +15,7 @@ _LOADS = {
     LoadState.PICKING_UP: 'the load may be on {}',
     LoadState.ON_ROBOT: 'the load is on {}',
     LoadState.DELIVERED: 'delivered',
-    LoadState.ABANDONED: 'place up',
+    LoadState.ABANDONED: 'given up',
 }
 
 

@@ -13,8 +13,9 @@ from swarm_consensus.features.tasks.messages import (
     TaskStop,
     WorkerConditionUpdate,
 )
-from swarm_consensus.features.tasks.protocol import itinerary, operations
+from swarm_consensus.features.tasks.protocol import control_values, itinerary, operations
 from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX, Worker
+from swarm_consensus.features.tasks.protocol.directive import Directive
 from swarm_consensus.features.tasks.protocol.explanations import UNKNOWN
 from swarm_consensus.features.tasks.protocol.operations import ATTEMPTS_MAX, AddTask, ReportKind
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
@@ -26,13 +27,16 @@ from swarm_consensus.msg import (
     TaskState,
     TaskStep,
     WorkerCondition,
+    WorkerDirective,
     WorkerState,
 )
 from swarm_consensus.srv import AddTask as AddTaskService
 from swarm_consensus.srv import (
     AddTaskWithData,
     AddTaskWithPlaces,
+    AddTaskWithTerms,
     CancelTask,
+    ConfirmStep,
     ReportTask,
     ResolveTransport,
 )
@@ -46,6 +50,7 @@ TaskChange = (
 )
 AddRequest: TypeAlias = AddTaskService.Request | AddTaskWithData.Request | AddTaskWithPlaces.Request
 ChangeRequest: TypeAlias = AddRequest | CancelTask.Request | ResolveTransport.Request
+TermsCall: TypeAlias = AddTaskWithTerms.Request | ConfirmStep.Request
 
 _KINDS = {
     ReportTask.Request.DONE: ReportKind.DONE,
@@ -77,13 +82,33 @@ def operation_from_request(request: ChangeRequest) -> TaskChange:
         return from_message(itinerary.ResolveTransport, request, reason=request.why)
     add = add_from_request(request)
     if isinstance(request, AddTaskWithPlaces.Request):
-        places = tuple([from_message(itinerary.TaskPlace, each) for each in request.places])
-        return itinerary.AddTaskWithPlaces(add, places, bytes(request.data), request.priority)
+        return _with_places(add, request)
     if not isinstance(request, AddTaskWithData.Request):
         return add
     if request.object:
         return operations.AddTaskAtObject(add, request.object, bytes(request.data))
     return operations.AddTaskWithData(add, bytes(request.data))
+
+
+def _with_places(add: AddTask, request: AddRequest) -> itinerary.AddTaskWithPlaces:
+    places = tuple([from_message(itinerary.TaskPlace, each) for each in request.places])
+    return itinerary.AddTaskWithPlaces(add, places, bytes(request.data), request.priority)
+
+
+def terms_from_request(request: TermsCall) -> control_values.TermsOperation:
+    """Convert a request to its operation; raise ValueError if it is invalid."""
+    if isinstance(request, ConfirmStep.Request):
+        if request.step not in ('', itinerary.PICKUP, itinerary.DROPOFF):
+            raise ValueError('the step must be pickup or dropoff')
+        return from_message(control_values.ConfirmStep, request)
+    timeout_ms = operations.milliseconds('confirm_timeout', request.confirm_timeout)
+    terms = from_message(control_values.TaskTerms, request, confirm_timeout_ms=timeout_ms)
+    return control_values.AddTaskWithTerms(_with_places(add_from_request(request), request), terms)
+
+
+def directive_to_message(directive: Directive) -> WorkerDirective:
+    """Convert a directive."""
+    return to_message(WorkerDirective(), directive, place=to_message(TaskPlace(), directive.place))
 
 
 def add_from_request(request: AddRequest) -> AddTask:

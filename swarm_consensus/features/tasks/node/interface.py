@@ -6,14 +6,23 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from swarm_consensus.core.node.node_part import LazyPart, PartContext
-from swarm_consensus.core.ros.qos import reliable_qos
+from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
-from swarm_consensus.msg import TaskOrder, TaskState, TaskStep, WorkerCondition, WorkerState
+from swarm_consensus.msg import (
+    TaskOrder,
+    TaskState,
+    TaskStep,
+    WorkerCondition,
+    WorkerDirective,
+    WorkerState,
+)
 from swarm_consensus.srv import (
     AddTask,
     AddTaskWithData,
     AddTaskWithPlaces,
+    AddTaskWithTerms,
     CancelTask,
+    ConfirmStep,
     ExplainWork,
     ListTasks,
     ReportTask,
@@ -43,6 +52,9 @@ class TaskInterface(LazyPart['TaskServices']):
         )
         self._serve(AddTaskWithPlaces, 'add_task_with_places', on_change)
         self._serve(ResolveTransport, 'resolve_transport', on_change)
+        on_terms = self._forward(lambda part: part.on_terms)
+        self._serve(AddTaskWithTerms, 'add_task_with_terms', on_terms)
+        self._serve(ConfirmStep, 'confirm_step', on_terms)
         self._serve(CancelTask, 'cancel_task', on_change)
         self._serve(ListTasks, 'list_tasks', self._forward(lambda part: part.on_list))
         self._serve(ExplainWork, 'explain_work', self._forward(lambda part: part.on_explain))
@@ -51,6 +63,7 @@ class TaskInterface(LazyPart['TaskServices']):
         self._events = self._advertise(TaskState, 'task_events', reliable_qos(EVENTS_DEPTH))
         self._orders = self._advertise(TaskOrder, 'task_order', reliable_qos(ORDERS_DEPTH))
         self._steps = self._advertise(TaskStep, 'task_step', reliable_qos(ORDERS_DEPTH))
+        self._directives = self._advertise(WorkerDirective, 'worker_directive', latched_qos(1))
         self._subscribe(WorkerCondition, 'worker_condition', self._on_condition, reliable_qos(1))
         self._subscribe(WorkerState, 'worker', self._on_worker, reliable_qos(1))
         # During a name conflict, the state may be that of the other robot's worker.
@@ -64,7 +77,9 @@ class TaskInterface(LazyPart['TaskServices']):
         """Import and create the services."""
         from swarm_consensus.features.tasks.node.services import TaskServices
 
-        return TaskServices(self._context, self._events, self._orders, self._steps)
+        return TaskServices(
+            self._context, self._events, self._orders, self._steps, self._directives
+        )
 
     def leave(self, *, heard: bool) -> Callable[[], bool]:
         """Always hand back tasks: the log may still assign some from the previous boot."""

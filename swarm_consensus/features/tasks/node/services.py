@@ -1,5 +1,5 @@
 """
-Tasks in consensus_node: services to add, cancel, list and report them, and three topics.
+Tasks in consensus_node: services to add, cancel, list and report them, and their topics.
 
 The user's node publishes the robot's availability on `worker` and receives its assignments on
 `task_order`. `task_events` carries every task change.
@@ -16,10 +16,12 @@ from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop.driver import Driver
+from swarm_consensus.core.node.audit import audit_change
 from swarm_consensus.core.node.departure import DepartureDeadline
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.tasks.messages import (
+    DirectiveChanged,
     DrainRequest,
     DrainResponse,
     ExplainRequest,
@@ -33,10 +35,12 @@ from swarm_consensus.features.tasks.messages import (
     TaskStepRenewal,
     TaskStop,
     TaskWithDataRequest,
+    TermsRequest,
     WorkerPause,
     WorkerUpdate,
 )
 from swarm_consensus.features.tasks.node import convert as task_convert
+from swarm_consensus.features.tasks.protocol.control_values import ConfirmStep
 from swarm_consensus.features.tasks.protocol.operations import AddTaskAtObject
 from swarm_consensus.features.tasks.settings import TaskSettings
 from swarm_consensus.msg import TaskExplanation, WorkerCondition, WorkerState, WorkerSummary
@@ -49,15 +53,25 @@ NO_MAP = (
     'this robot has no map of objects; `objects: true` under `consensus` in swarm.yaml gives it one'
 )
 
-TaskOutput = TaskChanged | TaskGo | TaskRenewal | TaskStepRenewal | TaskStop | DrainResponse
+TaskOutput = (
+    TaskChanged
+    | TaskGo
+    | TaskRenewal
+    | TaskStepRenewal
+    | TaskStop
+    | DirectiveChanged
+    | DrainResponse
+)
 
 
 class TaskServices(NodePart):
-    """Node part for tasks; the publishers are those of its three topics."""
+    """Node part for tasks; the publishers are those of its topics."""
 
     outputs: ClassVar[tuple[type, ...]] = get_args(TaskOutput)
 
-    def __init__(self, context: PartContext, events: Any, orders: Any, steps: Any) -> None:
+    def __init__(
+        self, context: PartContext, events: Any, orders: Any, steps: Any, directives: Any
+    ) -> None:
         super().__init__(context)
         self._robot = context.config.robot
         self._has_objects = context.config.objects
@@ -71,6 +85,8 @@ class TaskServices(NodePart):
         self._events = events
         self._orders = orders
         self._steps = steps
+        self._directives = directives
+        self._context = context
 
     def begin(self, driver: Driver) -> None:
         """Start accepting task reports and worker states."""
@@ -103,6 +119,8 @@ class TaskServices(NodePart):
             self._orders.publish(order)
         elif isinstance(output, TaskStop):
             self._orders.publish(task_convert.stop_to_message(output))
+        elif isinstance(output, DirectiveChanged):
+            self._directives.publish(task_convert.directive_to_message(output.directive))
         elif isinstance(output, DrainResponse):
             self._handed_back.set()
 
@@ -152,6 +170,21 @@ class TaskServices(NodePart):
             lambda key: kind(key, operation, request.request_id, timeout_ns),
             partial(TaskResponse, 0),
         )
+        return _fill(response, answer)
+
+    async def on_terms(self, request: task_convert.TermsCall, response: Any) -> Any:
+        """Serve `add_task_with_terms` and `confirm_step`."""
+        try:
+            operation = task_convert.terms_from_request(request)
+        except ValueError as error:
+            return _fill(response, TaskResponse(0, Status.REFUSED, str(error)))
+        timeout_ns = duration_ns(request.timeout)
+        answer = await self._requests.change(
+            lambda key: TermsRequest(key, operation, request.request_id, timeout_ns),
+            partial(TaskResponse, 0),
+        )
+        if isinstance(operation, ConfirmStep):
+            audit_change(self._context, 'confirm_step', {'task': operation.task}, answer.status)
         return _fill(response, answer)
 
     async def on_list(

@@ -451,14 +451,20 @@ class TaskBook:
         )
         return self._result(TaskResultStatus.DONE, name)
 
+    def accepts(self, report: Report) -> bool:
+        """Return whether a report is about the present step of a live transport."""
+        record = self._live[report.task]
+        trip = self.itineraries[report.task]
+        return _is_of_holder(report, record) or _is_late_report_of_carrier(report, record, trip)
+
     def _report_step(self, report: Report, retry: bool) -> TaskResult:
         """Apply a report about a transport."""
         name = report.task
         if (record := self._live.get(name)) is None:
             return self._missing(name)
         trip = self.itineraries[name]
-        held = record.award == report.award and report.robot in record.holders
-        if not (held or _is_late_report_of_carrier(report, record, trip)):
+        held = _is_of_holder(report, record)
+        if not self.accepts(report):
             return self._result(TaskResultStatus.CONFLICT, name)
 
         kind = report.kind
@@ -717,6 +723,10 @@ def _too_late(task: Task, now_ms: int) -> bool:
     closed = task.closes_ms > 0 and now_ms > task.closes_ms
     overdue = task.deadline_ms > 0 and now_ms >= task.deadline_ms
     return closed or overdue
+
+
+def _is_of_holder(report: Report, record: TaskRecord) -> bool:
+    return record.award == report.award and report.robot in record.holders
 
 
 def _is_late_report_of_carrier(report: Report, record: TaskRecord, trip: Itinerary) -> bool:

@@ -16,8 +16,9 @@ from swarm_consensus.features.tasks.protocol.allocation.distances import (
     position,
     shown,
 )
-from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
+from swarm_consensus.features.tasks.protocol.allocation.values import ONE_ROBOT, Task, Worker
 from swarm_consensus.features.tasks.protocol.book import TaskBook
+from swarm_consensus.features.tasks.protocol.control_table import ControlTable
 from swarm_consensus.features.tasks.protocol.explanations import (
     TEXT_CHARACTERS_MAX,
     TaskCause,
@@ -105,6 +106,7 @@ class WorkExplainer:
         distances: TaskDistances = STRAIGHT,
         aging_ms: int = 0,
         repeats: Collection[str] = (),
+        controls: ControlTable | None = None,
     ) -> None:
         self._book = book
         self._roster = roster
@@ -114,6 +116,7 @@ class WorkExplainer:
         self._distances = distances
         self._aging_ms = aging_ms
         self._repeats = repeats
+        self._controls = controls or ControlTable()
         self.queue: TaskQueue | None = None
         rows = {name: row for name, row in roster.rows.items() if name in members or name in alive}
         robots = sorted({*rows, *book.robots_on_duty})
@@ -175,6 +178,11 @@ class WorkExplainer:
         """Return whether a robot is reachable, and charges or is about to."""
         summary = self._summaries.get(robot)
         return robot in self._alive and summary is not None and summary.code in _CHARGING
+
+    def awaits_confirmation(self, task: str) -> bool:
+        """Return whether a transport waits for a confirmation, and its robot is reachable."""
+        awaits = self._controls.awaits_confirmation(self._book, task)
+        return awaits and self._book.itineraries[task].carrier in self._alive
 
     def _suspicion(self, row: RosterRow) -> str:
         done = [f"'{each.task}'" for each in row.setbacks if each.confirmed]
@@ -240,6 +248,9 @@ class WorkExplainer:
         if record.reason == DISOWNED:
             text = f'the load was last on {robot}, but {DISOWNED}'
             return _Cause(TaskCause.LOAD_WAITING, text, (robot,))
+        if self.awaits_confirmation(record.name):
+            text = f'{robot} waits for a person to confirm the {trip.step} at {place}'
+            return _Cause(TaskCause.CONFIRMATION, text, (robot,))
         row = self._roster.rows.get(robot)
         worker = None if row is None else row.description.worker
         if record.holders and worker is not None and trip.step != PICKUP:
@@ -369,6 +380,10 @@ class WorkExplainer:
             robots = [worker.robot for worker in capable]
             text = f'it needs {task.robots} robots, and only {_listed(robots)} can do it'
             return _Cause(TaskCause.TEAM_TOO_SMALL, text, robots)
+        if task.group.startswith(ONE_ROBOT):
+            robot = task.group.removeprefix(ONE_ROBOT)
+            text = f'it is for {robot}, which has no worker with its capabilities and payload'
+            return _Cause(TaskCause.NO_CAPABILITY, text, (robot,))
         needed = set(task.capabilities)
         payloads = [each.payload_kg for each in self._described if needed <= {*each.capabilities}]
         if payloads:
@@ -434,7 +449,8 @@ class WorkExplainer:
     def _takes_tasks(self, robot: str) -> bool:
         on_duty = self._roster.rows[robot].description.availability is Availability.ON_DUTY
         present = robot in self._alive and robot in self._book.robots_on_duty
-        return on_duty and present and not self._roster.suspended(robot)
+        is_barred = self._roster.suspended(robot) or self._controls.order_index(robot)
+        return on_duty and present and not is_barred
 
     def _busy(self, robot: str) -> bool:
         return (

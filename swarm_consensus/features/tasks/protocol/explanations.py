@@ -34,6 +34,7 @@ class TaskCause(StrEnum):
     AWARDED = 'awarded'
     STOPPING = 'stopping'
     LOAD_WAITING = 'load_waiting'
+    CONFIRMATION = 'confirmation'
     MAY_REPEAT = 'may_repeat'
     NO_WORKER = 'no_worker'
     NO_CAPABILITY = 'no_capability'

@@ -75,15 +75,16 @@ def new_task(
         payload_kg=payload,
         capabilities=tuple(capabilities),
         robots=robots,
-        opens_ms=_milliseconds('opens_in', opens_in),
-        closes_ms=_milliseconds('closes_in', closes_in),
-        deadline_ms=_milliseconds('deadline_in', deadline_in),
+        opens_ms=milliseconds('opens_in', opens_in),
+        closes_ms=milliseconds('closes_in', closes_in),
+        deadline_ms=milliseconds('deadline_in', deadline_in),
         group=group,
         order=order,
     )
 
 
-def _milliseconds(name: str, seconds: float) -> int:
+def milliseconds(name: str, seconds: float) -> int:
+    """Convert the duration in a field; raise AllocationError if it is out of range."""
     if not (math.isfinite(seconds) and 0 <= seconds <= 1e9):
         raise AllocationError(f'{name} is {seconds:g} s, give 0..1e+09')
     # Round up so that a positive duration never becomes 0.
@@ -271,4 +272,8 @@ REASONS_WITH_PLACES = {
     **REASONS_WITH_DATA,
     TaskResultStatus.CONFLICT: 'a robot is working on the transport; cancel it first',
     TaskResultStatus.INVALID: 'the task is not a transport, or no robot has picked up its load',
+}
+REASONS_WITH_TERMS = {
+    **REASONS_WITH_DATA,
+    TaskResultStatus.CONFLICT: 'the task does not wait for this confirmation',
 }

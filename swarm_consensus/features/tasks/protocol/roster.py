@@ -21,6 +21,7 @@ from swarm_consensus.core.state.replicated_type import ReplicatedType
 from swarm_consensus.features.tasks.protocol.allocation.distances import TaskDistances
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.book import ROBOTS_MAX, Changes, TaskBook
+from swarm_consensus.features.tasks.protocol.control_table import ControlTable
 from swarm_consensus.features.tasks.protocol.itinerary import DROPOFF
 from swarm_consensus.features.tasks.protocol.operations import (
     Operation,
@@ -125,12 +126,19 @@ class WorkerRoster(ReplicatedType):
     # -- the task book -----------------------------------------------------------------------------
 
     def apply_to_book(
-        self, book: TaskBook, index: int, now_ms: int, operation: Operation
+        self,
+        book: TaskBook,
+        index: int,
+        now_ms: int,
+        operation: Operation,
+        controls: ControlTable | None = None,
     ) -> tuple[TaskResult, Changes]:
         """Apply an operation to the task book, and record its effect on the workers."""
         retry = False
         if self.rows and isinstance(operation, Report):
             retry = self._note_report(book, operation, now_ms)
+        if controls is not None and isinstance(operation, Report):
+            operation = controls.hold_back(book, operation, now_ms)
         result, changes = book.apply(index, now_ms, operation, retry=retry)
         self.note_ends(changes, now_ms)
         return result, changes

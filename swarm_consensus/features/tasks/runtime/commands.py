@@ -13,6 +13,7 @@ from swarm_consensus.core.state.commands import (
     task_command,
 )
 from swarm_consensus.features.tasks.messages import TaskResponse
+from swarm_consensus.features.tasks.protocol.control_values import ControlCommand, ControlResult
 from swarm_consensus.features.tasks.protocol.itinerary_table import (
     ItineraryCommand,
     ItineraryOutcome,
@@ -21,6 +22,7 @@ from swarm_consensus.features.tasks.protocol.operations import (
     REASONS,
     REASONS_WITH_DATA,
     REASONS_WITH_PLACES,
+    REASONS_WITH_TERMS,
     TaskResult,
     TaskResultStatus,
 )
@@ -77,4 +79,20 @@ ROSTER = OperationKind(
     outcome=RosterOutcome,
     done=TaskResultStatus.DONE,
     reasons={},
+)
+
+
+def _control_response(
+    key: int, status: Status, reason: str, outcome: ControlResult | None
+) -> TaskResponse:
+    result = None if outcome is None else TaskResult(outcome.status, outcome.index)
+    return TaskResponse(key, status, reason, result)
+
+
+CONTROLS = OperationKind(
+    command=_command(ControlCommand),
+    response=_control_response,
+    outcome=ControlResult,
+    done=TaskResultStatus.DONE,
+    reasons=REASONS_WITH_TERMS,
 )

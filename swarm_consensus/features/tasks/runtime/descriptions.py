@@ -11,6 +11,11 @@ from swarm_consensus.core.state.replicated import Outcome
 from swarm_consensus.features.tasks.messages import WorkerConditionUpdate
 from swarm_consensus.features.tasks.protocol.allocation.distances import position
 from swarm_consensus.features.tasks.protocol.allocation.values import Worker
+from swarm_consensus.features.tasks.protocol.directive import (
+    OUT_OF_SERVICE_CODE,
+    PARK_ALL_CODE,
+    SENT_TO_CHARGE_CODE,
+)
 from swarm_consensus.features.tasks.protocol.explainer import MISSION_CODE
 from swarm_consensus.features.tasks.protocol.roster import ROSTER_FORMAT
 from swarm_consensus.features.tasks.protocol.roster_values import (
@@ -102,6 +107,11 @@ class WorkerDescriptions:
         self._condition_ns = now_ns
 
     @property
+    def condition(self) -> WorkerConditionUpdate:
+        """The worker's last condition."""
+        return self._condition
+
+    @property
     def given_reason(self) -> str:
         """Return the worker's own reason for taking no tasks; empty if it gave none."""
         return self._condition.reason
@@ -116,10 +126,20 @@ class WorkerDescriptions:
         if self._availability is Availability.ON_DUTY:
             if mission := self._searches.holder:
                 return AbsenceReason(MISSION_CODE, f"mission '{mission}' has the robot")
-            return _NO_REASON
+            return self._order_reason() or _NO_REASON
         if self._availability is Availability.PAUSED and self._interlock.stopped:
             return AbsenceReason(STOP_CODE, self._condition.reason or 'the robot is stopped')
-        return AbsenceReason(self._condition.code, self._condition.reason)
+        return self._order_reason() or AbsenceReason(self._condition.code, self._condition.reason)
+
+    def _order_reason(self) -> AbsenceReason | None:
+        controls = self._state.controls
+        if controls.parked:
+            return AbsenceReason(PARK_ALL_CODE, self._interlock.parked)
+        if controls.is_out_of_service(self._robot):
+            return AbsenceReason(OUT_OF_SERVICE_CODE, 'it is out of service')
+        if self._robot in controls.orders:
+            return AbsenceReason(SENT_TO_CHARGE_CODE, 'an operator has sent it to charge')
+        return None
 
     @property
     def watching(self) -> bool:

@@ -33,6 +33,7 @@ def explainer(core: Core, now_ns: int) -> WorkExplainer:
         distances=distances_of(core),
         aging_ms=core.config.of(TaskSettings).aging_ns // MILLISECOND,
         repeats=possible_repeats(state),
+        controls=state.controls,
     )
 
 

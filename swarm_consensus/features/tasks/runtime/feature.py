@@ -22,6 +22,7 @@ their outcomes.
 - work.py: the tasks that the robot holds
 - closed_off.py: those of them that it cannot reach
 - handover.py: those of them that another robot reaches sooner
+- directives.py: the orders of operators
 - next_leg.py: where they take the robot next
 - late_reports.py and loads.py: outcomes and loads that outlive an award
 - load_memory.py and repeats.py: loads about which the log may be wrong
@@ -46,18 +47,21 @@ from swarm_consensus.features.tasks.messages import (
     TaskInput,
     TaskRequest,
     TasksRequest,
+    TermsRequest,
     WorkerConditionUpdate,
     WorkerInput,
     WorkerPause,
     WorkerUpdate,
 )
 from swarm_consensus.features.tasks.protocol.allocation.messages import Bids, Message
+from swarm_consensus.features.tasks.protocol.control_values import CONTROL_FORMAT, ControlResult
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.features.tasks.protocol.roster import ROSTER_FORMAT
 from swarm_consensus.features.tasks.runtime.bidding import TaskBidding
 from swarm_consensus.features.tasks.runtime.claims import TaskClaims
 from swarm_consensus.features.tasks.runtime.closed_off import ClosedOffTasks
 from swarm_consensus.features.tasks.runtime.descriptions import WorkerDescriptions
+from swarm_consensus.features.tasks.runtime.directives import WorkerDirectives
 from swarm_consensus.features.tasks.runtime.distances import distances_of
 from swarm_consensus.features.tasks.runtime.duty import TaskDuty
 from swarm_consensus.features.tasks.runtime.explain import EXPLAIN_STEPS, explainer
@@ -71,7 +75,11 @@ from swarm_consensus.features.tasks.runtime.loads import LoadRecovery
 from swarm_consensus.features.tasks.runtime.local_worker import LocalWorker
 from swarm_consensus.features.tasks.runtime.next_leg import NextLeg
 from swarm_consensus.features.tasks.runtime.repeats import repeat_findings
-from swarm_consensus.features.tasks.runtime.requests import propose_change, read_tasks
+from swarm_consensus.features.tasks.runtime.requests import (
+    propose_change,
+    propose_terms,
+    read_tasks,
+)
 from swarm_consensus.features.tasks.runtime.robot_searches import RobotSearches
 from swarm_consensus.features.tasks.runtime.work import TaskWork
 
@@ -99,6 +107,7 @@ class TaskFeature(Feature):
         self._work = TaskWork(core, self._duty, self._late, self._descriptions, self._memory)
         self._closed_off = ClosedOffTasks(core, self._work)
         self._handover = TaskHandover(core, self._work)
+        self._directives = WorkerDirectives(core, self._work, self._descriptions)
         self._next_leg = core.shared(NextLeg)
         self._loads = LoadRecovery(core, self._late)
         self._local = LocalWorker(
@@ -113,6 +122,8 @@ class TaskFeature(Feature):
         # Until this time, `step` may skip its work while the held tasks run undisturbed. A request
         # or a changed task resets it to 0.
         self._rest_until_ns = 0
+        # An order may be the reason why the feature is loaded.
+        self.dormant = not self._directives.has_order
 
     def booted(self) -> None:
         """Take over the tasks of the restored book."""
@@ -133,12 +144,18 @@ class TaskFeature(Feature):
         self.dormant = False
         if isinstance(request, TaskRequest):
             propose_change(self._core, request, now_ns, outputs)
+        elif isinstance(request, TermsRequest):
+            propose_terms(self._core, request, now_ns, outputs)
         elif isinstance(request, TasksRequest):
             outputs.append(read_tasks(self._core, request))
         elif isinstance(request, ExplainRequest):
             self._pages.begin(request, now_ns, outputs)
         elif isinstance(request, WorkerConditionUpdate):
             self._descriptions.note_condition(request, now_ns)
+        elif isinstance(request, WorkerUpdate | WorkerPause) and self._directives.directive.order:
+            self._local.update(None, now_ns, outputs, paused=True)
+            # A mission keeps its robot during "park all", and loses it to any other order.
+            self._searches.given_back = not self._directives.directive.is_for_all
         elif isinstance(request, WorkerUpdate):
             worker = None if self._memory.unknown_load else request.worker
             self._local.update(worker, now_ns, outputs)
@@ -164,6 +181,8 @@ class TaskFeature(Feature):
 
     def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
         """Process the task changes of a log entry."""
+        if isinstance(applied.outcome, ControlResult):
+            self._follow_controls(outputs)
         if applied.tasks:
             self._changed(applied.tasks, outputs)
 
@@ -171,8 +190,16 @@ class TaskFeature(Feature):
         """Handle the installation of a snapshot."""
         self._take_over_book(outputs)
 
+    def _follow_controls(self, outputs: list[Output]) -> None:
+        self._directives.follow_log(outputs)
+        self._rest_until_ns = 0
+        if self._directives.has_order:
+            self.dormant = False
+
     def _take_over_book(self, outputs: list[Output]) -> None:
         """Reconcile the local task state with the book."""
+        if self._state.format >= CONTROL_FORMAT:
+            self._follow_controls(outputs)
         live = self._state.tasks.live
         if not live and self.dormant and not self._descriptions.watching:
             return
@@ -237,7 +264,8 @@ class TaskFeature(Feature):
         yield from repeat_findings(self._state)
         yield from self._task_findings.failed()
         own = next((each for each in work.workers if each.robot == self._config.robot), None)
-        yield from self._local.findings(own, now_ns)
+        if not self._state.controls.is_out_of_service(self._config.robot):
+            yield from self._local.findings(own, now_ns)
 
     def idle_ticks(self, now_ns: int) -> int:
         """Return 1 while a task is claimed, started or ended; poll periodically while on duty."""
@@ -252,7 +280,7 @@ class TaskFeature(Feature):
             return 1
         due_ns = now_ns + POLL_NS
         if not available:
-            if not (self._descriptions.watching or self._loads.task):
+            if not (self._descriptions.watching or self._loads.task or self._directives.has_order):
                 return NEVER
         elif holds_tasks or not self._loads.task:
             # A robot that only waits with a load does not bid, so polling is enough for it.
@@ -304,6 +332,7 @@ class TaskFeature(Feature):
         self._duty.keep(worker_alive, worker is not None, self._work.held.values(), now_ns)
         self._closed_off.step(worker, now_ns, outputs)
         self._handover.step(worker, now_ns, outputs)
+        self._directives.step(worker, worker_alive, now_ns, outputs)
         self._work.report(now_ns)
         self._work.begin_next(worker, now_ns, outputs)
         self._work.renew(clock_s, now_ns, outputs)
@@ -318,7 +347,7 @@ class TaskFeature(Feature):
         self._searches.on_duty = self._local.worker is not None
         to_do = [held for held in self._work.held.values() if held.former_boot is None]
         worker = worker_to_come(self._local.worker, to_do, now_ns, self._distances)
-        if self._closed_off.waits or (self._loads.task and not to_do):
+        if self._closed_off.waits or self._directives.has_order or (self._loads.task and not to_do):
             # The robot waits for an unknown time.
             worker = None
         self._bidding.step(worker, clock_s, now_ns, outputs, busy=bool(self._work.held))
@@ -326,13 +355,13 @@ class TaskFeature(Feature):
     def _claim(self, clock_s: float, now_ns: int, outputs: list[Output]) -> None:
         """Claim a task that is already done, the rest of a transport, or the next task."""
         busy = bool(self._work.held) or self._duty.leaving or self._searches.busy
-        free_worker = None if busy else self._local.worker
+        free_worker = None if busy or self._state.controls.parked else self._local.worker
         if now_ns < self._duty.stop_at_ns:
             self._late.claim(now_ns)
             self._loads.step(free_worker, self._work.latest_award, now_ns, outputs)
         else:
             self._loads.step(None, self._work.latest_award, now_ns, outputs)
-        if self._loads.task or not self._bidding.offers.complete:
+        if self._loads.task or self._directives.has_order or not self._bidding.offers.complete:
             free_worker = None
         self._claims.step(free_worker, self._duty.stop_at_ns, clock_s, now_ns)
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import islice, takewhile
+import shlex
 from typing import NamedTuple
 
 from swarm_consensus.core.base.units import MS_PER_S, SECOND
@@ -94,8 +95,10 @@ class TaskFindings:
         self._away_ms = {name: self._away_ms.get(name, 0) for name in carried}
         texts: dict[str, str] = {}
         for name in carried:
-            if self._core.interlock.stopped or explainer.charges(book.itineraries[name].carrier):
+            if self._core.interlock.paused or explainer.charges(book.itineraries[name].carrier):
                 self._away_ms[name] = now_ms
+            if explainer.awaits_confirmation(name):
+                continue
             record = book.live[name]
             # The finding names the first task, and says whether there is another.
             if len(texts) < 2 and self._needs_person(record, now_ms):
@@ -104,10 +107,17 @@ class TaskFindings:
                     texts[name] += f'; it has failed {record.failures} times'
         if texts:
             first = min(texts)
-            fix = f'find the load and run `swarm tasks resolve {first}`'
-            if not book.itineraries[first].unconfirmed and book.live[first].reason != DISOWNED:
+            fix = (
+                'find the load; if it is back at its pickup, run '
+                f'`swarm tasks resolve {shlex.quote(first)} at-pickup`, '
+                'else end that command with on-robot, delivered or give-up'
+            )
+            trip = book.itineraries[first]
+            if not (trip.unconfirmed or trip.cancelled) and book.live[first].reason != DISOWNED:
                 fix = f'bring the robot back, or {fix}'
-            yield Finding('load-waiting', _text('needs a person', texts), fix, shared=True)
+            yield Finding(
+                'load-waiting', _text('needs a person', texts), fix, shared=True, about=first
+            )
 
     def _needs_person(self, record: TaskRecord, now_ms: int) -> bool:
         """Return whether a transport with a carried load is unlikely to continue by itself."""
@@ -123,7 +133,7 @@ class TaskFindings:
 
     def waiting(self, explainer: WorkExplainer, now_ns: int) -> Iterator[Finding]:
         """Yield the findings about live tasks."""
-        if self._core.interlock.stopped:
+        if self._core.interlock.paused:
             self._since_ns = {}
             return
         causes = self._causes(explainer)
@@ -138,9 +148,21 @@ class TaskFindings:
         hint = '`swarm tasks list` says why each task waits'
         if impossible := texts['task-impossible']:
             fix = f'start a robot that can, or cancel the task; {hint}'
-            yield Finding('task-impossible', _text('cannot be done', impossible), fix, shared=True)
+            yield Finding(
+                'task-impossible',
+                _text('cannot be done', impossible),
+                fix,
+                shared=True,
+                about=min(impossible),
+            )
         if stalled := texts['tasks-stalled']:
-            yield Finding('tasks-stalled', _text('makes no progress', stalled), hint, shared=True)
+            yield Finding(
+                'tasks-stalled',
+                _text('makes no progress', stalled),
+                hint,
+                shared=True,
+                about=min(stalled),
+            )
 
     def _causes(self, explainer: WorkExplainer) -> dict[_Watched, _Cause]:
         """Return the sampled tasks that are impossible or stalled at present."""

@@ -49,7 +49,7 @@ class LoadRecovery:
         if not name or now_ns < self._due_ns:
             return
         record = self._state.tasks.live[name]
-        if record.holders:
+        if record.holders or self._state.controls.is_held_back(self._state.tasks, name):
             return
         self._due_ns = now_ns + RETRY_NS
         trip = self._state.tasks.itineraries[name]

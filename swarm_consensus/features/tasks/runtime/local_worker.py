@@ -125,7 +125,7 @@ class LocalWorker:
 
     def step(self, now_ns: int, outputs: list[Output]) -> None:
         """Report a long pause to the missions, and respond to a `DrainRequest` when it is due."""
-        if self._core.interlock.stopped:
+        if self._core.interlock.paused:
             self._paused_ns = now_ns
         self._searches.away = self._duty.paused and now_ns - self._paused_ns > PAUSE_GRACE_NS
         if self.draining:

@@ -4,7 +4,15 @@ from __future__ import annotations
 
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.features.tasks.messages import TaskRequest, TasksRequest, TasksResponse
+from swarm_consensus.core.settings.problems import did_you_mean
+from swarm_consensus.features.tasks.messages import (
+    TaskRequest,
+    TasksRequest,
+    TasksResponse,
+    TermsRequest,
+)
+from swarm_consensus.features.tasks.protocol.allocation.values import ID_CHARACTERS_MAX
+from swarm_consensus.features.tasks.protocol.control_values import CONTROL_FORMAT, AddTaskWithTerms
 from swarm_consensus.features.tasks.protocol.itinerary import (
     ITINERARY_FORMAT,
     PRIORITY_FORMAT,
@@ -13,6 +21,7 @@ from swarm_consensus.features.tasks.protocol.itinerary import (
 )
 from swarm_consensus.features.tasks.protocol.operations import AddTaskWithData
 from swarm_consensus.features.tasks.runtime.commands import (
+    CONTROLS,
     TASKS,
     TASKS_WITH_DATA,
     TASKS_WITH_PLACES,
@@ -38,6 +47,28 @@ def propose_change(core: Core, request: TaskRequest, now_ns: int, outputs: list[
         kind = TASKS_WITH_PLACES
         refusal_reason = _format_refusal(core, operation) or refusal_reason
     core.proposals.request(with_warning(core, kind), request, now_ns, outputs, refusal_reason)
+
+
+def propose_terms(core: Core, request: TermsRequest, now_ns: int, outputs: list[Output]) -> None:
+    """Propose to add a task with terms or to confirm a step, or refuse the request."""
+    operation = request.operation
+    reason = ''
+    if core.state.format < CONTROL_FORMAT:
+        reason = NEEDS_UPDATE.format('confirmations and tasks for one robot', CONTROL_FORMAT)
+    elif isinstance(operation, AddTaskWithTerms):
+        reason = size_refusal(core, operation.add.data)
+        if operation.terms.robot:
+            reason = reason or robot_refusal(core, operation.terms.robot)
+    core.proposals.request(with_warning(core, CONTROLS), request, now_ns, outputs, reason)
+
+
+def robot_refusal(core: Core, robot: str) -> str:
+    """Return why a name is not that of a robot which holds the log, or ''."""
+    known = core.log_members.robots
+    if robot in known:
+        return ''
+    shown = robot[:ID_CHARACTERS_MAX]
+    return f"there is no robot '{shown}'{did_you_mean(shown, known)}"
 
 
 def size_refusal(core: Core, data: bytes) -> str:

@@ -215,7 +215,7 @@ class TaskWork:
         reason = reason[:REASON_CHARACTERS_MAX]
         held.stopping = True
         held.stop_reason = reason
-        held.stop_imposed = not by_worker or bool(self._interlock.stopped)
+        held.stop_imposed = not by_worker or bool(self._interlock.paused)
         if held.going:
             outputs.append(TaskStop(held.record.name, held.record.award, reason))
         else:
@@ -243,7 +243,7 @@ class TaskWork:
         """Return whether a task is handed back for a reason that says nothing about the worker."""
         return (
             held.stop_imposed
-            or bool(self._interlock.stopped)
+            or bool(self._interlock.paused)
             or self._descriptions.reason.code in (STOP_CODE, SHUTDOWN_CODE)
         )
 

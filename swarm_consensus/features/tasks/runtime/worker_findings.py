@@ -7,6 +7,12 @@ from collections.abc import Iterator
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.features.tasks.protocol.directive import (
+    OUT_OF_SERVICE_CODE,
+    PARK_ALL_CODE,
+    SENT_TO_CHARGE_CODE,
+    is_progress_code,
+)
 from swarm_consensus.features.tasks.protocol.explanations import WorkerActivity, WorkerSummary
 from swarm_consensus.features.tasks.protocol.roster_values import STOP_CODE
 from swarm_consensus.features.tasks.runtime.descriptions import AbsenceReason
@@ -19,7 +25,7 @@ PAUSES_WINDOW_S = 300
 # A Nav2 that restarts every minute stays reported between its restarts.
 NAV2_LOSS_S = 120
 # Reason codes of pauses that are no problem.
-_INTENDED = (STOP_CODE, 'charging')
+_INTENDED = (STOP_CODE, PARK_ALL_CODE, OUT_OF_SERVICE_CODE, SENT_TO_CHARGE_CODE, 'charging')
 
 
 class WorkerFindings:
@@ -41,7 +47,7 @@ class WorkerFindings:
     def note(self, available: bool, paused: bool, reason: AbsenceReason, now_ns: int) -> None:
         """Record a state of the worker; one that is neither available nor paused is off duty."""
         self._was_on_duty = available or (paused and self._was_on_duty)
-        if not paused or reason.code in _INTENDED:
+        if not paused or reason.code in _INTENDED or is_progress_code(reason.code):
             self._paused_ns = None
             return
         if self._paused_ns is None:

@@ -8,6 +8,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.silent_topics import findings_value, missing_transform
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
+from swarm_consensus.features.tasks.protocol.directive import is_progress_code
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 from swarm_consensus.features.tasks.worker.findings import worker_findings
 
@@ -60,6 +61,9 @@ class WorkerDiagnostics:
             level = DiagnosticStatus.ERROR
             text = f'keeps its task: {core.overdue}'
             self._node.get_logger().error(f"{text}; task '{task}'", throttle_duration_sec=REPEAT_S)
+        elif refusal and is_progress_code(refusal.code):
+            # The runtime reports an order that fails.
+            text = f'follows an order: {refusal.text}'
         elif refusal and refusal.code not in CHARGING_CODES:
             level = DiagnosticStatus.WARN
             text = f'takes no tasks: {refusal.text}'

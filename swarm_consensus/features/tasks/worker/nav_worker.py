@@ -38,6 +38,7 @@ from swarm_consensus.features.shift.protocol.log import ShiftLog
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.client.duty import DutyReason
 from swarm_consensus.features.tasks.client.methods import Tasks
+from swarm_consensus.features.tasks.protocol.directive import Directive
 from swarm_consensus.features.tasks.protocol.execution.worker_core import (
     IN_DOCK,
     WorkerAvailability,
@@ -51,7 +52,7 @@ from swarm_consensus.features.tasks.worker.settings import NAV_WORKER_PARAMETERS
 from swarm_consensus.features.tasks.worker.task_handler import NavTaskHandler
 from swarm_consensus.features.tasks.worker.validation import validate_worker
 from swarm_consensus.features.tasks.worker.work_clients import WorkClients
-from swarm_consensus.msg import StopState
+from swarm_consensus.msg import StopState, WorkerDirective
 
 # Period of the core's steps while the robot is busy.
 STEP_S = 0.1
@@ -177,6 +178,10 @@ class NavWorker(ManagedNode):
             StopState, 'stop_state', self._on_stop, STOP, callback_group=group
         )
         self._entities.append(lambda: self.destroy_subscription(stop))
+        directives = self.create_subscription(
+            WorkerDirective, 'worker_directive', self._on_directive, STOP, callback_group=group
+        )
+        self._entities.append(lambda: self.destroy_subscription(directives))
         self._diagnostics = WorkerDiagnostics(self, self._core)
         self._entities.append(self._diagnostics.destroy)
 
@@ -227,6 +232,13 @@ class NavWorker(ManagedNode):
 
     def _on_stop(self, message: StopState) -> None:
         self._core.hold(self._now_ns(), message.reason if message.held else None)
+
+    def _on_directive(self, message: WorkerDirective) -> None:
+        try:
+            self._core.directed.direct(from_message(Directive, message))
+        except ValueError as error:
+            self.get_logger().warning(f'ignoring an invalid directive: {error}')
+        self._step_timer.reset()
 
     def _poll(self) -> None:
         """Poll all state that can change without notification."""

@@ -12,6 +12,7 @@ from swarm_consensus.features.charging.protocol.charging import Charging
 from swarm_consensus.features.charging.protocol.errand import ChargerDock
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.tasks.protocol.execution.assignment import AssignedTask
+from swarm_consensus.features.tasks.protocol.execution.directed import DirectedDrive
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty
 from swarm_consensus.features.tasks.protocol.execution.execution import ExecutionPlan
 from swarm_consensus.features.tasks.protocol.execution.run import RobotDriver
@@ -61,7 +62,8 @@ def new_core(
             parks=has_routes,
         )
     survey = WorkerSurvey(robot, runtime, has_routes=has_routes and charging is not None)
-    return WorkerCore(now_ns, duty, driver, site.roadmap, charging, survey)
+    directed = DirectedDrive(site, driver_parks=has_routes)
+    return WorkerCore(now_ns, duty, driver, site.roadmap, charging, survey, directed)
 
 
 def offered_capabilities(settings: NavWorkerSettings, with_works: Iterable[str] = ()) -> list[str]:

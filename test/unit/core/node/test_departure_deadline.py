@@ -17,7 +17,7 @@ def test_shutdown_wait_ends_early_when_clock_stops(
     monkeypatch.setattr(departure, 'time', Mock(monotonic=lambda: now_s))
     context = Mock(config=Mock(of=lambda group: TaskSettings()))
     context.node.get_clock().now = lambda: min(now_s, clock_stops_s)
-    services = TaskServices(context, Mock(), Mock(), Mock())
+    services = TaskServices(context, Mock(), Mock(), Mock(), Mock())
     services.begin(Mock())
     while not services.leave(heard=True)():
         now_s += 0.25

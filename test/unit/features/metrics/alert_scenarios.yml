@@ -17,6 +17,10 @@ a leader shuts down cleanly for five minutes:
     findings b code="no-spare-voter" severity="warning": _ 1x30 stale
   until: 15m
   alerts: []
+a robot that is out of service is switched off:
+  series: {up a: 1 0x20, up b: 1x20, has_quorum b: 1x20, 'peer_out_of_service b peer="a"': 1x20}
+  until: 2m
+  alerts: []
 a robot crashes:
   series: {up a: 1 0x20, up b: 1x20, has_quorum b: 1x20, 'peer_left b peer="c"': 1x20}
   until: 2m

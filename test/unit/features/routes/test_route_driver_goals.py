@@ -213,3 +213,14 @@ def test_robot_that_a_script_keeps_in_the_way_reports_the_command_that_frees_it(
     assert robot.goals.park()
     robot.run(1, RoutePhase.ARRIVED)
     assert not robot.goals.findings(robot.now_ns, '/a/park')
+
+
+@pytest.mark.parametrize('of_script', [True, False])
+def test_order_of_an_operator_ends_the_goal_of_a_script_but_not_of_the_worker(of_script):
+    robot = Robot()
+    robot.begin(THERE, stays=of_script)
+    robot.run(1, RoutePhase.WAITING)
+    robot.goals.demand = PlaceDemand(has_order=True)
+    robot.run(5, RoutePhase.WAITING)
+    assert [end for end, *_ in robot.ends] == ([CallEnd.ABORTED] if of_script else [])
+    assert robot.goal.point == (None if of_script else THERE)

@@ -51,7 +51,12 @@ def requests(space, name):
         NameSpace.TASK: [
             *(
                 (key, {'task': Task(task=name)})
-                for key in ('add_task', 'add_task_with_data', 'add_task_with_places')
+                for key in (
+                    'add_task',
+                    'add_task_with_data',
+                    'add_task_with_places',
+                    'add_task_with_terms',
+                )
             ),
             ('resolve_transport', {'task': name}),
             ('cancel_task', {'task': name}),
@@ -116,9 +121,9 @@ def test_reserved_name_tests_cover_every_mutating_endpoint():
 
 def test_every_mutating_right_declares_its_name_space():
     scoped = [x for x in DECLARED_RIGHTS.values() if x.use is Use.CHANGE and x.scope]
-    # No feature uses models, missions, schedules or searches internally.
+    # No feature uses models, missions, schedules, searches, locations or confirmations internally.
     assert {x.name for x in scoped if x.changes is None} == {
-        *('operate_schedule', 'start_search'),
+        *('operate_schedule', 'start_search', 'confirm_step', 'order_robot', 'change_location'),
         *('change_models', 'begin_mission', 'signal_mission', 'cancel_mission'),
     }
 

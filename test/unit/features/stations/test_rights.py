@@ -95,7 +95,9 @@ def test_a_call_that_needs_no_right_still_needs_a_valid_key():
 
 def test_an_observer_has_exactly_the_public_rights():
     things = ('routes', 'schedules', 'site', 'status', 'decisions', 'tasks', 'missions', 'objects')
-    assert set(BUILT_IN_ROLES[OBSERVER]) == {f'read_{each}' for each in (*things, 'searches')}
+    assert set(BUILT_IN_ROLES[OBSERVER]) == {
+        f'read_{each}' for each in (*things, 'searches', 'fleet')
+    }
 
 
 def test_the_grants_of_assistants_are_rights_with_the_same_scope():

@@ -27,6 +27,8 @@ TIME_MS_MAX = 2**53
 # Prefix of the group of spare-time tasks. Only the robot whose name follows the prefix may take
 # such a task, and it ranks below all other tasks.
 SPARE_TIME = 'swarm_consensus/spare_time/'
+# The same for the tasks that an operator gives to one robot; they rank like others (format 26).
+ONE_ROBOT = 'swarm_consensus/robot/'
 
 _Id = Annotated[str, Bounds(length_max=ID_CHARACTERS_MAX)]
 _Capabilities = Annotated[tuple[_Id, ...], Bounds(length_max=CAPABILITIES_MAX)]
@@ -166,6 +168,8 @@ class Worker:
         if type(task) is ReservedTask and self.robot not in task.only:
             return False
         if task.group.startswith(SPARE_TIME) and task.group != SPARE_TIME + self.robot:
+            return False
+        if task.group.startswith(ONE_ROBOT) and task.group != ONE_ROBOT + self.robot:
             return False
         return self.payload_kg >= task.payload_kg and set(task.capabilities) <= set(
             self.capabilities

@@ -19,7 +19,10 @@ from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
 from swarm_consensus.features.shift.protocol import figures as shift
 from swarm_consensus.features.shift.protocol.log import ShiftSample
 from swarm_consensus.features.tasks.protocol.allocation.values import NUMBER_MAX
+from swarm_consensus.features.tasks.protocol.control_values import OrderState
+from swarm_consensus.features.tasks.protocol.directive import DirectiveKind
 from swarm_consensus.features.tasks.protocol.execution.arrival import standing_place, trapped_text
+from swarm_consensus.features.tasks.protocol.execution.directed import DirectedDrive
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty
 from swarm_consensus.features.tasks.protocol.execution.execution import (
     ROLL_OUT_NS,
@@ -46,6 +49,8 @@ IN_DOCK = 'the robot is docked, so the navigation goal of another client is canc
 AT_CHARGER_M = 0.45
 # The expected stay on a charger, by which other robots plan their routes.
 CHARGE_S = 600.0
+# The same for a robot that waits for a person.
+DIRECTED_S = 60.0
 # A robot with a goal waits if it has neither moved nor turned for this long.
 STANDS_NS = 2 * SECOND
 # The period at which an idle robot checks whether it is on the site's floor.
@@ -80,7 +85,7 @@ class WorkerAvailability:
 
 @value
 class _ErrandRun:
-    """A drive or call for charging, and its execution."""
+    """A drive or call for charging or for a directive, and its execution."""
 
     errand: Errand
     run: ExecutionRun
@@ -94,6 +99,7 @@ class WorkerCore:
         obstacle, and has not arrived while a wall is in between.
     :param charging: decides about charging, if the site has chargers.
     :param survey: what the swarm knows, if there is a site.
+    :param directed: follows the runtime's directives.
     :ivar located: the robot's pose, or the reason why it is unknown.
     :ivar gate_hold: why the gate must block the robot's velocities, or ''.
     """
@@ -106,9 +112,11 @@ class WorkerCore:
         roadmap: Roadmap | None = None,
         charging: Charging | None = None,
         survey: WorkerSurvey | None = None,
+        directed: DirectedDrive | None = None,
     ) -> None:
         self.duty = duty
         self.charging = charging
+        self.directed = directed or DirectedDrive()
         self.located: RobotLocation | str = 'it is starting'
         self.gate_hold = ''
         self._driver = driver
@@ -152,7 +160,7 @@ class WorkerCore:
             self._task.execution.stop(now_ns)
 
     def suspend(self, now_ns: int, suspended: bool) -> None:
-        """Forbid or allow drives and calls for charging; one in progress is stopped."""
+        """Forbid or allow errands; one in progress is stopped."""
         self._errands_suspended = suspended
         if suspended and self._errand is not None:
             self._errand.run.stop(now_ns)
@@ -165,7 +173,7 @@ class WorkerCore:
 
     @property
     def busy(self) -> bool:
-        """Whether a task, or a drive or call for charging, is in progress."""
+        """Whether a task or an errand is in progress."""
         return self._task is not None or self._errand is not None
 
     @property
@@ -185,7 +193,9 @@ class WorkerCore:
 
     @property
     def _is_lent(self) -> bool:
-        """Whether a mission has the robot."""
+        """Whether a mission has the robot, or it waits for a person to confirm a step."""
+        if self.directed.directive.kind is DirectiveKind.WAIT_AT:
+            return True
         return self._survey is not None and self._survey.lent
 
     def activity(self) -> str:
@@ -195,6 +205,8 @@ class WorkerCore:
         if charging_code == 'charging':
             return shift.CHARGING
         if self._errands_suspended or self._hindrance(now_ns) or charging_code == 'no_charger':
+            return shift.UNAVAILABLE
+        if self.directed.directive.order and not charging_code:
             return shift.UNAVAILABLE
         if self._waits_in_traffic:
             return shift.WAITING
@@ -228,6 +240,11 @@ class WorkerCore:
         if self.charging and self._task and self._task.plan.step == PICKUP:
             # A pickup that is interrupted needs a person, so the battery waits for its end.
             return self._hindrance(now_ns)
+        if (directive := self.directed.directive).order and self._task is None:
+            progress = self.directed.progress(self.charging)
+            for_order = TaskRefusal(directive.code(progress.state), progress.text)
+            has_arrived = progress.state is OrderState.ARRIVED and self.position is not None
+            return for_order if has_arrived else self._hindrance(now_ns) or for_order
         for_charging = self.charging.refusal() if self.charging else None
         off_floor = TaskRefusal('off_floor', self._trapped) if self._trapped else None
         return self._hindrance(now_ns) or off_floor or for_charging or self.duty.refusal(now_ns)
@@ -337,44 +354,65 @@ class WorkerCore:
         return place if found is None else (*found, z_m)
 
     def _select_run(self, now_ns: int) -> ExecutionRun | None:
-        """Step the charging, and return the errand or the task to execute now."""
-        charging = self.charging
+        """Return the errand or the task to execute now."""
         task = self._task
-        if charging is None:
-            return task
-        hindered = self._errands_suspended or self._driver.taken_over or self._hindrance(now_ns)
-        situation = RobotSituation(
-            self.located,
-            moved_ns=self._moved_ns,
-            has_task=task is not None,
-            can_drive=not hindered,
-            lent=self._is_lent,
-            loaded=bool(self._load),
-            blocked=None if self._survey is None else self._survey.blocked,
-        )
-        charging.step(now_ns, situation)
-        if self._errand is None and charging.errand is not None:
-            self._errand = self._start_errand(now_ns, charging, charging.errand)
+        errand = self._due_errand(now_ns)
+        if self._errand is None and errand is not None:
+            self._errand = self._start_errand(now_ns, errand)
         if self._errand is not None:
-            if self._errand.errand != charging.errand:
+            if self._errand.errand != errand:
                 self._errand.run.stop(now_ns)
             return self._errand.run
-        if charging.visit.docked and task is not None and not task.stop_ordered:
+        is_docked = self.charging is not None and self.charging.visit.docked
+        if is_docked and task is not None and not task.stop_ordered:
             # The task waits until the robot has left its charger.
             return None
         return task
 
-    def _start_errand(self, now_ns: int, charging: Charging, errand: Errand) -> _ErrandRun:
-        def start_call(_: int, told: EndCallback) -> Callable[[], object]:
-            return charging.start_call(errand, told)
+    def _due_errand(self, now_ns: int) -> Errand | None:
+        """Step the charging, and return its errand, or else that of the directive."""
+        charging = self.charging
+        kind = self.directed.directive.kind
+        if charging is None and kind is DirectiveKind.NONE:
+            return None
+        hindered = self._errands_suspended or self._driver.taken_over or self._hindrance(now_ns)
+        if charging is not None:
+            situation = RobotSituation(
+                self.located,
+                moved_ns=self._moved_ns,
+                has_task=self._task is not None,
+                can_drive=not hindered and kind is not DirectiveKind.PARK_ALL,
+                lent=self._is_lent,
+                loaded=bool(self._load),
+                blocked=None if self._survey is None else self._survey.blocked,
+                may_charge=kind not in (DirectiveKind.PARK, DirectiveKind.GO_TO),
+                must_charge=kind is DirectiveKind.CHARGE,
+            )
+            charging.step(now_ns, situation)
+            leaves_wait = kind is DirectiveKind.WAIT_AT and charging.off_duty
+            if charging.errand or charging.stays or leaves_wait:
+                return charging.errand
+        if hindered or self._task is not None or self.position is None:
+            return None
+        return self.directed.errand(now_ns, self.position)
 
-        plan = _plan_of(errand, charging.gauge.settings.dock_timeout)
-        return _ErrandRun(errand, self._new_run(now_ns, (*errand.to.point, 0.0), plan, start_call))
+    def _start_errand(self, now_ns: int, errand: Errand) -> _ErrandRun:
+        def start_call(_: int, told: EndCallback) -> Callable[[], object]:
+            assert self.charging is not None
+            return self.charging.start_call(errand, told)
+
+        plan = _plan_of(errand, self.duty.battery.settings.dock_timeout)
+        place = (*errand.to.point, 0.0)
+        if errand.kind is ErrandKind.DIRECTED:
+            place = self._standing_place(place)
+        return _ErrandRun(errand, self._new_run(now_ns, place, plan, start_call))
 
     def _occupy_driver(self, run: ExecutionRun | None) -> None:
         """Keep the driver from parking the robot, and announce how long it stays at its goal."""
         if self.charging is not None and self.charging.stays:
             self._driver.occupy(True, CHARGE_S)
+        elif self.directed.stays and self._task is None:
+            self._driver.occupy(True, DIRECTED_S)
         elif run is not None:
             self._driver.occupy(True, run.plan.stay_ns / SECOND)
         else:
@@ -405,10 +443,14 @@ class WorkerCore:
             self.gate_hold = ''
 
     def _finish_errand(self, now_ns: int, ended: _ErrandRun, result: ExecutionResult) -> None:
-        assert self.charging is not None
-        if not ended.run.stop_ordered:
-            self.charging.ended(now_ns, ended.errand, result.reason)
         self._errand = None
+        if ended.run.stop_ordered:
+            return
+        if ended.errand.kind is ErrandKind.DIRECTED:
+            self.directed.ended(now_ns, self.position, result.reason)
+        else:
+            assert self.charging is not None
+            self.charging.ended(now_ns, ended.errand, result.reason)
 
     def _finish_task(
         self, now_ns: int, run: ExecutionRun, result: ExecutionResult
@@ -455,8 +497,8 @@ class WorkerCore:
 
 def _plan_of(errand: Errand, timeout_s: float) -> ExecutionPlan:
     """Return the plan of an errand; `timeout_s` is that of a call."""
-    if errand.kind is ErrandKind.PARK:
-        return ExecutionPlan()
+    if errand.kind in (ErrandKind.PARK, ErrandKind.DIRECTED):
+        return ExecutionPlan(heading=errand.to.heading)
     if errand.kind is ErrandKind.DRIVE:
         return ExecutionPlan(near_m=AT_CHARGER_M, heading=errand.to.heading)
     name = 'docking' if errand.kind is ErrandKind.DOCK else 'undocking'

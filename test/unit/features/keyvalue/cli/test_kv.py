@@ -34,7 +34,6 @@ def test_kv_arguments_have_neutral_defaults() -> None:
     [
         (),
         ('get', '--robot', 'r'),
-        ('get', 'k'),
         ('put', 'k', 'v', '--robot', 'r', '--if-version', 'x'),
         ('fly', '--robot', 'r'),
     ],

@@ -28,7 +28,7 @@ def test_state_arguments_have_neutral_defaults() -> None:
 
 
 @pytest.mark.parametrize(
-    'words', [(), ('get', '--robot', 'r'), ('get', 'k'), ('increment', 'k', 'x', '--robot', 'r')]
+    'words', [(), ('get', '--robot', 'r'), ('increment', 'k', 'x', '--robot', 'r')]
 )
 def test_wrong_usage_is_exit_code_2(
     words: tuple[str, ...], capsys: pytest.CaptureFixture[str]

@@ -1,0 +1,1 @@
+"""The verbs `robots`, `park` and `locations`."""

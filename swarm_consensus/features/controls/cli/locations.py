@@ -1,0 +1,83 @@
+"""Print the locations as YAML, or add, move or remove one while the swarm runs."""
+
+from __future__ import annotations
+
+import argparse
+import sys
+from typing import Any
+
+from swarm_consensus.core.cli.arguments import place_or_name
+from swarm_consensus.core.cli.asking import add_robot_arguments, ask, exit_code, use_robot
+from swarm_consensus.features.controls.locations_yaml import locations_yaml
+from swarm_consensus.features.site.checks import heading_from
+
+GROUP = 'operate'
+_DONE = {'add': 'Added', 'move': 'Moved', 'remove': 'Removed'}
+
+
+def _heading(text: str) -> float:
+    try:
+        return heading_from(text, 'it')
+    except ValueError as error:
+        raise argparse.ArgumentTypeError(str(error)) from None
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the verb."""
+    add = parser.add_argument
+    add('action', nargs='?', default='list', choices=('list', *_DONE))
+    add('name', nargs='?', default='', help='the location')
+    add(
+        'at',
+        nargs='?',
+        type=place_or_name,
+        help='add, move: x,y in metres, or the robot that stands there',
+    )
+    add('--heading', type=_heading, help='with x,y: the direction to face, such as 90deg')
+    add('--force', action='store_true', help='move or remove it although work uses it')
+    add_robot_arguments(parser, timeout=5.0)
+
+
+def _misuse(arguments: argparse.Namespace) -> str:
+    if bool(arguments.name) != (arguments.action != 'list'):
+        return 'give a name after every action but list'
+    if bool(arguments.at) != (arguments.action in ('add', 'move')):
+        return 'give x,y or a robot with add and move, and only there'
+    return ''
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Run the verb."""
+    if problem := _misuse(arguments):
+        print(problem, file=sys.stderr)
+        return 2
+    if arguments.action == 'list':
+        return ask(arguments, lambda client: _list(client, arguments.timeout))
+    if isinstance(arguments.at, str):
+        # Only that robot knows its pose.
+        use_robot(arguments, arguments.at)
+        arguments.at = None
+    done = f'{_DONE[arguments.action]} the location {arguments.name}.'
+    return ask(arguments, lambda client: _change(client.controls, arguments), done=done)
+
+
+async def _list(client: Any, timeout_s: float) -> int:
+    found = await client.site.locations(timeout=timeout_s)
+    if not found.done:
+        return exit_code(found)
+    fleet = await client.controls.list(timeout=timeout_s)
+    if fleet.status.answered:
+        print(locations_yaml(found.locations, fleet.parking_locations), end='')
+    return exit_code(fleet)
+
+
+async def _change(controls: Any, arguments: argparse.Namespace) -> int:
+    name = arguments.name
+    if arguments.action == 'remove':
+        return exit_code(
+            await controls.remove_location(name, force=arguments.force, timeout=arguments.timeout)
+        )
+    options = {'at': arguments.at, 'heading': arguments.heading, 'timeout': arguments.timeout}
+    if arguments.action == 'add':
+        return exit_code(await controls.add_location(name, **options))
+    return exit_code(await controls.move_location(name, force=arguments.force, **options))

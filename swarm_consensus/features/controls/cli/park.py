@@ -1,0 +1,34 @@
+"""Send all robots to the nearest parking spots, or release them; no safety function."""
+
+from __future__ import annotations
+
+import argparse
+from typing import Any
+
+from swarm_consensus.core.cli.asking import add_robot_arguments, ask, exit_code
+
+GROUP = 'operate'
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the verb."""
+    either = parser.add_mutually_exclusive_group()
+    either.add_argument('--why', default='', help='reason to show')
+    either.add_argument('--release', action='store_true', help='let the robots work again')
+    add_robot_arguments(parser, timeout=5.0, positional_file=True)
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Run the verb."""
+
+    async def release(client: Any) -> int:
+        return exit_code(await client.controls.release(timeout=arguments.timeout))
+
+    async def park(client: Any) -> int:
+        return exit_code(await client.controls.park_all(arguments.why, timeout=arguments.timeout))
+
+    if arguments.release:
+        return ask(arguments, release, done='The robots are released.')
+    return ask(
+        arguments, park, done='All robots are told to park; `swarm robots` shows which have.'
+    )

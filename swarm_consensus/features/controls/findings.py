@@ -1,0 +1,78 @@
+"""The findings about orders and confirmations; every robot derives them from the log."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+import shlex
+
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.findings import and_more, first_seen
+from swarm_consensus.features.controls.listing import RobotSummary
+
+# A failure of an order is reported after this long, since the robot tries again.
+FAILED_S = 10
+# A robot that is not parked this long after "park all" is reported.
+PARKING_S = 60
+
+
+class ControlFindings:
+    """Finds what waits for an operator."""
+
+    def __init__(self, core: Core) -> None:
+        self._core = core
+        self._state = core.state
+        # Since when each robot has failed its order, and since when it has not been parked.
+        self._failed_ns: dict[str, int] = {}
+        self._unparked_ns: dict[str, int] = {}
+
+    def orders(self, robots: Sequence[RobotSummary], now_ns: int) -> Iterator[Finding]:
+        """Yield the findings about "park all", and about the robots that have an order."""
+        controls = self._state.controls
+        if controls.parked:
+            why = f' ({controls.parked.why})' if controls.parked.why else ''
+            text = f'all robots are told to park, and do no work{why}'
+            yield Finding(
+                'fleet-parked', text, 'to resume, run `swarm park --release`', shared=True
+            )
+        watched = () if self._core.interlock.stopped else robots
+        failed = [each.robot for each in watched if each.progress == 'failed']
+        unparked = [x.robot for x in watched if controls.parked and x.progress != 'arrived']
+        self._failed_ns = first_seen(self._failed_ns, failed, now_ns)
+        self._unparked_ns = first_seen(self._unparked_ns, unparked, now_ns)
+        late = _lasting(self._failed_ns, FAILED_S, now_ns) | _lasting(
+            self._unparked_ns, PARKING_S, now_ns
+        )
+        if late:
+            first = next(each for each in robots if each.robot in late)
+            report = controls.progress(first.robot)
+            why = report.text if report and first.progress != 'unknown' else 'it does not answer'
+            text = f'{first.robot} has not followed its order: {why}' + and_more(len(late), 'robot')
+            fix = 'clear its way, or move it by hand; `swarm robots` lists all robots'
+            yield Finding('order-failed', text, fix, shared=True, about=first.robot)
+
+    def confirmations(self) -> Iterator[Finding]:
+        """Yield the finding about the confirmations that are overdue."""
+        book = self._state.tasks
+        if overdue := sorted(filter(self._is_overdue, book.loads.values())):
+            trip = book.itineraries[overdue[0]]
+            yield Finding(
+                'confirmation-overdue',
+                f'{trip.carrier} still waits for a person to confirm the {trip.step} of '
+                f"'{trip.task}' at {trip.place.title}" + and_more(len(overdue), 'transport'),
+                f'check the load, and run `swarm tasks confirm {shlex.quote(trip.task)}`',
+                shared=True,
+                about=trip.task,
+            )
+
+    def _is_overdue(self, task: str) -> bool:
+        state = self._state
+        row = state.controls.confirmations(state.tasks.live[task])
+        if row is None or not state.controls.awaits_confirmation(state.tasks, task):
+            return False
+        return 0 < row.terms.confirm_timeout_ms <= state.keyvalue.leases.time_ms - row.reached_ms
+
+
+def _lasting(since_ns: Mapping[str, int], duration_s: int, now_ns: int) -> set[str]:
+    return {robot for robot, at_ns in since_ns.items() if now_ns - at_ns >= duration_s * SECOND}

@@ -1,0 +1,223 @@
+"""The controls in a robot's loop: proposes the changes, and answers with the listing."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import replace
+import zlib
+
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.features import Feature, ticks_until
+from swarm_consensus.core.runtime_types.events import Notice, Output
+from swarm_consensus.core.state.replicated import Applied
+from swarm_consensus.features.controls import messages
+from swarm_consensus.features.controls.activity import robot_summary
+from swarm_consensus.features.controls.estimates import TaskEstimates
+from swarm_consensus.features.controls.findings import ControlFindings
+from swarm_consensus.features.controls.listing import (
+    AwaitedSignals,
+    FleetListing,
+    RobotSummary,
+    TaskOutlook,
+)
+from swarm_consensus.features.controls.refusals import change_refusal, format_refusal
+from swarm_consensus.features.routes.protocol.table import RouteTable
+from swarm_consensus.features.site.locations import Location
+from swarm_consensus.features.tasks.protocol.control_values import (
+    ConfirmStep,
+    ControlResult,
+    ParkAll,
+)
+from swarm_consensus.features.tasks.protocol.directive import ParkingState
+from swarm_consensus.features.tasks.protocol.explanations import UNKNOWN
+from swarm_consensus.features.tasks.protocol.operations import TaskResultStatus
+from swarm_consensus.features.tasks.runtime.commands import CONTROLS
+from swarm_consensus.features.tasks.runtime.locations import locations_of
+
+# The period of this robot's activity, and of the attempts to commit an alarm.
+CHECK_NS = SECOND
+# Without a `false` in between, a `true` of the button is a new press only after this pause.
+PRESS_NS = 5 * SECOND
+
+CHANGE = replace(
+    CONTROLS,
+    reasons={
+        **CONTROLS.reasons,
+        TaskResultStatus.INVALID: 'the order or the location is invalid',
+        TaskResultStatus.FULL: 'there are too many orders or locations',
+    },
+)
+
+
+class ControlFeature(Feature):
+    """Runtime feature for the controls."""
+
+    def __init__(self, core: Core) -> None:
+        self._core = core
+        self._state = core.state
+        self._robot = core.config.robot
+        self._estimates = TaskEstimates(core)
+        self._findings = ControlFindings(core)
+        self._parking = core.shared(ParkingState)
+        # What the node has last received.
+        self._locations: tuple[Location, ...] | None = None
+        self._activity: messages.OwnActivity | None = None
+        self._check_due_ns = 0
+        # Whether `park_all` was true, and the log has not taken that yet.
+        self._has_alarm = False
+        # When the button was last reported as pressed; None if it is released.
+        self._pressed_ns: int | None = None
+        # The outputs of proposals that have ended since the last step.
+        self._ended: list[Output] = []
+
+    def handle(self, request: messages.ControlInput, now_ns: int, outputs: list[Output]) -> None:
+        """Take a request, or the message of a topic."""
+        if isinstance(request, messages.ControlRequest):
+            refusal = change_refusal(self._core, request)
+            self._core.proposals.request(CHANGE, request, now_ns, outputs, refusal)
+        elif isinstance(request, messages.FleetListRequest):
+            outputs.append(
+                messages.FleetListResponse(request.key, self.listing(now_ns), self._parking.pose)
+            )
+        elif isinstance(request, messages.ConfirmButton):
+            self._on_button(request.pressed, now_ns, outputs)
+        elif not self._has_alarm and not (
+            self._state.controls.parked and self._core.raft.has_quorum
+        ):
+            self._has_alarm = True
+            self._check_due_ns = now_ns
+
+    def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
+        """Time the deliveries."""
+        for record in applied.tasks:
+            self._estimates.observe(record)
+
+    def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
+        """Pass changes to the node, and propose an alarm until it is committed."""
+        outputs += self._ended
+        self._ended.clear()
+        if (locations := locations_of(self._core)) is not self._locations:
+            self._locations = locations
+            outputs.append(messages.LocationsChanged(locations))
+        if now_ns < self._check_due_ns or format_refusal(self._core):
+            return
+        self._check_due_ns = now_ns + CHECK_NS
+        if self._has_alarm and not self._core.log_held():
+            alarm = ParkAll(True, f'the topic park_all of {self._robot}')
+            self._core.proposals.propose(CHANGE, alarm, self._on_alarm_ended)
+        own = self._summary(self._robot, self._core.raft.has_quorum)
+        controls = self._state.controls
+        activity = messages.OwnActivity(
+            own.activity, tuple(sorted(filter(controls.may_be_off, controls.orders)))
+        )
+        if activity != self._activity:
+            self._activity = activity
+            outputs.append(activity)
+
+    def idle_ticks(self, now_ns: int) -> int:
+        """Wake up only for an alarm; the robot's status is frequent enough for the rest."""
+        retries = self._has_alarm and not format_refusal(self._core)
+        return ticks_until(
+            self._check_due_ns if retries else None, now_ns, self._core.config.tick_ns
+        )
+
+    def findings(self, now_ns: int) -> Iterator[Finding]:
+        """Yield the findings about orders and confirmations."""
+        controls = self._state.controls
+        robots = self._summaries(now_ns) if controls.parked or controls.orders else ()
+        yield from self._findings.orders(robots, now_ns)
+        yield from self._findings.confirmations()
+        reason = format_refusal(self._core)
+        if self._has_alarm and (reason or not self._core.raft.has_quorum):
+            text = f'the topic park_all was true, but no robot parks: {reason or "no quorum"}'
+            yield Finding('alarm-pending', text, 'move the robots by hand', Severity.ERROR)
+
+    def listing(self, now_ns: int, *, with_tasks: bool = True) -> FleetListing:
+        """Return the fleet according to this robot. The tasks cost searches for paths."""
+        core = self._core
+        if reason := core.log_members.guest_reason or format_refusal(core):
+            return FleetListing(Status.REFUSED, reason)
+        has_quorum = core.raft.has_quorum
+        parked = self._state.controls.parked
+        registry = core.arguments.get('missions')
+        return FleetListing(
+            status=Status.DECIDED if has_quorum else Status.NO_QUORUM,
+            reason='' if has_quorum else 'this robot has no quorum; it may be out of date',
+            parked=parked is not None,
+            parked_why=parked.why if parked else '',
+            robots=self._summaries(now_ns),
+            tasks=tuple(self._outlooks(now_ns)) if with_tasks else (),
+            missions=tuple(self._signals()),
+            mission_names=tuple(sorted(registry.missions)) if registry else (),
+            parking_locations=tuple(each.name for each in locations_of(core) if each.parking),
+            locations_digest=zlib.crc32(repr(locations_of(core)).encode()),
+        )
+
+    def _reachable(self, now_ns: int) -> set[str]:
+        core = self._core
+        return {self._robot, *core.members.alive(now_ns)} if core.raft.has_quorum else set()
+
+    def _summary(self, robot: str, reachable: bool) -> RobotSummary:
+        return robot_summary(
+            self._state, robot, reachable=reachable, stopped=self._core.interlock.stopped
+        )
+
+    def _summaries(self, now_ns: int) -> tuple[RobotSummary, ...]:
+        """Return the members that work, drive or have an order. The others may be fixed cameras."""
+        state = self._state
+        reachable = self._reachable(now_ns)
+        mobile = {*state.roster.rows, *state.controls.orders, *state.of(RouteTable).view.routes}
+        robots = sorted(mobile.intersection(self._core.log_members.robots))
+        return tuple(self._summary(robot, robot in reachable) for robot in robots)
+
+    def _outlooks(self, now_ns: int) -> Iterator[TaskOutlook]:
+        book = self._state.tasks
+        if not self._core.interlock.paused:
+            for name, time_s in self._estimates.seconds(self._reachable(now_ns)).items():
+                yield TaskOutlook(name, round(time_s, 1))
+        for name in book.carried_tasks():
+            if not book.live[name].holders:
+                awaits = self._state.controls.awaits_confirmation(book, name)
+                yield TaskOutlook(
+                    name, UNKNOWN, book.step_of(name) if awaits else '', unresolved=True
+                )
+
+    def _signals(self) -> Iterator[AwaitedSignals]:
+        state = self._state
+        for row in state.missions.running.values() if state.missions_used else ():
+            signals = state.controls.signals(row.mission, row.begun)
+            if signals.awaited or signals.handled:
+                yield AwaitedSignals(row.mission, signals.awaited, signals.handled)
+
+    def _on_alarm_ended(self, outcome: object) -> None:
+        if self._has_alarm and _is_done(outcome):
+            self._has_alarm = False
+            self._ended.append(messages.TopicChange('park_all'))
+
+    def _on_button(self, pressed: bool, now_ns: int, outputs: list[Output]) -> None:
+        # A button that is stuck must not confirm every step.
+        is_held = self._pressed_ns is not None and now_ns - self._pressed_ns < PRESS_NS
+        self._pressed_ns = now_ns if pressed else None
+        if is_held or not pressed:
+            return
+        book = self._state.tasks
+        task = book.loads.get(self._robot, '')
+        if not self._state.controls.awaits_confirmation(book, task):
+            outputs.append(Notice('confirm_button is ignored: no step waits for it', warning=True))
+            return
+
+        def ended(outcome: object) -> None:
+            if _is_done(outcome):
+                self._ended.append(messages.TopicChange('confirm_button', task))
+            else:
+                text = f"the confirmation of '{task}' may be lost; press the button again"
+                self._ended.append(Notice(text, warning=True))
+
+        self._core.proposals.propose(CONTROLS, ConfirmStep(task, book.step_of(task)), ended)
+
+
+def _is_done(outcome: object) -> bool:
+    return isinstance(outcome, ControlResult) and outcome.status is TaskResultStatus.DONE

@@ -1,0 +1,79 @@
+"""Transports that wait for a person, in the fast world."""
+
+import math
+
+from swarm_testing.depot import Depot
+
+from swarm_consensus.features.controls.messages import ConfirmButton
+from swarm_consensus.features.tasks.messages import TaskRequest
+from swarm_consensus.features.tasks.protocol.operations import CancelTask
+
+
+def waits_at(depot, step):
+    return depot.run(90, lambda: any(each.confirm == step for each in depot.listing().tasks))
+
+
+def is_at(depot, location):
+    return math.dist(depot.body('robot_1').position, depot.site.location(location).point) < 0.5
+
+
+def test_each_step_waits_through_a_restart_and_park_all_until_it_is_confirmed():
+    depot = Depot(1)
+    assert depot.add(
+        'tray',
+        'west_1',
+        'west_3',
+        confirm_pickup=True,
+        confirm_dropoff=True,
+        confirm_timeout_ms=40_000,
+    )
+    assert not depot.confirm('tray')
+    assert waits_at(depot, 'pickup')
+    assert not depot.run(30, lambda: depot.findings() or not is_at(depot, 'west_1'))
+    assert depot.doing('robot_1').activity == 'awaits_confirmation'
+    depot.restart('robot_1')
+    depot.run(40)
+    assert set(depot.findings()) == {'confirmation-overdue'} and is_at(depot, 'west_1')
+    assert not depot.confirm('tray', 'dropoff') and depot.confirm('tray', 'pickup')
+
+    assert waits_at(depot, 'dropoff') and not depot.findings()
+    assert depot.park_all() and depot.run(30, lambda: depot.doing('robot_1').activity == 'parked')
+    assert not is_at(depot, 'west_3')
+    assert depot.park_all(False) and depot.run(30, lambda: is_at(depot, 'west_3'))
+    assert depot.load('tray') == 'ON_ROBOT'
+    assert depot.confirm('tray') and depot.status('tray') == 'DONE'
+    assert depot.run(20, lambda: not is_at(depot, 'west_3'))
+
+
+def test_stuck_button_confirms_nothing():
+    depot = Depot(1)
+    assert depot.add('tray', 'west_1', 'west_2', confirm_pickup=True)
+    depot.run(70, lambda: depot.swarm.put('robot_1', ConfirmButton(True)))
+    assert depot.why('tray').startswith('confirmation: ')
+    for pressed in (False, True):
+        depot.swarm.put('robot_1', ConfirmButton(pressed))
+    assert depot.finishes('tray')
+
+
+def test_cancelled_transport_needs_its_load_resolved_and_a_new_pickup_waits_again():
+    depot = Depot(1)
+    assert depot.add('tray', 'west_1', 'west_2', confirm_pickup=True) and waits_at(depot, 'pickup')
+    assert depot.resolve('tray', 'AT_PICKUP') and not depot.confirm('tray')
+    assert waits_at(depot, 'pickup')
+    assert depot.change(TaskRequest, CancelTask('tray')) and not depot.confirm('tray')
+    assert depot.run(10, lambda: 'load-waiting' in depot.findings())
+    assert depot.doing('robot_1').activity == 'needs_person'
+    assert depot.resolve('tray', 'GIVE_UP') and depot.status('tray') == 'CANCELLED'
+    assert depot.doing('robot_1').activity == 'free'
+
+
+def test_robot_that_waits_for_long_charges_and_comes_back():
+    depot = Depot(
+        1, locations='dock: {at: [0.7, 7.0], charger: true}', simulation='battery_charge_time: 200'
+    )
+    assert depot.add('tray', 'west_1', 'west_2', confirm_dropoff=True)
+    assert waits_at(depot, 'dropoff')
+    depot.body('robot_1').battery.level = 0.12
+    assert depot.run(150, lambda: is_at(depot, 'dock'))
+    assert depot.run(300, lambda: is_at(depot, 'west_2'))
+    assert depot.confirm('tray')

@@ -1,0 +1,226 @@
+"""Orders to one robot and to all, on real runtimes and workers in the fast world."""
+
+from collections import Counter
+import math
+from random import Random
+
+import pytest
+from swarm_testing.depot import LOCATIONS, Depot
+
+from swarm_consensus.features.controls.messages import ControlRequest, ParkAlarm
+from swarm_consensus.features.missions.messages import MissionRequest
+from swarm_consensus.features.missions.protocol.operations import BeginMission
+from swarm_consensus.features.site.graph.waypoints import CORRIDOR
+from swarm_consensus.features.stop.messages import ReleaseRequest, StopRequest
+from swarm_consensus.features.tasks.protocol.control_values import ParkAll
+
+CHARGER = 'dock: {at: [0.7, 7.0], charger: true}'
+
+
+def arrives(depot, *robots, seconds=60):
+    return depot.run(seconds, lambda: all(depot.doing(x).progress == 'arrived' for x in robots))
+
+
+def distance_m(depot, robot, location):
+    return math.dist(depot.body(robot).position, depot.site.location(location).point)
+
+
+def is_clear_of_passages(depot, robot):
+    roadmap = depot.site.roadmap
+    return roadmap.graph.kinds[roadmap.entries(depot.body(robot).position)[0]] < CORRIDOR
+
+
+def test_robot_out_of_service_delivers_parks_and_raises_no_finding_when_it_is_off():
+    depot = Depot(5)
+    assert depot.add('tray', 'west_1', 'west_3', robot='robot_5')
+    assert depot.run(90, lambda: depot.doing('robot_5').activity == 'loaded')
+    assert depot.order('robot_5', 'OUT_OF_SERVICE', hand_back=True, why='worn wheel')
+    assert not depot.doing('robot_5').may_be_off
+    assert depot.finishes('tray') and arrives(depot, 'robot_5')
+    depot.fleet.power_off('robot_5')
+    assert not depot.run(60, depot.findings)
+    assert depot.doing('robot_5').activity == 'out_of_service'
+
+    depot.fleet.power_on('robot_5')
+    assert depot.add('next', 'west_2', robot='robot_5')
+    assert not depot.run(25, lambda: depot.status('next') != 'OPEN')
+    assert 'out of service' in depot.why('next')
+    assert depot.order('robot_5', 'IN_SERVICE') and depot.finishes('next')
+
+
+@pytest.mark.parametrize('right_of_way', [True, False])
+def test_robot_hands_back_its_task_stays_at_a_location_and_parks_with_the_others(right_of_way):
+    depot = Depot(2, right_of_way=right_of_way)
+    assert depot.add('job', 'east_1', work=20)
+    assert depot.run(20, lambda: depot.status('job') == 'STARTED')
+    (robot,) = depot.state.tasks.record('job').holders
+    assert depot.order(robot, 'GO_TO', 'west_3', hand_back=True)
+    assert depot.finishes('job') and arrives(depot, robot)
+    assert robot not in depot.state.tasks.record('job').done
+    assert not depot.state.roster.rows[robot].setbacks
+    assert not depot.run(25, lambda: distance_m(depot, robot, 'west_3') > 0.5)
+    assert depot.park_all() and arrives(depot, *depot.running)
+    assert distance_m(depot, robot, 'west_3') > 1
+    assert depot.park_all(False)
+    assert depot.run(60, lambda: distance_m(depot, robot, 'west_3') < 0.5)
+
+
+def test_robot_charges_on_order_and_returns_to_its_earlier_state():
+    depot = Depot(2, locations=CHARGER, simulation='battery_start: 0.8, battery_charge_time: 300')
+    assert not depot.order('robot_1', 'GO_TO', 'dock')
+    assert depot.order('robot_1', 'OUT_OF_SERVICE') and depot.order('robot_1', 'CHARGE')
+    assert depot.run(90, lambda: 'charges at dock' in depot.doing('robot_1').reason)
+    assert depot.park_all() and arrives(depot, 'robot_1', 'robot_2')
+    assert depot.doing('robot_1').reason == 'it stays on its charger'
+    assert depot.park_all(False)
+    assert depot.run(120, lambda: depot.doing('robot_1').may_be_off)
+    assert depot.body('robot_1').battery.level > 0.88 and distance_m(depot, 'robot_1', 'dock') > 0.8
+    assert depot.order('robot_2', 'CHARGE')
+    assert depot.run(200, lambda: 'robot_2' not in depot.state.controls.orders)
+    assert depot.body('robot_2').battery.level > 0.88
+
+
+@pytest.mark.parametrize('robots', [3, pytest.param(10, marks=pytest.mark.slow)])
+def test_park_all_clears_the_passages_and_each_load_is_then_delivered_once(robots):
+    depot = Depot(robots)
+    steps_done = Counter()
+    depot.on_report = lambda robot, x: steps_done.update(
+        [(x.task, depot.load(x.task))] if x.kind.name == 'DONE' else []
+    )
+    tasks = [f'load_{number}' for number in range(robots + 2)]
+    for number, task in enumerate(tasks):
+        assert depot.add(task, LOCATIONS[number % 6], LOCATIONS[(number + 3) % 6])
+    assert depot.run(
+        120, lambda: not all(is_clear_of_passages(depot, x) for x in depot.state.tasks.loads)
+    )
+    depot.swarm.put('robot_2', ParkAlarm())
+    depot.run(60)
+    assert all(is_clear_of_passages(depot, robot) for robot in depot.running)
+    assert {each.activity for each in depot.listing().robots} == {'parked'}
+    assert depot.state.tasks.loads and set(depot.findings()) == {'fleet-parked'}
+    assert all('the load of' in depot.doing(robot).text for robot in depot.state.tasks.loads)
+    depot.restart(depot.swarm.leader)
+    assert not depot.run(20, depot.state.tasks.held)
+    assert depot.park_all(False)
+    assert depot.run(500, lambda: not depot.state.tasks.live)
+    assert {depot.load(task) for task in tasks} == {'DELIVERED'}
+    assert {steps_done[task, load] for task in tasks for load in ('PICKING_UP', 'ON_ROBOT')} == {1}
+    assert depot.fleet.floor.robot_contacts == 0
+
+
+def test_stop_overrides_park_all_and_a_dead_robot_is_not_reported_as_parked():
+    depot = Depot(3)
+    assert depot.order('robot_1', 'GO_TO', 'west_2') and arrives(depot, 'robot_1')
+    depot.fleet.power_off('robot_3')
+    depot.run(15)
+    depot.ask(StopRequest, True, 0)
+    assert depot.park_all()
+    depot.run(15)
+    assert distance_m(depot, 'robot_1', 'west_2') < 0.5
+    assert depot.doing('robot_1').progress == 'failed'
+    assert depot.change(ReleaseRequest, ()) and arrives(depot, 'robot_1', 'robot_2')
+    assert depot.doing('robot_3').progress == 'unknown'
+    assert depot.run(70, lambda: 'robot_3' in depot.findings().get('order-failed', ''))
+
+
+def test_alarm_without_a_quorum_is_a_finding_and_parks_the_fleet_later():
+    depot = Depot(2)
+    depot.fleet.power_off('robot_2')
+    depot.swarm.put('robot_1', ParkAlarm())
+    assert depot.run(30, lambda: 'alarm-pending' in depot.findings())
+    depot.fleet.power_on('robot_2')
+    assert depot.run(30, lambda: depot.state.controls.parked)
+    assert depot.park_all(False)
+    assert not depot.run(10, lambda: depot.state.controls.parked)
+
+
+def test_mission_keeps_its_robot_while_all_park_and_starts_no_step():
+    codes = 'missions: [swarm_testing.depot:hold, swarm_testing.depot:nudge]'
+    depot = Depot(1, consensus=f'{codes}, activities: [swarm_testing.depot:move]')
+    assert depot.change(MissionRequest, BeginMission('held', 'hold', b'null'))
+    assert depot.run(20, lambda: depot.doing('robot_1').activity == 'mission')
+    assert depot.park_all() and arrives(depot, 'robot_1')
+    assert depot.change(MissionRequest, BeginMission('moving', 'nudge', b'null'))
+    depot.run(40)
+    (step,) = depot.state.missions.get('moving').activities.values()
+    assert not step.robot and set(depot.findings()) == {'fleet-parked'}
+    assert depot.park_all(False)
+    assert depot.run(60, lambda: not depot.state.missions.running)
+    assert {row.status.name for row in depot.state.missions.rows()} == {'COMPLETED'}
+
+
+def test_controls_are_refused_while_an_older_release_would_ignore_them():
+    depot = Depot(2, consensus='format_max: 25')
+    assert not depot.park_all() and not depot.order('robot_1', 'OUT_OF_SERVICE')
+    assert not depot.add('tray', 'west_1', 'west_2', confirm_pickup=True)
+    assert 'format 26' in depot.listing().reason
+    depot.restart('robot_1', consensus='')
+    depot.run(20)
+    assert not depot.change(ControlRequest, ParkAll(True), robot='robot_1')
+    assert depot.add('plain', 'west_1') and depot.finishes('plain')
+    depot.restart('robot_2', consensus='')
+    assert depot.run(60, lambda: depot.state.format == 26)
+    assert depot.park_all() and arrives(depot, 'robot_1', 'robot_2')
+
+
+def test_worker_that_has_died_out_of_service_is_reported_once_it_should_work():
+    depot = Depot(1)
+    assert depot.order('robot_1', 'OUT_OF_SERVICE') and arrives(depot, 'robot_1')
+    depot.fleet.robots['robot_1']._orders.report = lambda now_ns: None
+    assert not depot.run(40, depot.findings)
+    assert depot.order('robot_1', 'IN_SERVICE')
+    assert depot.run(15, lambda: 'worker-silent' in depot.findings())
+
+
+@pytest.mark.parametrize(('work_s', 'load'), [(15, 'ON_ROBOT'), (100, 'PICKING_UP')])
+def test_park_all_waits_for_a_pickup_only_within_its_grace(work_s, load):
+    depot = Depot(1)
+    assert depot.add('tray', 'west_1', 'east_1', work=work_s)
+    assert depot.run(90, lambda: depot.load('tray') == 'PICKING_UP')
+    depot.run(1)
+    assert depot.park_all() and arrives(depot, 'robot_1')
+    assert depot.load('tray') == load
+    assert ('load-waiting' in depot.findings()) == (load == 'PICKING_UP')
+
+
+def test_robot_undocks_before_it_goes_out_of_service():
+    dock = 'dock: {at: [1.2, 7.0], heading: 180 deg, charger: true}'
+    depot = Depot(
+        1, locations=dock, site='dock_distance: 0.6', simulation='dock: nav2, battery_start: 0.3'
+    )
+    assert depot.run(120, lambda: 'charges at' in depot.doing('robot_1').reason)
+    assert depot.order('robot_1', 'GO_TO', 'west_1') and arrives(depot, 'robot_1')
+    assert depot.fleet.robots['robot_1'].worker.charging.visit.docked is None
+    assert distance_m(depot, 'robot_1', 'west_1') < 0.5 and not depot.fleet.floor.wall_contacts
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('seed', [0])
+def test_random_orders_lose_no_load_and_leave_no_robot_behind(seed):
+    random = Random(seed)
+    depot = Depot(
+        4, seed, locations=CHARGER, simulation='battery_start: 0.6, battery_charge_time: 150'
+    )
+
+    def confirm_all():
+        for each in depot.listing().tasks:
+            if each.confirm:
+                depot.confirm(each.task, each.confirm)
+        return not depot.state.tasks.live
+
+    for number in range(25):
+        robot = random.choice(depot.running)
+        action = random.choice(['OUT_OF_SERVICE', 'IN_SERVICE', 'IN_SERVICE', 'CHARGE', 'GO_TO'])
+        place = random.choice(LOCATIONS) if action == 'GO_TO' else ''
+        assert depot.order(robot, action, place, hand_back=random.random() < 0.5)
+        assert depot.park_all(random.random() < 0.2)
+        if number % 3 == 0:
+            confirm_all()
+            terms = {x: random.random() < 0.5 for x in ('confirm_pickup', 'confirm_dropoff')}
+            assert depot.add(f't{number}', *random.sample(LOCATIONS, 2), **terms)
+        depot.run(random.uniform(0, 20))
+    assert depot.park_all() and arrives(depot, *depot.running)
+    assert depot.park_all(False) and all(depot.order(x, 'IN_SERVICE') for x in depot.running)
+    assert depot.run(500, confirm_all), depot.findings()
+    assert {each.status.name for each in depot.state.tasks.records()} == {'DONE'}
+    assert depot.fleet.floor.robot_contacts == 0 and depot.findings() == {}
