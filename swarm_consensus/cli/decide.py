@@ -43,7 +43,7 @@ def run(arguments: argparse.Namespace) -> int:
             await show(decision)
         return 0
 
-    return ask(arguments, question)
+    return ask(arguments, question, names_robot=True)
 
 
 async def _explain(

@@ -1,10 +1,17 @@
-"""What each robot does in a few words, and why it is not working if it is not."""
+"""
+What each robot does in a few words, and why it is not working if it is not.
+
+The robots derive that from the log (features/controls/activity.py). This module adds what only an
+observer sees, and covers the swarms of older releases.
+"""
 
 from __future__ import annotations
 
 from enum import Enum
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.features.controls.activity import CHARGING_WORDS
+from swarm_consensus.features.controls.listing import ActivityCode, RobotSummary
 from swarm_consensus.views.right_of_way import route_words
 from swarm_consensus.views.values import DutyRow, RobotRow, SwarmView, TaskLine, WorkerDuty
 
@@ -23,12 +30,6 @@ _REFUSALS = (
     ('transform from', 'not localized'),
     ('it is starting', 'starting'),
 )
-# By the code of the worker. These are routine, unlike a robot that finds no charger.
-_CHARGING = {
-    'charger_queue': 'queues for a charger',
-    'to_charger': 'going to a charger',
-    'charging': 'charging',
-}
 
 
 class ActivityKind(Enum):
@@ -42,6 +43,22 @@ class ActivityKind(Enum):
     # It cannot take tasks.
     UNAVAILABLE = 'unavailable'
     UNKNOWN = 'unknown'
+
+
+# The other codes leave the words to the robot's own topics, which say more.
+_KINDS: dict[str, ActivityKind] = {
+    ActivityCode.WORKING: ActivityKind.WORKING,
+    ActivityCode.LOADED: ActivityKind.WORKING,
+    ActivityCode.MISSION: ActivityKind.WORKING,
+    ActivityCode.WAITS_FOR_ROBOT: ActivityKind.WORKING,
+    ActivityCode.AWAITS_CONFIRMATION: ActivityKind.WORKING,
+    ActivityCode.WAITS_FOR_CHARGER: ActivityKind.IDLE,
+    ActivityCode.CHARGING: ActivityKind.IDLE,
+    ActivityCode.NEEDS_PERSON: ActivityKind.UNAVAILABLE,
+    ActivityCode.PARKING: ActivityKind.UNAVAILABLE,
+    ActivityCode.PARKED: ActivityKind.UNAVAILABLE,
+    ActivityCode.OUT_OF_SERVICE: ActivityKind.UNAVAILABLE,
+}
 
 
 @value
@@ -73,19 +90,30 @@ def activities(view: SwarmView) -> dict[str, RobotActivity]:
     any_open = any(task.status == 'OPEN' for task in view.work.tasks)
     listing = view.right_of_way
     routes = {x.robot: route_words(x) for x in listing.routes} if listing else {}
+    summaries = view.work.fleet.robots
+    loads = {line.carrier: line.task for line in view.work.tasks if line.carrier}
     found = {}
     for row in view.robots:
-        duty, task = view.duties.get(row.robot, DutyRow()), held.get(row.robot)
+        duty = view.duties.get(row.robot, DutyRow())
+        task = held.get(row.robot)
+        summary = summaries.get(row.robot)
+        load = loads.get(row.robot, '')
+        is_off = summary is not None and summary.may_be_off and not row.heard
         kind, text, reason = (
-            _hindrance(row, duty)
+            (None if is_off else _hindrance(row, duty))
+            or _from_log(summary)
             or _work(view, duty, task)
             or _charging(duty)
             or _refusal(duty)
+            or _waiting_load(load)
             or _idle(view, row, duty, any_open)
         )
-        if listing and not listing.problem and (words := routes.get(row.robot)):
+        if load and load not in text:
+            text += f'; has the load of {load}'
+        if listing and not (listing.problem or is_off) and (words := routes.get(row.robot)):
             text = f'{text}; {words}'
         name = task.task if task is not None else duty.task if row.heard else ''
+        name = name or (summary.task if summary else load)
         battery = duty.battery if row.heard else None
         found[row.robot] = RobotActivity(kind, text, reason, name, battery)
     return found
@@ -111,12 +139,23 @@ def _hindrance(row: RobotRow, duty: DutyRow) -> _Words | None:
             'the robot is not in contact with a majority of the voters: it cannot get or keep tasks'
         )
         return ActivityKind.UNAVAILABLE, 'no quorum', reason
+    if duty.overdue:
+        return ActivityKind.UNAVAILABLE, 'does not stop', duty.overdue
     return None
 
 
+def _from_log(summary: RobotSummary | None) -> _Words | None:
+    if summary is None or summary.activity not in _KINDS:
+        return None
+    return _KINDS[summary.activity], summary.text, summary.reason
+
+
+def _waiting_load(load: str) -> _Words | None:
+    reason = 'it takes no other task until the load is delivered or resolved'
+    return (ActivityKind.UNAVAILABLE, f'has the load of {load}', reason) if load else None
+
+
 def _work(view: SwarmView, duty: DutyRow, task: TaskLine | None) -> _Words | None:
-    if duty.overdue:
-        return ActivityKind.UNAVAILABLE, 'does not stop', duty.overdue
     if task is None or view.work.problem:
         if duty.task:
             return ActivityKind.WORKING, f'working on {duty.task}', ''
@@ -135,9 +174,8 @@ def _charging(duty: DutyRow) -> _Words | None:
     code, reason = duty.charging if duty.charging[0] else (duty.code, duty.reason)
     if duty.worker is WorkerDuty.SILENT:
         return None
-    if code == 'no_charger':
-        return ActivityKind.UNAVAILABLE, 'reaches no charger', reason
-    return (ActivityKind.IDLE, _CHARGING[code], reason) if code in _CHARGING else None
+    words = CHARGING_WORDS.get(code)
+    return None if words is None else (_KINDS[words.code], words.text, reason)
 
 
 def _refusal(duty: DutyRow) -> _Words | None:
@@ -160,10 +198,6 @@ def _refusal(duty: DutyRow) -> _Words | None:
 def _idle(view: SwarmView, row: RobotRow, duty: DutyRow, any_open: bool) -> _Words:
     if row.robot in view.work.suspects:
         return ActivityKind.UNAVAILABLE, 'suspect', view.work.suspects[row.robot]
-    for each in view.work.missions if not view.work.problem else ():
-        if each.worker == row.robot and not each.ended:
-            reason = 'the robot runs the code of this mission, and has no task'
-            return ActivityKind.IDLE, f'running mission {each.mission}', reason
     if duty.worker is WorkerDuty.NONE:
         observes = any(
             belief.fresh and belief.robot == row.robot

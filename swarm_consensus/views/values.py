@@ -9,6 +9,7 @@ from enum import Enum
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.features.site.locations import Location
+from swarm_consensus.views.fleet import FleetView
 from swarm_consensus.views.right_of_way import RightOfWayView
 
 
@@ -299,6 +300,7 @@ class WorkView:
     :param task_counts: number of tasks by status; `mission_counts` is the same for missions.
     :param suspects: why a robot is suspect, by robot; known only while there are unfinished tasks.
     :param locations: the locations of that robot's site.
+    :param fleet: its activities, orders and expected times.
     """
 
     robot: str = ''
@@ -309,6 +311,7 @@ class WorkView:
     mission_counts: Mapping[str, int] = field(default_factory=dict)
     suspects: Mapping[str, str] = field(default_factory=dict)
     locations: tuple[Location, ...] = ()
+    fleet: FleetView = FleetView()
 
 
 @value

@@ -14,6 +14,7 @@ import time
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.events import Output, StatusReport
 from swarm_consensus.core.subjects.messages import DecisionMade, DecisionRepeated, DecisionsRestored
+from swarm_consensus.features.controls.runtime import ControlFeature
 from swarm_consensus.features.keyvalue.protocol.operations import prefix_end
 from swarm_consensus.features.missions.messages import (
     MissionNotification,
@@ -33,6 +34,7 @@ from swarm_consensus.features.tasks.messages import TaskChanged
 from swarm_consensus.features.tasks.protocol.record import TaskRecord
 from swarm_consensus.simulation.in_process import START_S, InProcessSwarm
 from swarm_consensus.views.console.scene import SimulationScene
+from swarm_consensus.views.fleet import FleetView
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.right_of_way import RightOfWayView, view_of_listing
 from swarm_consensus.views.values import (
@@ -69,7 +71,9 @@ class SimulationSource:
         """Take the state of the world, and return it with what the robots store."""
         work = work_view(self._swarm.leader, self._tasks, self._missions)
         site = self._swarm.world.config(self._swarm.robots[0]).of(SiteSettings).site
-        work = replace(work, locations=tuple(site.locations) if site else ())
+        work = replace(
+            work, locations=tuple(site.locations) if site else (), fleet=self._read_fleet()
+        )
         self._routes = self._read_routes()
         with self._lock:
             self._scene = scene
@@ -109,6 +113,14 @@ class SimulationSource:
         items = runtime.state.keyvalue.range(HOURS, prefix_end(HOURS), 10**6, 10**9).items
         shift = tuple((each.key, each.value) for each in items)
         return replace(scene, shift=shift, wall_s=START_S + swarm.now_s)
+
+    def _read_fleet(self) -> FleetView:
+        """Leave out the expected times: they would fill the robot's caches, and change the run."""
+        world = self._swarm.world
+        runtime = world.runtime(self._swarm.leader) if self._swarm.leader else None
+        if runtime is None or (feature := runtime.features.loaded(ControlFeature)) is None:
+            return FleetView()
+        return FleetView().updated(feature.listing(world.now_ns, with_tasks=False), time.time())
 
     def _read_routes(self) -> RightOfWayView | None:
         """Read the runtime directly, because a request would change the run."""

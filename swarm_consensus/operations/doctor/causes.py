@@ -151,7 +151,7 @@ def _unexplained(
         text = 'not heard here, although other robots hear it; the cause is unknown'
         fix = 'check the network between it and this machine; on a busy machine, raise --timeout'
         yield Finding('robot-absent', text, fix, severity, running)
-    fix = 'start it with `swarm up`; if it runs, run `swarm doctor FILE` on its machine too'
+    fix = 'on its machine, run `swarm up swarm.yaml`; if it runs, `swarm doctor swarm.yaml`'
     if not (anyone or explained or stopped):
         others = f'; these swarms are: {", ".join(view.other_swarms)}' if view.other_swarms else ''
         yield Finding('robot-absent', f'no robot is heard{others}', fix, severity, unknown)

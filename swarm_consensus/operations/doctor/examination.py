@@ -45,6 +45,7 @@ def absent_robots(swarm: Swarm | None, view: SwarmView) -> tuple[str, ...]:
         for row in view.robots
         if row.part in ('voter', 'learner') or row.state in ('alive', 'suspect')
     }
+    expected -= view.work.fleet.may_be_off
     return tuple(sorted(expected - {row.robot for row in view.robots if row.heard}))
 
 

@@ -17,7 +17,7 @@ from swarm_consensus.views.values import SwarmView
 _ABOUT_KEYS = re.compile(r'\bkeys?\b')
 _KEY_FIX = (
     'compare `members` and the keys of both machines; an operator admits a new key with '
-    '`swarm keys FILE --admit NAME KEY --role ROLE` (docs/keys.md)'
+    '--admit: see `swarm keys --help` (docs/keys.md)'
 )
 
 
@@ -47,7 +47,7 @@ def examine_station(
     finding = Finding(
         'robot-unlisted',
         'other robots hear it, but the station of this machine does not have it in `robots`',
-        'copy the swarm.yaml of the robots here, and restart `swarm station` if it runs',
+        'copy the swarm.yaml of the robots here, and restart the station if it runs',
         robots=unlisted,
     )
     gap = f'the state and the sensors of {listed(unlisted)}: the station does not list them'
@@ -70,8 +70,8 @@ def without_station(findings: Sequence[Finding]) -> Iterator[Finding]:
                 each,
                 text=f'{each.text}; no station runs here, so it is unknown whether robots run '
                 'on other machines',
-                fix='on a robot, start it with `swarm up`; elsewhere, `swarm station FILE` says '
-                'why no station starts',
+                fix='on a robot, start it with `swarm up swarm.yaml`; elsewhere, '
+                '`swarm station swarm.yaml` says why no station starts',
             )
         else:
             yield each

@@ -9,15 +9,16 @@ that state needs a lock, or is replaced as a whole.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Mapping
-from typing import TYPE_CHECKING, Protocol, TypeVar
+from collections.abc import Awaitable, Callable, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar
+import uuid
 
 from aiohttp import web
 
 from swarm_consensus.client import AsyncioSwarmClient, ClientClosedError, SwarmClientError
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.views.console.scene import SimulationScene
-from swarm_consensus.views.console.web_requests import refusal
+from swarm_consensus.views.console.web_requests import json_response, refusal, request_fields
 from swarm_consensus.views.fleet_map.state import FleetMapOptions
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.client_pool import ClientPool
@@ -33,6 +34,7 @@ Collections = Mapping[str, Mapping[str, object]]
 
 # Slows down attempts to guess the token.
 WRONG_TOKEN_S = 0.5
+CHANGE_S = 10.0
 IN_PROCESS = 'the in-process simulation takes no requests: run `swarm sim` with --ros or --gazebo'
 
 
@@ -79,6 +81,29 @@ class PanelContext:
         if not self.access.allows(request.headers.get('Authorization', '')):
             await asyncio.sleep(WRONG_TOKEN_S)
             raise refusal(web.HTTPUnauthorized, 'the token is wrong')
+
+    async def change_fields(
+        self, request: web.Request, required: Sequence[str], **kinds: type
+    ) -> dict[str, Any]:
+        """Authorize a change, and return its fields with `request_id` and `timeout`."""
+        await self.authorize(request)
+        fields = await request_fields(request, **kinds, request_id=str)
+        for name in required:
+            if fields.get(name, '') == '':
+                raise refusal(web.HTTPBadRequest, f"'{name}' must not be empty")
+        # The same id goes to each robot that is tried.
+        fields['request_id'] = fields.get('request_id') or uuid.uuid4().hex
+        return {**fields, 'timeout': CHANGE_S}
+
+    async def change(
+        self, question: Callable[[AsyncioSwarmClient], Awaitable[Any]]
+    ) -> web.Response:
+        """Send a change with `ask_any`, and return its status and reason."""
+        try:
+            outcome = await self.ask_any(question)
+        except OverflowError as error:
+            raise refusal(web.HTTPBadRequest, f'a number is out of range: {error}') from None
+        return json_response({'status': outcome.status.name, 'reason': outcome.reason})
 
     async def ask(
         self, robot: str, question: Callable[[AsyncioSwarmClient], Awaitable[T]]

@@ -135,9 +135,9 @@ class FleetMap:
         pose = self._poses.get(robot)
         if pose is not None and now_s - pose.at_s <= FRESH_S:
             return pose
-        if robot not in view.places:
+        place = view.places[robot][:2] if robot in view.places else _resting_place(view, robot)
+        if place is None:
             return None
-        place = view.places[robot][:2]
         if pose is not None and math.dist(pose.place, place) <= SAME_PLACE_M:
             return _Pose(place, pose.yaw, now_s)
         return _Pose(place, None, now_s)
@@ -168,6 +168,15 @@ class FleetMap:
             yield 'No robot is heard: objects and tasks are as last reported.'
         if links > LINKS_MAX:
             yield f'{links - LINKS_MAX} of {links} links are not drawn; weak links come first.'
+
+
+def _resting_place(view: SwarmView, robot: str) -> Point | None:
+    """Return where a robot reports that it stands on its route; a paused worker gives no place."""
+    listing = view.right_of_way
+    for route in listing.routes if listing and not listing.problem else ():
+        if route.robot == robot and route.state in ('idle', 'at_goal'):
+            return route.x[0], route.y[0]
+    return None
 
 
 def wrong_frame(what: str, frame: str, wanted: str) -> str:

@@ -22,6 +22,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.features.agents.assistant.approvals import TOO_LATE, answer, questions_now
 from swarm_consensus.views.console.feed import ViewerFeed
 from swarm_consensus.views.console.panel import PanelContext, ViewSource
+from swarm_consensus.views.console.panels.controls import ControlsPanel
 from swarm_consensus.views.console.panels.evidence import EvidencePanel
 from swarm_consensus.views.console.panels.history import HistoryPanel
 from swarm_consensus.views.console.panels.map import MapPanel
@@ -46,7 +47,7 @@ from swarm_consensus.views.values import SwarmView
 
 PANELS = (
     *(OverviewPanel, MapPanel, RoutesPanel, RobotPanel, WorkPanel, SchedulesPanel),
-    *(SearchesPanel, ShiftPanel, EvidencePanel, HistoryPanel),
+    *(ControlsPanel, SearchesPanel, ShiftPanel, EvidencePanel, HistoryPanel),
 )
 PAGE = Path(__file__).parent / 'page'
 LOOPBACK_HOSTS = frozenset({'localhost', '127.0.0.1', '[::1]'})

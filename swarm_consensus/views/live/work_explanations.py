@@ -18,6 +18,7 @@ from swarm_consensus.client import (
 )
 from swarm_consensus.features.site.locations import Location
 from swarm_consensus.features.tasks.client.explanations import TaskTexts, if_available
+from swarm_consensus.features.tasks.protocol.explanations import TaskCause, TaskExplanation
 from swarm_consensus.features.tasks.protocol.itinerary import Itinerary
 from swarm_consensus.views.values import TaskLine, WorkView
 from swarm_consensus.views.work import with_itinerary
@@ -48,6 +49,7 @@ class WorkExplanations:
         self._locations: tuple[Location, ...] = ()
         self._due_s = -math.inf
         self._locations_due_s = -math.inf
+        self._locations_digest = 0
         self.changed = True
         self.has_site: bool | None = None
 
@@ -58,6 +60,9 @@ class WorkExplanations:
     def step(self, node: Node, client: SwarmClient, work: WorkView) -> None:
         """Start a read if it is due; none is needed once all tasks have ended."""
         assert node.executor is not None
+        if (fleet := work.fleet.listing) and fleet.locations_digest != self._locations_digest:
+            self._locations_digest = fleet.locations_digest
+            self._locations_due_s = -math.inf
         if time.monotonic() >= self._locations_due_s:
             self._locations_due_s = time.monotonic() + LOCATIONS_RETRY_S
             node.executor.create_task(self._read_locations, client)
@@ -120,4 +125,15 @@ class WorkExplanations:
         current = line.task in self._texts.by_task and not line.ended
         line = with_itinerary(line, self._itineraries.get(line.task), current)
         why = self._texts.why(line.task, TaskStatus[line.status], line.robots)
+        award = self._texts.by_task.get(line.task)
+        if why and award and award.code == TaskCause.AWARDED and award.distance >= 0:
+            why = _award_words(award)
         return replace(line, why=why) if why else line
+
+
+def _award_words(award: TaskExplanation) -> str:
+    """Say why a robot got a task, without the bids, which mean nothing to an operator."""
+    text = f'{", ".join(award.robots)} was the best choice, {award.distance:.1f} m away'
+    if award.runner_up:
+        return f'{text}; the next best was {award.runner_up}'
+    return f'{text}; no other robot offered to do it'

@@ -22,6 +22,7 @@ from swarm_consensus.client import (
     SwarmClientError,
     TaskState,
 )
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.ros.qos import NO_EVENTS, reliable_qos
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.runtime_types.events import RobotStatus
@@ -29,6 +30,7 @@ from swarm_consensus.features.missions.client.pages import MissionPages
 from swarm_consensus.features.missions.client.values import report_from
 from swarm_consensus.msg import MissionState
 from swarm_consensus.msg import TaskState as TaskStateMessage
+from swarm_consensus.views.live.fleet_follower import FleetFollower
 from swarm_consensus.views.live.route_follower import RouteFollower
 from swarm_consensus.views.live.work_explanations import WorkExplanations
 from swarm_consensus.views.values import MissionLine, TaskLine, WorkView
@@ -145,6 +147,7 @@ class WorkFollower:
         self._caught_up: dict[str, int] = {}
         self._view = WorkView()
         self.routes = RouteFollower()
+        self._fleet = FleetFollower()
         self._explanations = WorkExplanations()
 
     def follow(self, robot: str, client: SwarmClient, topics: Mapping[str, str]) -> None:
@@ -185,6 +188,7 @@ class WorkFollower:
         self.robot = ''
         self.client = None
         self._status = None
+        self._fleet.lose_robot('the robot that gave it is no longer asked')
         self._explanations = WorkExplanations()
         self._resync()
 
@@ -210,9 +214,11 @@ class WorkFollower:
             index = 0 if self._status is None else self._status.applied_index
             self._tasks.step(self._node, self.client, self.robot, index)
             self._missions.step(self._node, self.client, self.robot, index)
+            assert self._node.executor is not None
+            if self._fleet.start_read():
+                self._node.executor.create_task(self._fleet.read, self.client)
             self._explanations.step(self._node, self.client, self._view)
             if self.routes.start_read(self._explanations.has_site):
-                assert self._node.executor is not None
                 self._node.executor.create_task(self.routes.read, self.client, self.robot)
         # The view names a robot only when both lists were read, so that "no tasks" is true.
         robot = self._missions.robot and self._tasks.robot
@@ -224,7 +230,10 @@ class WorkFollower:
         if changed or (robot, problem) != (self._view.robot, self._view.problem):
             plain = work_view(robot, self._task_copy, self._mission_copy, problem)
             self._view = self._explanations.added_to(plain)
-            self._publish(self._view)
+        elif self._view.fleet is self._fleet.view:
+            return
+        self._view = replace(self._view, fleet=self._fleet.view)
+        self._publish(self._view)
 
     def _resync(self) -> None:
         self._tasks.resync()

@@ -8,13 +8,17 @@ import math
 import pytest
 
 from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.features.charging.protocol.battery import BatteryGauge
 from swarm_consensus.features.charging.protocol.readings import BatteryReading
 from swarm_consensus.features.charging.settings import ChargingSettings
+from swarm_consensus.features.controls.listing import FleetListing, RobotSummary
 from swarm_consensus.features.tasks.protocol.execution.duty import Duty
+from swarm_consensus.operations.doctor.examination import absent_robots
 from swarm_consensus.views.activities import ActivityKind, RobotActivity, activities
 from swarm_consensus.views.detectors import ERROR, OK, SILENT_S, WARN
+from swarm_consensus.views.fleet import FleetView
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.robot_reports import NAMESPACES_MAX, WARNINGS_MAX, RobotReports
 from swarm_consensus.views.values import (
@@ -34,7 +38,15 @@ STARTED = WorkView(
 )
 OPEN = WorkView('r1', (TaskLine('a', 'OPEN', ('r1',), ''), TaskLine('b', 'DONE', ('r1',), '')))
 MISSION = WorkView('r1', missions=(MissionLine('m', 'patrol', 'RUNNING', 'r1', (), ''),))
+LOADED = WorkView('r1', (TaskLine('a', 'OPEN', ('r1',), '', carrier='r1'),))
 WORKER = '/r1/nav_worker: worker'
+
+
+def listed(code, problem=''):
+    summary = RobotSummary('r1', code, 'from the log', 'why', may_be_off=code == 'out_of_service')
+    return WorkView(
+        'r1', fleet=FleetView(FleetListing(Status.DECIDED, '', robots=(summary,)), 0.0, problem)
+    )
 
 
 def activity(duty: DutyRow = ON, work: WorkView = NO_WORK, **row: object) -> RobotActivity:
@@ -49,7 +61,12 @@ def activity(duty: DutyRow = ON, work: WorkView = NO_WORK, **row: object) -> Rob
     [
         (activity(), 'idle', 'idle'),
         (activity(work=OPEN), 'idle', 'waiting for a task'),
-        (activity(work=MISSION), 'idle', 'running mission m'),
+        (activity(work=MISSION), 'idle', 'idle'),
+        (activity(work=LOADED), 'unavailable', 'has the load of a'),
+        (activity(work=listed('parked')), 'unavailable', 'from the log'),
+        (activity(work=listed('parked', problem='no quorum')), 'idle', 'idle'),
+        (activity(work=listed('parked'), heard=False), 'unknown', 'not heard'),
+        (activity(work=listed('out_of_service'), heard=False), 'unavailable', 'from the log'),
         (activity(DutyRow()), 'idle', 'no worker'),
         (activity(work=STARTED), 'working', 'working on b'),
         (activity(replace(ON, task='c')), 'working', 'working on c'),
@@ -181,3 +198,9 @@ def test_worker_timeout_follows_slow_simulation_time() -> None:
     assert reports.details('/r1', ['/r1'], 20.0).clock_s == pytest.approx(4.0)
     assert reports.duty('/r1', 20.0).worker is WorkerDuty.ON
     assert reports.duty('/r1', 40.0).worker is WorkerDuty.SILENT
+
+
+@pytest.mark.parametrize(('code', 'absent'), [('out_of_service', ()), ('unknown', ('r1',))])
+def test_doctor_does_not_miss_a_robot_that_is_out_of_service(code, absent):
+    view = replace(Picture().look(0), robots=(replace(ROW, heard=False),), work=listed(code))
+    assert absent_robots(None, view) == absent

@@ -9,7 +9,7 @@ from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.operations.doctor.network.host_causes import LOSS_FIX, LOSS_MIN
 from swarm_consensus.views.values import LinkDirection, SwarmView
 
-_LOOK_THERE = 'run `swarm doctor FILE` on one of them'
+_LOOK_THERE = 'run `swarm doctor swarm.yaml` on one of them'
 
 
 def link_findings(view: SwarmView, explained: Collection[str]) -> Iterator[Finding]:

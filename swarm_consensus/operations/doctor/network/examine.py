@@ -28,7 +28,7 @@ from swarm_consensus.views.values import SwarmView
 # Robots announce themselves within this time, and the kernel gives up on a neighbour.
 SURVEY_S_MIN = 4.0
 _CLUES_MAX = 3
-_RUN_THERE = 'start it with `swarm up`; if it runs, run `swarm doctor FILE` on its machine too'
+_RUN_THERE = 'on its machine, run `swarm up swarm.yaml`; if it runs, `swarm doctor swarm.yaml`'
 # A robot reports these about a peer that it hears badly or not at all.
 _SYMPTOMS = frozenset({'link-problem', 'no-progress', 'no-quorum', 'no-spare-voter'})
 
@@ -225,7 +225,7 @@ def _without_file(survey: NetworkSurvey, channel: LinkChannel) -> Finding:
     return Finding(
         'robot-absent',
         _with_clues(f'no robot is heard in {channel}', _other_channels(survey, channel)),
-        'start the robots with `swarm up`; if they run, give their swarm.yaml',
+        'start the robots with `swarm up swarm.yaml`; if they run, give their swarm.yaml',
     )
 
 

@@ -3,17 +3,13 @@
 from __future__ import annotations
 
 from typing import Any
-import uuid
 
 from aiohttp import web
 
-from swarm_consensus.features.routes.client import FloorOutcome
 from swarm_consensus.views.console.panel import Collections, Panel
-from swarm_consensus.views.console.web_requests import json_response, refusal, request_fields
+from swarm_consensus.views.console.web_requests import refusal
 from swarm_consensus.views.right_of_way import route_words
 from swarm_consensus.views.values import SwarmView
-
-ANSWER_S = 10.0
 
 
 class RoutesPanel(Panel):
@@ -35,7 +31,12 @@ class RoutesPanel(Panel):
             }
             for each in found.routes
         }
-        summary = {'old': bool(found.problem), 'warnings': found.warnings, 'denied': found.denied}
+        summary = {
+            'old': bool(found.problem),
+            'warnings': found.warnings,
+            'denied': found.denied,
+            'manual': found.manual,
+        }
         areas = {each.name: each for each in found.areas}
         return {'ways': ways, 'areas': areas, 'right_of_way': {'': summary}}
 
@@ -44,6 +45,7 @@ class RoutesPanel(Panel):
             web.post('/api/area/close', self._close_area),
             web.post('/api/area/reopen', self._reopen_area),
             web.post('/api/robot/clear', self._clear_robot),
+            web.post('/api/robot/manual', self._set_manual),
         ]
 
     async def _fields(
@@ -53,12 +55,7 @@ class RoutesPanel(Panel):
         found = (await self.context.look()).right_of_way
         if found is not None and right in found.denied:
             raise refusal(web.HTTPForbidden, f"the station's key lacks the right `{right}`")
-        fields = await request_fields(request, **{name: str}, **kinds, request_id=str)
-        if not fields.get(name):
-            raise refusal(web.HTTPBadRequest, f"'{name}' must not be empty")
-        # The same id goes to each robot that is tried.
-        fields['request_id'] = fields.get('request_id') or uuid.uuid4().hex
-        return {**fields, 'timeout': ANSWER_S}
+        return await self.context.change_fields(request, [name], **{name: str}, **kinds)
 
     async def _close_area(self, request: web.Request) -> web.StreamResponse:
         fields = await self._fields(request, 'close_area', 'area', corners=list, why=str)
@@ -66,18 +63,20 @@ class RoutesPanel(Panel):
         if len(corners) != 4 or not all(type(x) in (int, float) and abs(x) < 1e9 for x in corners):
             raise refusal(web.HTTPBadRequest, "'corners' must be four numbers: x, y, x, y in m")
         fields['place'] = tuple(corners)
-        return _response(await self.context.ask_any(lambda client: client.routes.close(**fields)))
+        return await self.context.change(lambda client: client.routes.close(**fields))
 
     async def _reopen_area(self, request: web.Request) -> web.StreamResponse:
         fields = await self._fields(request, 'close_area', 'area')
-        return _response(await self.context.ask_any(lambda client: client.routes.reopen(**fields)))
+        return await self.context.change(lambda client: client.routes.reopen(**fields))
 
     async def _clear_robot(self, request: web.Request) -> web.StreamResponse:
         fields = await self._fields(request, 'clear_robot', 'robot', removed=bool)
         if not fields.pop('removed', False):
             raise refusal(web.HTTPBadRequest, "confirm with 'removed' that the robot is gone")
-        return _response(await self.context.ask_any(lambda client: client.routes.clear(**fields)))
+        return await self.context.change(lambda client: client.routes.clear(**fields))
 
-
-def _response(outcome: FloorOutcome) -> web.Response:
-    return json_response({'status': outcome.status.name, 'reason': outcome.reason})
+    async def _set_manual(self, request: web.Request) -> web.StreamResponse:
+        fields = await self.context.change_fields(
+            request, ['robot', 'manual'], robot=str, manual=bool
+        )
+        return await self.context.change(lambda client: client.routes.set_manual(**fields))

@@ -1,21 +1,23 @@
-"""Panel for schedules: their next occurrences, pause and trigger."""
+"""Panel for schedules: their next occurrences, and the changes of an operator."""
 
 from __future__ import annotations
-
-import uuid
 
 from aiohttp import web
 
 from swarm_consensus.views.console.panel import Panel
-from swarm_consensus.views.console.web_requests import json_response, request_fields
+from swarm_consensus.views.console.web_requests import json_response
 
 
 class SchedulesPanel(Panel):
     """Asks a robot only while the page is open."""
 
     def routes(self) -> list[web.RouteDef]:
-        change = web.post('/api/schedule/{action:pause|resume|trigger}', self._change)
-        return [web.get('/api/schedules', self._list), change]
+        change = web.post('/api/schedule/{action:pause|resume|trigger|delete}', self._change)
+        return [
+            web.get('/api/schedules', self._list),
+            web.post('/api/schedule/create', self._create),
+            change,
+        ]
 
     async def _list(self, request: web.Request) -> web.StreamResponse:
         if scene := self.context.scene:
@@ -24,12 +26,12 @@ class SchedulesPanel(Panel):
         return json_response({'reason': found.reason, 'schedules': found.schedules})
 
     async def _change(self, request: web.Request) -> web.StreamResponse:
-        await self.context.authorize(request)
-        name = (await request_fields(request, name=str)).get('name', '')
+        fields = {'name': ''} | await self.context.change_fields(request, [], name=str)
         action = request.match_info['action']
-        # The same id goes to each robot that is tried.
-        once = uuid.uuid4().hex
-        found = await self.context.ask_any(
-            lambda client: getattr(client.schedules, action)(name, timeout=10.0, request_id=once)
+        return await self.context.change(lambda client: getattr(client.schedules, action)(**fields))
+
+    async def _create(self, request: web.Request) -> web.StreamResponse:
+        fields = await self.context.change_fields(
+            request, ['name', 'definition'], name=str, definition=dict
         )
-        return json_response({'status': found.status.name, 'reason': found.reason})
+        return await self.context.change(lambda client: client.schedules.create(**fields))

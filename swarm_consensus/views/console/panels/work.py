@@ -13,27 +13,20 @@ from collections.abc import Callable, Collection, Sequence
 from itertools import islice, takewhile
 import json
 from typing import Any
-import uuid
 
 from aiohttp import web
 
 from swarm_consensus.client import (
     AsyncioSwarmClient,
-    MissionChange,
     MissionEntry,
     MissionReport,
     MissionStatus,
-    TaskOutcome,
     TaskStatus,
 )
 from swarm_consensus.core.cli.arguments import place_or_name
+from swarm_consensus.features.tasks.protocol.itinerary import LoadResolution
 from swarm_consensus.views.console.panel import Collections, Panel, PanelContext
-from swarm_consensus.views.console.web_requests import (
-    json_response,
-    refusal,
-    refuse_reserved,
-    request_fields,
-)
+from swarm_consensus.views.console.web_requests import json_response, refusal, refuse_reserved
 from swarm_consensus.views.mission_timeline import timeline
 from swarm_consensus.views.values import MissionLine, SwarmView, TaskLine, WorkView
 from swarm_consensus.views.work import Line
@@ -102,6 +95,9 @@ class WorkPanel(Panel):
             web.get('/api/mission', self._mission),
             web.post('/api/task/add', self._add_task),
             web.post('/api/task/cancel', self._cancel_task),
+            web.post('/api/task/confirm', self._confirm_task),
+            web.post('/api/task/resolve', self._resolve_task),
+            web.post('/api/mission/begin', self._begin_mission),
             web.post('/api/mission/signal', self._signal_mission),
             web.post('/api/mission/cancel', self._cancel_mission),
         ]
@@ -167,20 +163,8 @@ class WorkPanel(Panel):
 
     # -- changing ----------------------------------------------------------------------------------
 
-    async def _fields(
-        self, request: web.Request, required: Sequence[str], **kinds: type
-    ) -> dict[str, Any]:
-        await self.context.authorize(request)
-        fields = await request_fields(request, **kinds, request_id=str)
-        for name in required:
-            if not fields.get(name):
-                raise refusal(web.HTTPBadRequest, f"'{name}' must not be empty")
-        # The same id goes to each robot that is tried.
-        fields['request_id'] = fields.get('request_id') or uuid.uuid4().hex
-        return {**fields, 'timeout': ANSWER_S}
-
     async def _add_task(self, request: web.Request) -> web.StreamResponse:
-        fields = await self._fields(
+        fields = await self.context.change_fields(
             request,
             ['task'],
             task=str,
@@ -192,6 +176,10 @@ class WorkPanel(Panel):
             work=float,
             priority=int,
             capabilities=list,
+            robot=str,
+            confirm_pickup=bool,
+            confirm_dropoff=bool,
+            confirm_timeout=float,
         )
         if not all(isinstance(each, str) and each for each in fields.get('capabilities', ())):
             raise refusal(web.HTTPBadRequest, "'capabilities' must be a list of names")
@@ -200,41 +188,52 @@ class WorkPanel(Panel):
             raise refusal(web.HTTPBadRequest, "give 'object' or 'location', not both")
         at = fields.pop('object', '') + fields.pop('location', '')
         fields['to'] = place_or_name(fields.get('to', ''))
-        try:
-            outcome = await self.context.ask_any(lambda client: client.tasks.add(at=at, **fields))
-        except OverflowError as error:
-            raise refusal(web.HTTPBadRequest, f'a number is out of range: {error}') from None
-        return _outcome_response(outcome)
+        return await self.context.change(lambda client: client.tasks.add(at=at, **fields))
+
+    async def _confirm_task(self, request: web.Request) -> web.StreamResponse:
+        fields = await self.context.change_fields(request, ['task'], task=str, step=str)
+        return await self.context.change(lambda client: client.tasks.confirm(**fields))
+
+    async def _resolve_task(self, request: web.Request) -> web.StreamResponse:
+        fields = await self.context.change_fields(
+            request, ['task', 'load'], task=str, load=str, at=str
+        )
+        refuse_reserved('resolve_transport', fields['task'])
+        loads = LoadResolution.__members__
+        if fields['load'] not in loads:
+            raise refusal(web.HTTPBadRequest, f"'load' must be one of {', '.join(loads)}")
+        fields['load'] = loads[fields['load']]
+        fields['at'] = place_or_name(fields.get('at', ''))
+        return await self.context.change(lambda client: client.tasks.resolve(**fields))
 
     async def _cancel_task(self, request: web.Request) -> web.StreamResponse:
-        fields = await self._fields(request, ['task'], task=str, reason=str)
+        fields = await self.context.change_fields(request, ['task'], task=str, reason=str)
         refuse_reserved('cancel_task', fields['task'])
         why = fields.pop('reason', '') or CANCEL_REASON
-        return _outcome_response(
-            await self.context.ask_any(lambda client: client.tasks.cancel(why=why, **fields))
+        return await self.context.change(lambda client: client.tasks.cancel(why=why, **fields))
+
+    async def _begin_mission(self, request: web.Request) -> web.StreamResponse:
+        fields = await self.context.change_fields(
+            request, ['mission', 'name'], mission=str, name=str, input=str
         )
+        given = (
+            fields.pop('mission'),
+            fields.pop('name'),
+            _json_value(fields.pop('input', ''), 'input'),
+        )
+        return await self.context.change(lambda client: client.begin_mission(*given, **fields))
 
     async def _signal_mission(self, request: web.Request) -> web.StreamResponse:
-        fields = await self._fields(
+        fields = await self.context.change_fields(
             request, ['mission', 'name'], mission=str, name=str, payload=str
         )
-        try:
-            fields['payload'] = json.loads(fields.get('payload', '').strip() or 'null')
-            # Python also reads NaN and Infinity, which are not JSON.
-            json.dumps(fields['payload'], allow_nan=False)
-        except (ValueError, RecursionError) as error:
-            reason = f'the payload is not valid JSON (text needs double quotes): {error}'
-            raise refusal(web.HTTPBadRequest, reason) from None
-        return _outcome_response(
-            await self.context.ask_any(lambda client: client.signal_mission(**fields))
-        )
+        fields['payload'] = _json_value(fields.get('payload', ''), 'payload')
+        return await self.context.change(lambda client: client.signal_mission(**fields))
 
     async def _cancel_mission(self, request: web.Request) -> web.StreamResponse:
-        fields = await self._fields(request, ['mission'], mission=str, reason=str)
+        fields = await self.context.change_fields(request, ['mission'], mission=str, reason=str)
         fields['reason'] = fields.get('reason') or CANCEL_REASON
-        return _outcome_response(
-            await self.context.ask_any(lambda client: client.cancel_mission(**fields))
-        )
+        return await self.context.change(lambda client: client.cancel_mission(**fields))
 
 
 def _unfinished(lines: Sequence[Line], count_max: int) -> list[Line]:
@@ -294,5 +293,12 @@ def _list_response(
     return json_response({**source, **_page(found, _page_number(request))})
 
 
-def _outcome_response(outcome: TaskOutcome | MissionChange) -> web.Response:
-    return json_response({'status': outcome.status.name, 'reason': outcome.reason})
+def _json_value(text: str, what: str) -> object:
+    try:
+        parsed: object = json.loads(text.strip() or 'null')
+        # Python also reads NaN and Infinity, which are not JSON.
+        json.dumps(parsed, allow_nan=False)
+    except (ValueError, RecursionError) as error:
+        reason = f'the {what} is not valid JSON (text needs double quotes): {error}'
+        raise refusal(web.HTTPBadRequest, reason) from None
+    return parsed

@@ -45,6 +45,8 @@ export function row(key, cells, className = '') {
 
 /** Return a table that scrolls sideways on a narrow screen, also by keyboard. */
 export function table(label, headings, rows) {
+  // A style sheet can show the heading in each cell instead.
+  for (const each of present([rows])) [...each.cells].forEach((cell, at) => { cell.dataset.heading = headings[at]; });
   const head = make('thead', make('tr', headings.map((text) => make('th', text, '', { scope: 'col' }))));
   return make('div', make('table', [head, make('tbody', rows)]), 'scroll',
     { role: 'group', 'aria-label': label, tabindex: 0 });

@@ -3,6 +3,7 @@
 import { mayChange, watchAccess, whyReadOnly } from './api.js';
 import { button, make, update } from './elements.js';
 import { counted } from './format.js';
+import { locationButtons } from './location_forms.js';
 import { floorButton } from './map_floor_forms.js';
 import { coordinates, legendEntries, sceneTables, stylesOf, unplacedNote } from './map_legend.js';
 import { paintFrame } from './map_painter.js';
@@ -253,7 +254,9 @@ class MapView {
     }, 'primary');
     const { mark } = place;
     const about = mark && [mark.kind === 'robot' ? link('robot', mark.id) : mark.id, mark.note && `: ${mark.note}`];
-    const actions = mayChange() ? [!mark && add, floorButton(mark ?? place, hide)] : [make('div', whyReadOnly(), 'muted')];
+    const ofLocation = mark || place.object ? [] : locationButtons(place, hide);
+    const actions = mayChange() ? [!mark && add, floorButton(mark ?? place, hide), ...ofLocation]
+      : [make('div', whyReadOnly(), 'muted')];
     offer.replaceChildren(make('div', about ?? place.object ?? place.location ?? coordinates(place)), ...actions.filter(Boolean));
     this.#placeOffer();
     if (!place.object) offer.querySelector('button')?.focus({ preventScroll: true });
@@ -263,7 +266,8 @@ class MapView {
     const { offer } = this.#parts;
     const [x, y] = this.#view.toScreen(this.#offered.x, this.#offered.y);
     const left = Math.max(4, Math.min(x - offer.offsetWidth / 2, this.#view.width - offer.offsetWidth - 4));
-    const top = y > offer.offsetHeight + 20 ? y - offer.offsetHeight - 14 : y + 14;
+    const top = y > offer.offsetHeight + 20 ? y - offer.offsetHeight - 14
+      : Math.max(4, Math.min(y + 14, this.#view.height - offer.offsetHeight - 4));
     Object.assign(offer.style, { left: `${left}px`, top: `${top}px` });
     offer.style.setProperty('--spot', `${x - left}px ${y - top}px`);
   }

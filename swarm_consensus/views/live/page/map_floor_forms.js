@@ -3,7 +3,7 @@
 import { mayChange } from './api.js';
 import { button, make } from './elements.js';
 import { collection } from './store.js';
-import { field, formDialog, randomHex } from './work_forms.js';
+import { checkbox, field, formDialog, randomHex } from './work_forms.js';
 
 const CORNERS = ['From x in m', 'From y in m', 'To x in m', 'To y in m'];
 
@@ -27,7 +27,7 @@ function closeArea({ x, y }) {
   });
 }
 
-const confirmation = (text) => make('label', [make('input', '', '', { type: 'checkbox', required: true }), ` ${text}`]);
+const confirmation = (text) => checkbox(text, 'confirmed', { required: true });
 
 const reopenArea = ({ id, note }) => formDialog(`Reopen ${id}`, {
   path: '/api/area/reopen',

@@ -2,6 +2,15 @@
 
 const CELL_PX = 4;
 
+/** Return the point of a box that is nearest to another point. */
+export const nearestIn = ({ left, top, width, height }, [x, y]) => (
+  [Math.min(Math.max(x, left), left + width), Math.min(Math.max(y, top), top + height)]);
+
+export function distanceTo(box, at) {
+  const [x, y] = nearestIn(box, at);
+  return Math.hypot(x - at[0], y - at[1]);
+}
+
 export class LabelSpace {
   constructor(width, height) {
     this.width = width;
@@ -31,14 +40,14 @@ export class LabelSpace {
     return this.#rows(box).every(([start, end]) => !this.taken.subarray(start, end).includes(1));
   }
 
-  /** Reserve and return a box beside a symbol, or return null if there is no room. */
-  place([x, y], radius, width, height) {
+  /** Reserve and return a box beside a symbol, or return null if no free box `suits`. */
+  place([x, y], radius, width, height, suits = () => true) {
     const gap = radius + CELL_PX;
     const [right, left, above, below] = [x + gap, x - gap - width, y - gap - height, y + gap];
     const box = [
       [right, y - height / 2], [left, y - height / 2], [x - width / 2, above], [x - width / 2, below],
       [right, above], [right, below], [left, above], [left, below],
-    ].map((corner) => ({ left: corner[0], top: corner[1], width, height })).find((each) => this.#isFree(each));
+    ].map((corner) => ({ left: corner[0], top: corner[1], width, height })).find((each) => this.#isFree(each) && suits(each));
     if (box) this.block(box);
     return box ?? null;
   }

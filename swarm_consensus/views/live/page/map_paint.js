@@ -1,6 +1,6 @@
 // Paints one frame of the map.
 
-import { LabelSpace } from './map_labels.js';
+import { LabelSpace, distanceTo, nearestIn } from './map_labels.js';
 import { LINES, SYMBOLS, TURN, drawEllipse, drawFloor, drawLine, drawSymbol, isSame } from './map_symbols.js';
 
 const GRID_PX = 110;
@@ -16,6 +16,9 @@ const NOTES_MAX = 15;
 // With more open tasks in view than this, their names would only be noise.
 const OPEN_NAMES_MAX = 6;
 const LINE_PX = 15;
+// The label of a robot keeps this gap from other robots, and moves this far to find room.
+const APART_PX = 10;
+const MOVES_PX = [0, 7, 20, 36, 56];
 const TEXT_MAX = 36;
 const LABEL_ORDER = ['adrift', 'manual', 'troubled', 'stale', 'held', 'working', 'idle', 'closed',
   'decided', 'undecided', 'taken', 'charger', 'location', 'open'];
@@ -80,7 +83,26 @@ function shortened(text) {
   return letters.length > TEXT_MAX ? [...letters.slice(0, TEXT_MAX / 2), '…', ...letters.slice(-TEXT_MAX / 2)].join('') : text;
 }
 
-function paintLabel(pen, theme, space, item, withNote) {
+/** Place the label of a robot clear of the others. It gets a line unless it is right beside its robot. */
+function placeRobotLabel(space, item, robots, width, height) {
+  const isApart = (box) => robots.every((other) => other === item || distanceTo(box, other.at) > other.radius + APART_PX);
+  for (const move of MOVES_PX) {
+    const box = space.place(item.at, item.radius + move, width, height, isApart);
+    if (box) return { ...box, hasLine: distanceTo(box, item.at) > item.radius + MOVES_PX[1] };
+  }
+  return null;
+}
+
+function paintLabelLine(pen, theme, { at: [x, y], label }) {
+  pen.beginPath();
+  pen.moveTo(x, y);
+  pen.lineTo(...nearestIn(label, [x, y]));
+  Object.assign(pen, { strokeStyle: theme.ink, lineWidth: 1 });
+  pen.setLineDash([]);
+  pen.stroke();
+}
+
+function paintLabel(pen, theme, space, item, withNote, robots) {
   const { mark, at, radius } = item;
   const isRobot = mark.kind === 'robot';
   const color = { robot: 'ink', object: 'map-object' }[mark.kind] ?? SYMBOLS[mark.style].color;
@@ -89,11 +111,13 @@ function paintLabel(pen, theme, space, item, withNote) {
   const width = 4 + Math.max(...lines.map(([text, font]) => Object.assign(pen, { font }).measureText(text).width));
   const height = lines.length * LINE_PX + 2;
   // A larger symbol may be at the same place, such as the task at an object.
-  item.label = space.place(at, radius, width, height) ?? space.place(at, radius + 7, width, height);
+  item.label = isRobot ? placeRobotLabel(space, item, robots, width, height)
+    : space.place(at, radius, width, height) ?? space.place(at, radius + 7, width, height);
   if (!item.label) {
-    if (lines.length > 1) paintLabel(pen, theme, space, item, false);
+    if (lines.length > 1) paintLabel(pen, theme, space, item, false, robots);
     return;
   }
+  if (item.label.hasLine) paintLabelLine(pen, theme, item);
   const { left, top } = item.label;
   item.showsNote = lines.length > 1;
   // A halo keeps the text readable on walls and lines.
@@ -120,7 +144,7 @@ function paintLabels(pen, theme, view, items, { emphasized, covered }) {
   (items.length > LABELS_MAX ? robots : items).forEach(block);
   const labelled = ordered.slice(0, LABELS_MAX);
   for (const item of labelled.filter(isFirst)) {
-    paintLabel(pen, theme, space, item, isEmphasized(item) || robots.length <= NOTES_MAX);
+    paintLabel(pen, theme, space, item, isEmphasized(item) || robots.length <= NOTES_MAX, robots);
   }
   items.forEach(block);
   const isOpen = ({ mark }) => mark.style === 'open';

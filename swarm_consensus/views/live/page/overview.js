@@ -2,9 +2,11 @@
 
 import { ApiError, mayChange, post, watchAccess } from './api.js';
 import { button, byId, chip, folding, make, update } from './elements.js';
+import { findingButtons } from './finding_actions.js';
 import { byName, clock, counted, duration, percent } from './format.js';
 import { badge, link } from './router.js';
 import { collection, connected, failed, updatedAt, watch } from './store.js';
+import { STEP_NAMES, confirmButton, signalButtons } from './work_actions.js';
 
 const FINDINGS_SHOWN = 3;
 const ROBOTS_SHOWN = 10;
@@ -13,7 +15,9 @@ const NAMES_SHOWN = 3;
 const ACTIVITY_TONES = { working: 'busy', held: 'warn', unavailable: 'warn', unknown: 'unknown' };
 
 const activityOf = (robot) => collection('activities').get(robot);
+const isOff = ({ robot, heard }) => !heard && Boolean(collection('orders').get(robot)?.may_be_off);
 const foldFindings = folding(FINDINGS_SHOWN, draw);
+const foldWaiting = folding(ROBOTS_SHOWN, draw);
 const foldRobots = folding(ROBOTS_SHOWN, draw);
 
 // Returns the findings, errors first, and then what else the dashboard warns of.
@@ -31,7 +35,7 @@ function headline(swarm, robots, found) {
   if (!connected) return ['unknown', 'The state of the swarm is unknown.'];
   const heard = robots.filter((robot) => robot.heard);
   if (!heard.length) return ['unknown', `No robot is heard${swarm.swarm ? '' : ' yet'}.`];
-  const all = heard.length === robots.length;
+  const all = robots.every((robot) => robot.heard || isOff(robot));
   const online = `${heard.length} of ${counted(robots.length, 'robot')} online`;
   const working = heard.filter(({ robot }) => activityOf(robot)?.kind === 'working').length;
   const start = working ? `${online}, ${working} working` : online;
@@ -50,6 +54,7 @@ function headline(swarm, robots, found) {
 
 // Returns the tone and the words for a robot that is not well, or null.
 function trouble(robot) {
+  if (isOff(robot)) return ['', 'out of service'];
   if (!robot.heard) {
     return ['unknown', robot.silent_s == null ? 'not heard' : `not heard for ${duration(robot.silent_s)}`];
   }
@@ -100,7 +105,7 @@ async function acknowledge(code, event, robot) {
   draw();
 }
 
-function findingItem({ key, code, text, fix, severity, robots, event }) {
+function findingItem({ key, code, text, fix, severity, robots, event, about }) {
   // A finding about one robot is acknowledged at that robot.
   const owner = robots[0] ?? '';
   const note = acknowledgements.get(`${code} ${event} ${owner}`);
@@ -111,9 +116,24 @@ function findingItem({ key, code, text, fix, severity, robots, event }) {
     robots.length > 0 && [names, more, ': '],
     text,
     fix && make('p', `Fix: ${fix}`, 'fix'),
-    event > 0 && mayChange() && button('Acknowledge', () => acknowledge(code, event, owner), '', { 'aria-label': `Acknowledge ${code}` }),
+    make('div', [
+      findingButtons({ code, about, robots }),
+      event > 0 && mayChange() && button('Acknowledge', () => acknowledge(code, event, owner), '', { 'aria-label': `Acknowledge ${code}` }),
+    ], 'toolbar'),
     note && make('p', note, 'fix', { role: 'status' }),
   ], `notice ${severity === 'error' ? 'bad' : 'warn'}`, { 'data-key': key });
+}
+
+// Returns the transports that wait for a confirmation, and the missions that wait for a signal.
+function waitingItems() {
+  const item = (kind, name, words, buttons) => (
+    make('li', [make('span', [link(kind, name), words]), buttons], 'toolbar', { 'data-key': `${kind} ${name}` }));
+  return [
+    ...[...collection('outlooks')].filter(([, { confirm }]) => confirm)
+      .map(([task, { confirm }]) => item('task', task, ` waits at its ${STEP_NAMES[confirm]}`, confirmButton(task))),
+    ...[...collection('signals')].filter(([, { awaited }]) => awaited.length)
+      .map(([mission, { awaited }]) => item('mission', mission, ` waits for ${awaited.join(' or ')}`, signalButtons(mission))),
+  ];
 }
 
 function robotItem(robot) {
@@ -162,7 +182,7 @@ function newestDecisions() {
 
 function draw() {
   const swarm = collection('swarm').get('') ?? {};
-  const robots = [...collection('robots').values()].filter((robot) => robot.heard || robot.state !== 'left')
+  const robots = [...collection('robots').values()].filter((robot) => robot.heard || robot.state !== 'left' || isOff(robot))
     .sort((a, b) => byName(a.robot, b.robot));
   const found = problems(swarm);
   const [tone, sentence] = headline(swarm, robots, found);
@@ -174,6 +194,7 @@ function draw() {
 
   const [findings, moreFindings] = foldFindings(found);
   section('findings', 'Needs attention', findings.map(findingItem), moreFindings);
+  section('waiting', 'Waiting for an answer', ...foldWaiting(waitingItems()));
   const [shown, moreRobots] = foldRobots(ranked(robots));
   section('robots', connected ? 'Robots' : 'Robots, as last known', shown.map(robotItem), moreRobots);
   const decisions = newestDecisions();
@@ -183,6 +204,6 @@ function draw() {
 }
 
 export function startOverview() {
-  watch(['connection', 'swarm', 'findings', 'robots', 'activities', 'decisions'], draw);
+  watch(['connection', 'swarm', 'findings', 'robots', 'activities', 'decisions', 'outlooks', 'signals', 'orders', 'right_of_way'], draw);
   watchAccess(draw);
 }

@@ -1,11 +1,13 @@
 // The detail sheet of a robot: what it does and why, what it sees, and what is wrong with it.
 
-import { get, poll } from './api.js';
+import { get, poll, watchAccess } from './api.js';
 import { chip, facts, make, row, table, update } from './elements.js';
 import { clock, counted, duration, percent, rate } from './format.js';
+import { robotButtons } from './robot_actions.js';
 import { createCamera } from './robot_camera.js';
 import { detail, link } from './router.js';
 import { collection, now, watch } from './store.js';
+import { confirmButton } from './work_actions.js';
 
 const PERIOD_MS = 1000;
 const DETECTOR_TONES = { working: 'good', warning: 'warn', waiting: 'warn', 'not working': 'bad' };
@@ -145,14 +147,17 @@ detail('robot', (element, name) => {
 
   function show() {
     const notice = problem && make('p', robot ? `These details are out of date: ${problem}` : problem, 'notice bad');
-    update(top, notice, summary(collection('activities').get(name), robot), robot && findings(robot));
+    const activity = collection('activities').get(name);
+    const buttons = activity && make('div', [confirmButton(activity.task), robotButtons(name)], 'toolbar work-actions');
+    update(top, notice, summary(activity, robot), buttons, robot && findings(robot));
     update(bottom, robot && [detectors, beliefs, links, warnings, consensus].map((part) => part(robot)));
     camera.element.hidden = !robot;
   }
 
   const stops = [
     camera.close,
-    watch('activities', show),
+    watch(['activities', 'orders', 'outlooks'], show),
+    watchAccess(show),
     poll(() => get(`/api/robot?${new URLSearchParams({ robot: name })}`), PERIOD_MS, (result) => {
       [robot, problem] = [result, ''];
       show();

@@ -3,12 +3,44 @@
 import { ApiError, get, mayChange, poll, post, whyReadOnly } from './api.js';
 import { button, chip, make, row, table, update } from './elements.js';
 import { link, page } from './router.js';
+import { missionField } from './work_actions.js';
+import { changeButton, field, formDialog, placeField } from './work_forms.js';
 
 const HEADINGS = ['Schedule', 'When', 'Begins', 'Next (your time)', 'Last', 'Occurrences', 'Change'];
 
+function definition({ daily, ...values }) {
+  const given = Object.entries(values).map(([key, text]) => [key, text.trim()]).filter(([, text]) => text);
+  if (!daily) return Object.fromEntries(given);
+  const [hour, minute] = daily.split(':').map(Number);
+  const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+  return { ...Object.fromEntries(given), cron: `${minute} ${hour} * * *`, time_zone: zone };
+}
+
+const createSchedule = () => formDialog('Create a schedule', {
+  path: '/api/schedule/create',
+  fields: [
+    field('Name', 'name', { required: true }),
+    make('div', [field('Every, such as 15 min', 'every'), field('Or daily at (your time)', 'daily', { type: 'time' })], 'work-pair'),
+    placeField('A task at: location, or x, y in m', 'at'),
+    placeField('Carry a load from there to (optional)', 'to'),
+    missionField('Or a mission', 'mission'),
+    field('Input of the mission as JSON (optional)', 'input'),
+  ],
+  submit: ['Create schedule', 'primary'],
+  body: ({ name, ...values }) => ({ name: name.trim(), definition: definition(values) }),
+});
+
+const deleteSchedule = (name) => formDialog(`Delete ${name}`, {
+  path: '/api/schedule/delete',
+  fields: [make('p', 'The missions and tasks that it has begun go on.')],
+  submit: ['Delete schedule', 'danger'],
+  body: () => ({ name }),
+});
+
 page('schedules', 'Schedules', (element) => {
   const [body, result] = [make('div', 'Loading…', 'stack'), make('output')];
-  element.append(make('div', [make('h2', 'Schedules'), body, result], 'stack'));
+  const title = make('div', [make('h2', 'Schedules'), button('Create a schedule', createSchedule, 'primary')], 'toolbar work-title');
+  element.append(make('div', [title, body, result], 'stack work-cards'));
 
   const control = (text, name) => button(text, async () => {
     result.textContent = 'Waiting for the robots.';
@@ -25,10 +57,11 @@ page('schedules', 'Schedules', (element) => {
     each.paused ? chip('Paused', 'warn') : each.upcoming.map((at) => make('div', new Date(1e3 * at).toLocaleString(), 'nowrap')),
     [each.last && link(each.action.split(' ')[0], each.last), ' ', each.running && chip('Not ended', 'busy'), make('div', each.problem)],
     ['started', 'skipped', 'missed', 'failed', 'buffered'].filter((key) => each[key]).map((key) => `${+each[key]} ${key}`).join(', '),
-    [control(each.paused ? 'Resume' : 'Pause', each.name), ' ', control('Trigger', each.name)]]);
+    [control(each.paused ? 'Resume' : 'Pause', each.name), ' ', control('Trigger', each.name), ' ',
+      !each.from_file && changeButton('Delete', () => deleteSchedule(each.name))]]);
 
   const show = ({ reason, schedules }) => update(body, reason && make('p', reason, 'notice warn'), schedules.length
     ? [table('Schedules', HEADINGS, schedules.map(line)), make('p', whyReadOnly(), 'muted')]
-    : !reason && make('p', 'There are no schedules. Add one in swarm.yaml, or with "swarm schedules create".', 'muted'));
+    : !reason && make('p', 'There are no schedules. Create one here, in swarm.yaml, or with "swarm schedules create".', 'muted'));
   return poll(() => get('/api/schedules'), 2000, show, (error) => show({ reason: error.message, schedules: [] }));
 });

@@ -1,8 +1,10 @@
 // Tasks and missions: their pages and sheets.
 
-import { chip, facts, make, update } from './elements.js';
-import { counted } from './format.js';
+import { button, chip, facts, make, update } from './elements.js';
+import { counted, duration } from './format.js';
 import { detail, link, page } from './router.js';
+import { collection, connected, now } from './store.js';
+import { confirmButton, resolveButton, signalButtons, startMission } from './work_actions.js';
 import { actionForm, addTaskButton, field } from './work_forms.js';
 import { age, follow, listPage, pager, sourceNotice, time } from './work_list.js';
 import { timeline } from './work_timeline.js';
@@ -39,6 +41,25 @@ function status(line) {
   return chip(...STATUSES[line.status]);
 }
 
+const actions = (buttons) => make('div', buttons, 'toolbar work-actions');
+
+function expected(task) {
+  if (ended(task)) return '';
+  const { done_s: done, unresolved } = collection('outlooks').get(task.task) ?? {};
+  if (unresolved && task.status === 'OPEN') return 'unknown: its load waits';
+  if (done == null || !connected) return 'unknown';
+  const seconds = Math.max(1, done - now());
+  return `in about ${seconds < 55 ? duration(5 * Math.ceil(seconds / 5)) : `${Math.round(seconds / 60)} min`}`;
+}
+
+// Robots of older releases give no outlook, but name the carrier.
+const mayResolve = (task) => task.status === 'OPEN' && (collection('outlooks').get(task.task)?.unresolved || task.load.includes(' on '));
+
+function awaited(mission) {
+  const names = collection('signals').get(mission.mission)?.awaited ?? [];
+  return names.length && !ended(mission) ? `it waits for the signal ${names.join(' or ')}` : '';
+}
+
 /** Return the time from the addition to the end, or until now. */
 const total = (line) => (ended(line) && line.since_s == null ? '-' : age(line.added_s, ended(line) ? line.since_s : null));
 
@@ -54,17 +75,19 @@ page('tasks', 'Tasks', (element) => listPage(element, {
     ['Failed', ['FAILED', 'EXPIRED']],
     ['Cancelled', ['CANCELLED']],
   ],
-  headings: ['Task', 'Status', 'Robots', 'Since', 'Total time', 'Place', 'Details'],
+  headings: ['Task', 'Status', 'Robots', 'Since', 'Total time', 'Expected', 'Place', 'Details'],
   key: (task) => task.task,
-  cells: (task) => [link('task', task.task), status(task), taskRobots(task), time(task.since_s), total(task),
+  cells: (task) => [link('task', task.task), status(task), taskRobots(task), time(task.since_s), total(task), expected(task),
     make('span', place(task), 'nowrap'),
-    lines([task.priority ? `priority ${task.priority}` : '', task.load, task.why, task.reason, failures(task)])],
+    [...lines([task.priority ? `priority ${task.priority}` : '', task.load, task.why, task.reason, failures(task)]),
+      confirmButton(task.task)].filter(Boolean)],
 }));
 
 page('missions', 'Missions', (element) => listPage(element, {
   name: 'missions',
   title: 'Missions',
-  none: 'There are no missions. Start one with "swarm missions begin".',
+  action: button('Start a mission', startMission, 'primary'),
+  none: 'There are no missions. Start one here, or with "swarm missions begin".',
   filters: [
     ['Running', ['RUNNING']],
     ['Stuck', ['NONDETERMINISTIC']],
@@ -75,7 +98,8 @@ page('missions', 'Missions', (element) => listPage(element, {
   headings: ['Mission', 'Status', 'Code', 'Worker', 'Since', 'Total time', 'Details'],
   key: (mission) => mission.mission,
   cells: (mission) => [link('mission', mission.mission), status(mission), mission.name, robotLinks([mission.worker]),
-    time(mission.since_s), total(mission), lines([...mission.under_way, mission.reason])],
+    time(mission.since_s), total(mission),
+    [...lines([...mission.under_way, mission.reason, awaited(mission)]), ...signalButtons(mission.mission)]],
 }));
 
 function times(line) {
@@ -114,8 +138,9 @@ detail('task', (element, id) => sheet(element, id, {
   list: 'tasks',
   path: () => `/api/task?${new URLSearchParams({ name: id })}`,
   lineOf: (task) => task,
-  draw: (task) => facts([
+  draw: (task) => [facts([
     ['Status', status(task)],
+    ['Expected', expected(task)],
     ['Robots', taskRobots(task)],
     ['Place', place(task)],
     ['Priority', task.priority ? `${task.priority}` : ''],
@@ -124,14 +149,15 @@ detail('task', (element, id) => sheet(element, id, {
     ['Reason', task.reason],
     ['Failures', failures(task)],
     ...times(task),
-  ]),
+  ]), actions([confirmButton(id), mayResolve(task) && resolveButton(id)])],
   forms: [actionForm({
     path: '/api/task/cancel',
     title: 'Cancel this task',
     fields: [field('Reason (optional)', 'reason')],
     submit: ['Cancel task', 'danger'],
     body: (values) => ({ task: id, ...values }),
-    done: 'The cancellation is recorded. The task ends when its robots have stopped.',
+    done: 'The cancellation is recorded. The task ends when its robots have stopped, '
+      + 'unless one has its load: then it waits until you say where the load is.',
   })],
 }).close);
 
@@ -145,17 +171,17 @@ detail('mission', (element, id) => {
     list: 'missions',
     path: () => `/api/mission?${new URLSearchParams({ name: id, page: stepPage })}`,
     lineOf: (result) => result.line,
-    draw: ({ line, result }) => facts([
+    draw: ({ line, result }) => [facts([
       ['Status', status(line)],
       ['Code', line.name],
       ['Worker', robotLinks([line.worker])],
       ['Part of', line.parent && link('mission', line.parent)],
       ['Run', line.run > 1 && `${line.run}; earlier runs are not kept`],
       ['In progress', lines(line.under_way)],
-      ['Reason', line.reason],
+      ['Reason', lines([line.reason, awaited(line)])],
       ['Result', result != null && make('code', JSON.stringify(result))],
       ...times(line),
-    ]),
+    ]), actions(signalButtons(id))],
     drawBelow: (history) => [
       make('h3', 'Timeline'),
       history.problem ? make('p', `The history is unavailable: ${history.problem}`, 'notice warn') : [

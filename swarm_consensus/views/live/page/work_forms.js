@@ -2,6 +2,7 @@
 
 import { ApiError, mayChange, post, watchAccess, whyReadOnly } from './api.js';
 import { button, make } from './elements.js';
+import { byName } from './format.js';
 import { open } from './router.js';
 import { collection } from './store.js';
 
@@ -13,6 +14,25 @@ export function field(label, name, attributes = {}) {
   return make('label', [label, make('input', '', '', { name, autocomplete: 'off', ...attributes })], 'field');
 }
 
+export function checkbox(text, name, attributes = {}) {
+  return make('label', [make('input', '', '', { type: 'checkbox', name, ...attributes }), ` ${text}`]);
+}
+
+/** Return a field with a list of [value, text] options. */
+export function choice(label, name, pairs, attributes = {}) {
+  const items = pairs.map(([value, text]) => make('option', text, '', { value }));
+  return make('label', [label, make('select', items, '', { name, ...attributes })], 'field');
+}
+
+/** Return a text field that suggests values. */
+export function suggesting(label, name, values, attributes = {}) {
+  const list = `suggested-${name}`;
+  const items = [...values].map((value) => make('option', '', '', { value }));
+  return [field(label, name, { list, ...attributes }), make('datalist', items, '', { id: list })];
+}
+
+export const placeField = (label, name, attributes) => suggesting(label, name, collection('locations').keys(), attributes);
+
 /** Return the [text, tone] of the swarm's response, or of an `ApiError`. */
 function outcome(answer, done) {
   const retry = 'Sending it again unchanged is safe: it is applied at most once.';
@@ -21,7 +41,7 @@ function outcome(answer, done) {
     const rejected = answer.status >= 400 && answer.status < 500;
     return rejected ? [`Not sent: ${answer.message}`, 'bad'] : [`Outcome unknown: ${answer.message}. ${retry}`, 'unknown'];
   }
-  if (answer.status === 'DECIDED') return [done, 'good'];
+  if (answer.status === 'DECIDED') return answer.reason ? [`${done} But ${answer.reason}.`, 'warn'] : [done, 'good'];
   if (answer.status === 'REFUSED') return [`Refused: ${answer.reason}`, 'bad'];
   if (answer.status === 'NO_QUORUM') return [`No quorum: ${answer.reason}. ${retry}`, 'warn'];
   return [`Outcome unknown: ${answer.reason}. ${retry}`, 'unknown'];
@@ -98,8 +118,17 @@ export function formDialog(title, { onDone, ...settings }) {
   document.body.append(dialog);
   // A modal dialog would make the stop button unreachable.
   dialog.show();
-  dialog.querySelector('input').select();
+  dialog.querySelector('input')?.select();
+  return form.element;
 }
+
+/** Send a request at once. Its dialog stays only if it fails, with the reason and a button to retry. */
+export function sendNow(title, path, request) {
+  formDialog(title, { path, fields: [], submit: ['Send again', 'primary'], dismiss: 'Close', body: () => request }).requestSubmit();
+}
+
+/** Return a button for a change, or false if the user cannot make changes. */
+export const changeButton = (text, onClick, className = '') => mayChange() && button(text, onClick, className, { 'data-key': text });
 
 /** Return the place in a text: [x, y] for "3, 4", or else the name of a location. */
 function placeOf(text) {
@@ -112,11 +141,12 @@ export function addTaskAt({ x, y, object, location } = {}) {
   const number = { type: 'number', step: 'any', required: true };
   const label = collection('objects').get(object)?.label;
   const names = [...collection('locations').keys()];
-  const named = { list: 'work-locations' };
+  const hasControls = !object && collection('fleet').has('');
+  const robots = [...collection('robots').keys()].sort(byName).map((robot) => [robot, robot]);
   const where = object
     ? make('p', `At ${object}${label ? ` (${label})` : ''}. The task follows the object when it moves.`)
     : names.length
-      ? field('Location, or x, y in m', 'at', { ...named, required: true, value: location ?? (x == null ? '' : `${x}, ${y}`) })
+      ? placeField('Location, or x, y in m', 'at', { required: true, value: location ?? (x == null ? '' : `${x}, ${y}`) })
       : make('div', [field('x in m', 'x', { ...number, value: x?.toFixed(2) }), field('y in m', 'y', { ...number, value: y?.toFixed(2) })], 'work-pair');
   const places = (values) => {
     const at = placeOf(values.at ?? `${values.x}, ${values.y}`);
@@ -128,9 +158,14 @@ export function addTaskAt({ x, y, object, location } = {}) {
     fields: [
       field('Name', 'task', { required: true, value: `task_${randomHex(3)}` }),
       where,
-      !object && field('Carry a load from there to: location, or x, y in m (optional)', 'to', named),
-      make('datalist', names.map((value) => make('option', '', '', { value })), '', { id: named.list }),
-      field('Amount of work (seconds at rate 1)', 'work', { ...number, min: 0, value: '0' }),
+      !object && placeField('Carry a load from there to: location, or x, y in m (optional)', 'to'),
+      hasControls && [
+        checkbox('Wait at the pickup until a person confirms', 'confirm_pickup'),
+        checkbox('Wait at the drop-off until a person confirms', 'confirm_dropoff'),
+        field('Report a longer wait than this, in minutes (optional)', 'confirm_minutes', { type: 'number', step: 'any', min: 0 }),
+        choice('Robot', 'robot', [['', 'Any robot'], ...robots]),
+      ],
+      field('Usual time at each stop, in seconds', 'work', { ...number, min: 0, value: '0' }),
       !object && field('Priority, 0 to 9: higher goes first', 'priority', { ...number, step: 1, min: 0, max: 9, value: '0' }),
       field('Required capabilities, separated by commas (optional)', 'capabilities'),
     ],
@@ -140,6 +175,10 @@ export function addTaskAt({ x, y, object, location } = {}) {
       task: values.task,
       ...(object ? { object } : places(values)),
       work: Number(values.work),
+      robot: values.robot || undefined,
+      confirm_pickup: values.confirm_pickup && true,
+      confirm_dropoff: values.confirm_dropoff && true,
+      confirm_timeout: 60 * values.confirm_minutes || undefined,
       ...(Number(values.priority) ? { priority: Number(values.priority) } : {}),
       capabilities: values.capabilities.split(',').map((name) => name.trim()).filter(Boolean),
     }),

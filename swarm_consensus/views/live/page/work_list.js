@@ -97,7 +97,7 @@ export function listPage(element, { name, title, action, none, filters, headings
     make('div', [make('h2', title), action], 'toolbar work-title'),
     make('div', [search, choices], 'toolbar'),
     body,
-  ], 'card stack work-list'));
+  ], 'card stack work-list work-cards'));
 
   function change(fields) {
     Object.assign(query, { page: 1 }, fields);

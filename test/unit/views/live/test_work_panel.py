@@ -102,7 +102,7 @@ def test_bad_input_gets_a_clear_error(panel, path, body, status, reason):
 def test_every_change_needs_the_token(panel, monkeypatch):
     monkeypatch.setattr('swarm_consensus.views.console.panel.WRONG_TOKEN_S', 0.0)
     paths = [route.path for route in panel.routes() if route.method == 'POST']
-    assert [call(panel, path, {}, 'wrong')[0] for path in paths] == [401] * 4
+    assert [call(panel, path, {}, 'wrong')[0] for path in paths] == [401] * 7
 
 
 def test_mission_history_is_cached_and_reloaded_after_a_new_run(panel):

@@ -1,0 +1,60 @@
+// The buttons and dialogs that add, move and remove a location.
+
+import { make } from './elements.js';
+import { collection } from './store.js';
+import { changeButton, checkbox, choice, field, formDialog } from './work_forms.js';
+
+const DEGREE = Math.PI / 180;
+const NUMBER = { type: 'number', step: 'any' };
+
+const yamlLink = () => make('a', 'All locations as YAML', '', { href: '/api/locations.yaml', target: '_blank' });
+const movable = () => [...collection('locations')].filter(([, { charger }]) => !charger).map(([name]) => name);
+
+function poseFields({ x, y, yaw }) {
+  return [
+    make('div', [
+      field('x in m', 'x', { ...NUMBER, required: true, value: x }),
+      field('y in m', 'y', { ...NUMBER, required: true, value: y }),
+    ], 'work-pair'),
+    field('Direction to face, in degrees (optional)', 'heading', { ...NUMBER, value: yaw == null ? '' : Math.round(yaw / DEGREE) }),
+  ];
+}
+
+const placed = ({ name, x, y, heading }) => (
+  { name: name.trim(), x: Number(x), y: Number(y), heading: heading === '' ? undefined : heading * DEGREE });
+
+const addLocation = (pose) => formDialog('Add a location', {
+  path: '/api/location/add',
+  fields: [field('Name', 'name', { required: true }), poseFields(pose), yamlLink()],
+  submit: ['Add location', 'primary'],
+  body: placed,
+});
+
+const moveLocation = (pose) => formDialog('Move a location', {
+  path: '/api/location/move',
+  fields: [
+    choice('Location', 'name', [['', 'Choose…'], ...movable().map((name) => [name, name])], { required: true }),
+    poseFields(pose),
+    checkbox('Force it, even if tasks use it', 'force'),
+  ],
+  submit: ['Move location', 'primary'],
+  body: (values) => ({ ...placed(values), force: Boolean(values.force) }),
+});
+
+const removeLocation = (name) => formDialog(`Remove ${name}`, {
+  path: '/api/location/remove',
+  fields: [checkbox('Force it, even if tasks or schedules use it', 'force'), yamlLink()],
+  submit: ['Remove location', 'danger'],
+  body: ({ force }) => ({ name, force: Boolean(force) }),
+});
+
+/** Return the buttons for a `{location}`, or for a place `{x, y}` with an optional `yaw`. */
+export function locationButtons(place, onClick = null) {
+  const offer = (text, show) => changeButton(text, () => {
+    onClick?.();
+    show(place.location ?? place);
+  });
+  if (!collection('fleet').has('')) return [];
+  if (place.location) return [movable().includes(place.location) && offer('Remove this location', removeLocation)];
+  return [offer('Add a location here', addLocation), movable().length > 0 && offer('Move a location here', moveLocation)];
+}

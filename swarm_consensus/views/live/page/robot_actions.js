@@ -1,0 +1,59 @@
+// The buttons and dialogs for one robot.
+
+import { make } from './elements.js';
+import { locationButtons } from './location_forms.js';
+import { collection } from './store.js';
+import { changeButton, checkbox, field, formDialog, placeField, sendNow } from './work_forms.js';
+
+function orderButton(robot, text, order, fields) {
+  return collection('fleet').has('') && changeButton(text, () => formDialog(`${text}: ${robot}`, {
+    path: `/api/robot/${order}`,
+    fields: [fields(), checkbox('Hand back its task at once; a load is still delivered', 'hand_back')],
+    submit: [text, 'primary'],
+    body: (values) => ({ ...values, robot, hand_back: Boolean(values.hand_back) }),
+  }));
+}
+
+/** Return the button that takes a robot out of service, or that ends its order. */
+export function serviceButton(robot) {
+  if (collection('orders').get(robot)?.order) {
+    return changeButton('Put back in service', () => sendNow(`Put ${robot} back in service`, '/api/robot/in_service', { robot }));
+  }
+  return orderButton(robot, 'Take out of service', 'out_of_service', () => [
+    field('Reason (optional)', 'why'),
+    make('p', 'It finishes its work and parks. It may still make way for others, so switch it off before you work on it.', 'muted'),
+  ]);
+}
+
+export function chargeButton(robot) {
+  const hasCharger = [...collection('locations').values()].some(({ charger }) => charger);
+  return hasCharger && orderButton(robot, 'Go and charge', 'charge', () => []);
+}
+
+export function manualButton(robot) {
+  const summary = collection('right_of_way').get('');
+  const manual = !summary?.manual.includes(robot);
+  const text = manual ? 'Drive by hand' : 'End driving by hand';
+  const effect = manual ? 'It may then leave its route. While its position is unknown, all robots wait.'
+    : 'It may then drive off by itself.';
+  return summary && changeButton(text, () => formDialog(`${text}: ${robot}`, {
+    path: '/api/robot/manual',
+    fields: [make('p', effect, 'notice warn')],
+    submit: [text, 'primary'],
+    body: () => ({ robot, manual }),
+  }));
+}
+
+export function robotButtons(robot) {
+  const pose = collection('poses').get(robot);
+  return [
+    serviceButton(robot),
+    chargeButton(robot),
+    orderButton(robot, 'Go to a location', 'go_to', () => [
+      placeField('Location, or x, y in m', 'at', { required: true }),
+      make('p', 'It stays there until you put it back in service.', 'muted'),
+    ]),
+    manualButton(robot),
+    pose && !pose.stale && locationButtons(pose),
+  ];
+}
