@@ -94,6 +94,7 @@ def _print_shift(arguments: argparse.Namespace) -> int:
         deadline_s = time.monotonic() + arguments.timeout
         while not (view := listener.look()).has_quorum and time.monotonic() < deadline_s:
             time.sleep(0.1)
+        arguments.robot = view.to_ask
         arguments.namespace = listener.namespace_of(view.to_ask)
     if not view.to_ask:
         print(f'no robot is heard; {silence_hint(arguments.described)}', file=sys.stderr)

@@ -75,7 +75,6 @@ def add_robot_arguments(
     add_file_arguments(parser, positional=positional_file)
     parser.add_argument(
         '--robot',
-        default='',
         help='robot to ask (default: $SWARM_ROBOT, else one on this host, else any that answers)',
     )
     parser.add_argument('--namespace', help="the robot's namespace, if it differs from its name")
