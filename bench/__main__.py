@@ -65,6 +65,7 @@ MODULES = {
     'batteries': 'bench.features.charging.batteries',
     'backlog': 'bench.features.tasks.backlog',
     'assignment': 'bench.features.tasks.assignment',
+    'estimates': 'bench.features.tasks.estimates',
     'closure': 'bench.features.tasks.closure',
     'shift': 'bench.features.tasks.shift',
 }

@@ -1,4 +1,8 @@
-"""Right of way against a central PIBT. DATA names a directory of maps, DURATION the seconds."""
+"""
+Right of way against a central PIBT.
+
+DATA names a directory of maps. DURATION sets the simulated seconds, SEED the seed.
+"""
 
 from __future__ import annotations
 
@@ -93,7 +97,9 @@ def durations() -> dict[int, float]:
 
 def rows() -> list[dict[str, Any]]:
     """Measure each fleet size on each map that has parking spots for it."""
-    seconds, found = durations(), []
+    seconds = durations()
+    seed = int(os.environ.get('SEED') or 0)
+    found = []
     for name, floor in floors().items():
         roadmap = load_roadmap(floor, RADIUS_M)
         for robots in SHARES:
@@ -101,7 +107,7 @@ def rows() -> list[dict[str, Any]]:
             print(f'  {name}, {robots} robots{"" if fits else ": too many"}', file=sys.stderr)
             if fits:
                 with tamed_garbage_collector():
-                    found += case_rows(name, Workload(roadmap, robots, seconds[robots]))
+                    found += case_rows(name, Workload(roadmap, robots, seconds[robots], seed))
     with tamed_garbage_collector():
         # Real runtimes cost as much as a much larger modelled fleet.
         return found + agreement_rows('two_rooms', WORLDS / 'two_rooms/map.yaml', seconds[30])
