@@ -50,6 +50,7 @@ COMMANDS: dict[str, dict[str, str]] = {
     'kv list': {},
     'kv put': {'key': NEW, 'value': 'v'},
     'kv watch': {},
+    'locations': {'action': 'add', 'name': NEW, 'at': '1,1'},
     'log append': {'stream': STREAM, 'text': 't', 'key': ''},
     'log export': {'stream': STREAM, 'target': NEW},
     'log list': {},
@@ -69,6 +70,7 @@ COMMANDS: dict[str, dict[str, str]] = {
     'monitoring': {'file': 'swarm.yaml', 'output': NEW},
     'objects': {},
     'params': {},
+    'park': {},
     'propose': {'subject': NEW, 'choice': 'c'},
     'questions': {'name': 'question_1'},
     'recall': {},
@@ -78,6 +80,7 @@ COMMANDS: dict[str, dict[str, str]] = {
     'replay': {'file': 'missing.mcap'},
     'report': {'swarm_file': 'missing.yaml', 'output': NEW},
     'restore': {'archive': 'missing.tar', 'file': 'swarm.yaml'},
+    'robots': {'action': 'go', 'name': ROBOT, 'place': '1,1'},
     'routes': {'action': 'close', 'name': NEW, 'at': 'door'},
     'schedules': {'action': 'create', 'name': NEW},
     'search': {'label': 'box'},
@@ -96,6 +99,7 @@ COMMANDS: dict[str, dict[str, str]] = {
     'stop': {},
     'tasks add': {'task': NEW, 'x': '1', 'y': '1'},
     'tasks cancel': {'task': NEW},
+    'tasks confirm': {'task': NEW},
     'tasks list': {},
     'tasks resolve': {'task': NEW, 'load': 'delivered'},
     'top': {},
@@ -176,7 +180,9 @@ def ask(*words: str) -> str:
 def words_of(command: str, actions: list[argparse.Action], given: dict[str, str]) -> list[str]:
     options, positionals = [], []
     for action in actions:
-        default = ROBOT if action.dest == 'robot' and action.required else None
+        # The search for any robot would take a second in each command.
+        is_needed = action.required or 'SWARM_ROBOT' in (action.help or '')
+        default = ROBOT if action.dest == 'robot' and is_needed else None
         value = given.get(action.dest, default)
         if value is not None and action.option_strings:
             options.append(f'{action.option_strings[-1]}={value}')

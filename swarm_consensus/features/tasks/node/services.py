@@ -185,6 +185,9 @@ class TaskServices(NodePart):
         )
         if isinstance(operation, ConfirmStep):
             audit_change(self._context, 'confirm_step', {'task': operation.task}, answer.status)
+        else:
+            arguments = {'task': request.task.task, 'robot': operation.terms.robot}
+            audit_change(self._context, 'add_task_with_terms', arguments, answer.status)
         return _fill(response, answer)
 
     async def on_list(

@@ -42,7 +42,7 @@ const ON_SUBJECT = {
 // These take the robot that reports the finding, if there is one.
 const ON_REPORTER = {
   'fleet-parked': () => changeButton('Release the robots', releaseParked),
-  'question-waiting': () => pageButton('Answer', 'searches'),
+  'question-waiting': () => pageButton('Show the questions', 'searches'),
   'search-stalled': () => pageButton('Show the searches', 'searches'),
   'schedule-failed': () => pageButton('Show the schedules', 'schedules'),
   'goal-closed-off': () => [...collection('areas').keys()].slice(0, AREAS_OFFERED).map(reopenButton),

@@ -139,6 +139,7 @@ def test_operator_uses_each_control(processes, tmp_path, repository, monkeypatch
                 'change_location:west',
                 'order_robot:robot_1',
                 'confirm_step:a tray',
+                'add_task_with_terms',
                 'confirm_button',
                 'park_all',
                 'release_parked',
