@@ -17,12 +17,15 @@ from swarm_consensus.srv import AddTask, ListTasks
 
 # The way to the task costs 13 %, since a battery that was full is charged again only below 90 %.
 # A short `charge_timeout` lets a fault expire that a stalled process has caused.
+# The worker needs the charge time, or its estimate lags, and it takes that level for a full one.
 SWARM = """
 swarm: depot
 storage: {{folder: state}}
 network: {{transport: udp}}
 robots: 1
-worker: {{type: nav2, docking: nav2, battery_charged: 0.94, charge_timeout: 30 s}}
+worker:
+  {{type: nav2, docking: nav2, battery_charged: 0.94, charge_timeout: 30 s,
+    battery_charge_time: 10 s}}
 site:
   map: {map}
   robot_radius: 0.2

@@ -60,8 +60,10 @@ def test_verbs_tools_and_views_explain_tasks_and_a_python_worker(processes, caps
         assert await asyncio.to_thread(main, ['tasks', 'list', *ROBOT]) == 0
         first, second = capsys.readouterr().out.splitlines()
         assert first.endswith(boiler.text) and second.endswith(pump.text)
-        await until(lambda: top_shows(boiler.text, pump.text, '42 %'))
-        await asyncio.to_thread(see_page, served.url, (boiler.text, pump.text))
+        # The views leave out the bids.
+        award = 'robot_1 was the best choice, 5.0 m away; no other robot offered to do it'
+        await until(lambda: top_shows(boiler.text, award, '42 %'))
+        await asyncio.to_thread(see_page, served.url, (boiler.text, award))
         tools = SwarmTools(swarm)
         assert [x['why'] for x in (await tools.read_tasks())['tasks']] == [boiler.text, pump.text]
         assert 'arm' in (await tools.add_task('lift', 0.0, 0.0, needs=['arm']))['waits_because']
