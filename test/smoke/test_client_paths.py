@@ -35,8 +35,8 @@ VARYING = {
 }
 # The numbers of boots and of leases.
 LONG_NUMBER = re.compile(r'\d{10,}')
-# These methods use an action or a topic, which the channel does not carry.
-WITHOUT_CHANNEL = {'decide', 'status', 'run_mission', 'tasks.wait'}
+# These methods use an action, a topic or a service that the channel does not carry.
+WITHOUT_CHANNEL = {'decide', 'status', 'run_mission', 'tasks.wait', 'tasks.confirm'}
 
 
 @dataclass(frozen=True)

@@ -40,6 +40,10 @@ ELSEWHERE |= {f'swarm.routes.{x}' for x in ('set_manual', 'report_pose', 'set_go
 ELSEWHERE |= {f'swarm.schedules.{x}' for x in ('create', 'delete', 'pause', 'resume', 'trigger')}
 # test_real_search.py repeats these.
 ELSEWHERE |= {f'swarm.search.{x}' for x in ('start', 'cancel', 'answer')}
+# The controls share one service. test_controls.py and test_control_commands.py repeat each kind.
+ELSEWHERE |= {f'swarm.controls.{x}' for x in ('out_of_service', 'in_service', 'charge', 'go_to')}
+ELSEWHERE |= {f'swarm.controls.{x}_location' for x in ('add', 'move', 'remove')}
+ELSEWHERE |= {'swarm.controls.park_all', 'swarm.controls.release', 'swarm.tasks.confirm'}
 
 
 def changes(swarm, leases=(0, 0), steps=''):

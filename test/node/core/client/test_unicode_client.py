@@ -117,6 +117,11 @@ async def task_cancelled(swarm, given, _):
     assert task.status.name == 'CANCELLED' and given.why in task.reason
 
 
+async def is_parked(swarm, given, _):
+    assert (await swarm.controls.list()).parked_why == given.why
+    assert (await swarm.controls.release()).done
+
+
 def appended(log: Callable[[Any], Any]) -> Check:
     async def check(swarm, given, answer):
         record = (await log(swarm).read(given.stream, offset=answer.offset)).records[0]
@@ -212,6 +217,14 @@ CASES = {
     'swarm.tasks.changes': case(),
     'swarm.tasks.serve': case(handler=asyncio.sleep, position=(0.0, 0.0)),
     'swarm.tasks.resolve': case(task=new_task, load=LoadResolution.GIVE_UP),
+    'swarm.tasks.confirm': case(task=new_task),
+    'swarm.controls.go_to': case(robot=ROBOT, at=(1.0, 1.0)),
+    **{
+        f'swarm.controls.{x}': case(robot=ROBOT) for x in ('out_of_service', 'charge', 'in_service')
+    },
+    **{f'swarm.controls.{x}_location': case(name=NEW) for x in ('add', 'move', 'remove')},
+    'swarm.controls.park_all': case(is_parked, why='w'),
+    'swarm.controls.release': case(),
     'swarm.site.location': case(),
     'swarm.routes.close': case(area=NEW, place=(0.0, 0.0, 1.0, 1.0)),
     'swarm.routes.reopen': case(area=NEW),

@@ -1,6 +1,7 @@
 """The controls through a real station: verbs, topics, the audit stream, metrics and forms."""
 
 import asyncio
+from functools import partial
 import json
 import os
 import shlex
@@ -16,6 +17,7 @@ from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
 from swarm_testing.monitoring import free_ports
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until
 import yaml
 
 from swarm_consensus.cli.main import main
@@ -56,6 +58,22 @@ def use_forms(served):
         page.click('button:text-is("Delete")')
         page.click('dialog [type=submit]')
         page.get_by_text('There are no schedules').wait_for()
+
+
+async def retry_changes(client):
+    """Send each request twice; a second application would be refused."""
+    controls = client.controls
+    await until(controls.list, lambda x: x.robots)
+    await client.tasks.add('cup', at='west', to=(4, 6), confirm_pickup=True, timeout=WAIT_S)
+    await until(controls.list, lambda x: any(each.confirm for each in x.tasks))
+    for request_id, change in {
+        'confirm': partial(client.tasks.confirm, 'cup'),
+        'add': partial(controls.add_location, 'desk', (3, 3)),
+        'remove': partial(controls.remove_location, 'desk'),
+    }.items():
+        for _ in range(2):
+            (await change(request_id=request_id, timeout=WAIT_S)).raise_for_status()
+    await client.tasks.wait('cup', timeout=WAIT_S)
 
 
 @pytest.mark.slow
@@ -150,6 +168,7 @@ def test_operator_uses_each_control(processes, tmp_path, repository, monkeypatch
         async with SwarmClient.connect('robot_1', timeout=WAIT_S) as client:
             serve = client.tasks.serve(lambda _: asyncio.sleep(0), position=(4, 6), transports=True)
             serving = asyncio.ensure_future(serve)
+            await retry_changes(client)
             await asyncio.to_thread(operate)
             serving.cancel()
             await asyncio.wait([serving])
