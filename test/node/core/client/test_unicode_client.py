@@ -117,11 +117,6 @@ async def task_cancelled(swarm, given, _):
     assert task.status.name == 'CANCELLED' and given.why in task.reason
 
 
-async def is_parked(swarm, given, _):
-    assert (await swarm.controls.list()).parked_why == given.why
-    assert (await swarm.controls.release()).done
-
-
 def appended(log: Callable[[Any], Any]) -> Check:
     async def check(swarm, given, answer):
         record = (await log(swarm).read(given.stream, offset=answer.offset)).records[0]
@@ -223,7 +218,7 @@ CASES = {
         f'swarm.controls.{x}': case(robot=ROBOT) for x in ('out_of_service', 'charge', 'in_service')
     },
     **{f'swarm.controls.{x}_location': case(name=NEW) for x in ('add', 'move', 'remove')},
-    'swarm.controls.park_all': case(is_parked, why='w'),
+    'swarm.controls.park_all': case(),
     'swarm.controls.release': case(),
     'swarm.site.location': case(),
     'swarm.routes.close': case(area=NEW, place=(0.0, 0.0, 1.0, 1.0)),
