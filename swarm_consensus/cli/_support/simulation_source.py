@@ -115,7 +115,7 @@ class SimulationSource:
         return replace(scene, shift=shift, wall_s=START_S + swarm.now_s)
 
     def _read_fleet(self) -> FleetView:
-        """Leave out the expected times: they would fill the robot's caches, and change the run."""
+        """List the fleet without expected times, whose path searches would alter a seeded run."""
         world = self._swarm.world
         runtime = world.runtime(self._swarm.leader) if self._swarm.leader else None
         if runtime is None or (feature := runtime.features.loaded(ControlFeature)) is None:

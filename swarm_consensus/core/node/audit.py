@@ -1,4 +1,4 @@
-"""Records an operator's change. A station's gateway does not see calls on the robot's own graph."""
+"""Audits an operator's change, also if it is a local ROS call, which bypasses the gateway."""
 
 from __future__ import annotations
 

@@ -45,7 +45,7 @@ class FleetListResponse(FeatureOutput):
 
 @value
 class ParkAlarm(FeatureInput):
-    """The topic `park_all` is true."""
+    """Input: `true` was received on the topic `park_all`."""
 
 
 @value
@@ -57,7 +57,7 @@ class ConfirmButton(FeatureInput):
 
 @value
 class TopicChange(FeatureOutput):
-    """A change that one of these topics has made, for the audit stream."""
+    """A change that `park_all` or `confirm_button` has made, for the audit stream."""
 
     topic: str
     task: str = ''

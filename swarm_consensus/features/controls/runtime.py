@@ -96,7 +96,7 @@ class ControlFeature(Feature):
             self._estimates.observe(record)
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Pass changes to the node, and propose an alarm until it is committed."""
+        """Output changed locations and activity, and retry the "park all" of an alarm."""
         outputs += self._ended
         self._ended.clear()
         if (locations := locations_of(self._core)) is not self._locations:

@@ -65,7 +65,7 @@ TaskOutput = (
 
 
 class TaskServices(NodePart):
-    """Node part for tasks; the publishers are those of its topics."""
+    """Node part for tasks; `TaskInterface` creates its publishers."""
 
     outputs: ClassVar[tuple[type, ...]] = get_args(TaskOutput)
 

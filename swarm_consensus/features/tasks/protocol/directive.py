@@ -17,7 +17,7 @@ SENT_TO_CHARGE_CODE = 'sent_to_charge'
 
 
 class DirectiveKind(IntEnum):
-    """The numbers are those of the message."""
+    """What the worker must do; the values are the constants of msg/WorkerDirective.msg."""
 
     NONE = 0
     PARK = 1
