@@ -37,6 +37,8 @@ from swarm_consensus.features.controls.listing import (
     RobotSummary,
     TaskOutlook,
 )
+from swarm_consensus.features.dispatch.client import DispatchOutcome, WorkReading
+from swarm_consensus.features.dispatch.messages import PageKind
 from swarm_consensus.features.event_log.client.values import (
     AppendedRecords,
     LogPage,
@@ -128,6 +130,7 @@ __all__ = [
     'Contribution',
     'ControlOutcome',
     'Decision',
+    'DispatchOutcome',
     'FleetListing',
     'FleetMotion',
     'FindingOutcome',
@@ -219,9 +222,11 @@ __all__ = [
     'Itinerary',
     'LoadResolution',
     'LoadState',
+    'PageKind',
     'TaskResultStatus',
     'TaskRun',
     'TaskState',
     'TaskStatus',
+    'WorkReading',
     'destroy_last_node',
 ]

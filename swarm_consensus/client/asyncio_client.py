@@ -5,6 +5,7 @@ from __future__ import annotations
 from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
 from swarm_consensus.features.access.client import AsyncioKeyMethods
 from swarm_consensus.features.controls.client import AsyncioControlMethods
+from swarm_consensus.features.dispatch.client import AsyncioDispatchMethods
 from swarm_consensus.features.event_log.client.methods import AsyncioEventLog
 from swarm_consensus.features.findings.client import AsyncioFindingMethods
 from swarm_consensus.features.keyvalue.client.methods import AsyncioKeyValueMethods
@@ -54,4 +55,5 @@ class AsyncioSwarmClient(
     routes: AsyncioRouteMethods
     schedules: AsyncioScheduleMethods
     controls: AsyncioControlMethods
+    dispatch: AsyncioDispatchMethods
     search: AsyncioSearchMethods

@@ -19,6 +19,7 @@ from swarm_consensus.core.client.administration import AdministrationMethods
 from swarm_consensus.core.client.decisions import DecisionMethods
 from swarm_consensus.features.access.client import KeyMethods
 from swarm_consensus.features.controls.client import ControlMethods
+from swarm_consensus.features.dispatch.client import DispatchMethods
 from swarm_consensus.features.event_log.client.methods import EventLog
 from swarm_consensus.features.event_log.client.shared_log import SharedLog
 from swarm_consensus.features.findings.client import FindingMethods
@@ -58,6 +59,7 @@ GROUPS: tuple[tuple[str, str, type], ...] = (
     ('Right of way', 'swarm.routes', RouteMethods),
     ('Schedules', 'swarm.schedules', ScheduleMethods),
     ('Controls', 'swarm.controls', ControlMethods),
+    ('Dispatch', 'swarm.dispatch', DispatchMethods),
     ('Stops', 'swarm.fleet', Fleet),
     ('Map of objects', 'swarm.objects', Objects),
     ('Searches and questions', 'swarm.search', SearchMethods),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from swarm_consensus.core.client.base_client import BaseClient
 from swarm_consensus.features.access.client import KeyMethods
 from swarm_consensus.features.controls.client import ControlMethods
+from swarm_consensus.features.dispatch.client import DispatchMethods
 from swarm_consensus.features.event_log.client.methods import EventLog
 from swarm_consensus.features.findings.client import FindingMethods
 from swarm_consensus.features.keyvalue.client.methods import KeyValueMethods
@@ -47,4 +48,5 @@ class RobotClient(BaseClient, KeyValueMethods, MissionMethods, ModelMethods, Fin
     routes: RouteMethods
     schedules: ScheduleMethods
     controls: ControlMethods
+    dispatch: DispatchMethods
     search: SearchMethods

@@ -25,6 +25,7 @@ FEATURES = (
     'shift',
     'charging',
     'controls',
+    'dispatch',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

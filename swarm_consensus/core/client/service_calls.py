@@ -17,7 +17,7 @@ from rclpy.client import Client
 from rclpy.task import Future
 
 from swarm_consensus.core.base.calls import CallStatus, duration_ns
-from swarm_consensus.core.base.reasons import INTERRUPTED
+from swarm_consensus.core.base.reasons import INTERRUPTED, NOT_OFFERED
 from swarm_consensus.core.channel.endpoint import ChannelEndpoint
 from swarm_consensus.core.client.attempts import Attempts, Resend, UnknownIds
 from swarm_consensus.core.client.calls import Call
@@ -89,7 +89,7 @@ class ServiceRoutes:
         now = time.monotonic()
         if now - self._found_at.setdefault(robot.place, now) < OPTIONAL_S:
             return ''
-        return f'{self._names[robot.place]} is not offered; the robot may run an older release'
+        return f'{self._names[robot.place]} {NOT_OFFERED}'
 
     def choose(self, attempts: int) -> RobotChannel:
         """Return the robot for a call, given the number of its attempts so far."""

@@ -13,7 +13,7 @@ the limits.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 import hashlib
 import struct
@@ -64,6 +64,7 @@ from swarm_consensus.features.missions.protocol.activity_policy import TASK_STEP
 from swarm_consensus.features.missions.protocol.operations import MissionResult, MissionResultStatus
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.control_table import ControlTable
+from swarm_consensus.features.tasks.protocol.control_values import AddTaskWithTerms, ControlCommand
 from swarm_consensus.features.tasks.protocol.data import apply_with_places, forget_data
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces
 from swarm_consensus.features.tasks.protocol.itinerary_table import (
@@ -73,6 +74,7 @@ from swarm_consensus.features.tasks.protocol.itinerary_table import (
 )
 from swarm_consensus.features.tasks.protocol.objects import apply_with_keys
 from swarm_consensus.features.tasks.protocol.operations import (
+    AddTaskAtObject,
     CancelTask,
     Report,
     TaskResult,
@@ -114,6 +116,12 @@ _Asking = (
     | ObjectTaskCommand
     | OperationCommand
 )
+# The commands for the operations that a type performs within its own entry.
+_COMMAND_OF: dict[type, Callable[..., _Asking]] = {
+    AddTaskWithPlaces: ItineraryCommand,
+    AddTaskWithTerms: ControlCommand,
+    AddTaskAtObject: ObjectTaskCommand,
+}
 TypeT = TypeVar('TypeT', bound=ReplicatedType)
 
 
@@ -236,7 +244,7 @@ class ReplicatedState:
         if command is None:
             return None
         if type(command) is TimeCommand:
-            return self._with_mission_tasks(self._elapse(command))
+            return self._finish(self._elapse(command))
         admission, outcome = self._requests.admit(
             index, self.format, command.request_id, command.acked, command.base_index
         )
@@ -250,7 +258,16 @@ class ReplicatedState:
                 self._take_format()
         if applied.outcome is not None:
             self._requests.finish(applied.outcome)
-        return applied if self._missions is None else self._with_mission_tasks(applied)
+        return applied if self._missions is None and not applied.tasks else self._finish(applied)
+
+    def _finish(self, applied: Applied) -> Applied:
+        """Add the tasks of missions to an entry, and report all changed work to the other types."""
+        applied = self._with_mission_tasks(applied)
+        missions = () if self._missions is None else self._missions.take_progressed()
+        if applied.tasks or missions:
+            for state in self._further.values():
+                state.work_changed(self, applied.tasks, missions)
+        return applied
 
     def _with_mission_tasks(self, applied: Applied) -> Applied:
         if self._missions is None or self.format < TASK_STEP_FORMAT:
@@ -355,7 +372,7 @@ class ReplicatedState:
         if isinstance(operation, CancelTask | Report):
             done.append(self._do(task_command('', operation, 0, 0)))
         else:
-            kind = ItineraryCommand if isinstance(operation, AddTaskWithPlaces) else MissionCommand
+            kind = _COMMAND_OF.get(type(operation), MissionCommand)
             done.append(self._do(kind('', 0, 0, operation)))
         return done[-1].outcome
 

@@ -8,7 +8,7 @@ command, so older releases can participate until then.
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import Any, ClassVar, Self
 
 from swarm_consensus.core.base.values import value
@@ -72,6 +72,9 @@ class ReplicatedType:
 
     def elapse(self, index: int, time_ms: int) -> None:
         """Advance committed time."""
+
+    def work_changed(self, state: Any, tasks: Sequence[Any], missions: Sequence[Any]) -> None:
+        """Take note of the records of the tasks and missions that an entry has changed."""
 
     def new_generation(self) -> None:
         """Take note of a restore or a recovery, after which the state may be out of date."""

@@ -73,10 +73,10 @@ def _has_keys(draft: SwarmDraft) -> bool:
 
 
 def _keys_are_used(draft: SwarmDraft) -> Iterator[Problem]:
-    for key in (MEMBER.key, ROLE.key):
-        if draft.named[key] and not _has_keys(draft):
-            message = 'has no effect without keys; add `keys: {folder: keys}`'
-            yield Problem(draft.named[key][0].line, f'{key}: {message}')
+    # Roles also limit the tokens of the HTTP API, which need no keys.
+    if (members := draft.named[MEMBER.key]) and not _has_keys(draft):
+        message = 'has no effect without keys; add `keys: {folder: keys}`'
+        yield Problem(members[0].line, f'{MEMBER.key}: {message}')
 
 
 def _rights_exist(draft: SwarmDraft) -> Iterator[Problem]:
@@ -148,6 +148,8 @@ def _warnings(swarm: Swarm) -> Iterator[str]:
         rights = RoleSettings.from_values(given).rights
         problems = (incomplete(rule, rights, in_use) for rule in rights)
         yield from (f'roles.{role}: {each}' for each in problems if each)
+    if swarm.roles and not swarm.keys_folder:
+        yield 'roles: without `keys`, they limit only the tokens of the HTTP API'
     if not swarm.members:
         return
     # Imported late, as above.

@@ -12,9 +12,11 @@ from swarm_consensus.core.manifest import (
     Verb,
 )
 
-_READ = Right('read_missions', Use.PUBLIC, 'See missions and their history.')
+READ_MISSIONS = Right('read_missions', Use.PUBLIC, 'See missions and their history.')
 _QUERY = Right('query_mission', Use.PRIVATE, 'Query a mission.', 'mission')
-_BEGIN = Right('begin_mission', Use.CHANGE, 'Begin a mission, by the name of its code.', 'name')
+BEGIN_MISSION = Right(
+    'begin_mission', Use.CHANGE, 'Begin a mission, by the name of its code.', 'name'
+)
 _SIGNAL = Right('signal_mission', Use.CHANGE, 'Send a signal to a mission.', 'mission')
 _CANCEL = Right('cancel_mission', Use.CHANGE, 'Cancel or forget a mission.', 'mission')
 
@@ -53,7 +55,7 @@ MANIFEST = Manifest(
             'Changes of missions, as this robot applies them.',
             OUT,
             rank=23,
-            stations=offer(_READ),
+            stations=offer(READ_MISSIONS),
         ),
         service(
             'change_mission',
@@ -61,7 +63,7 @@ MANIFEST = Manifest(
             'Begin, signal, cancel and forget missions.',
             rank=21,
             stations=offer(
-                _BEGIN.when(lambda r: r.operation == r.BEGIN),
+                BEGIN_MISSION.when(lambda r: r.operation == r.BEGIN),
                 _SIGNAL.when(lambda r: r.operation == r.SIGNAL),
                 _CANCEL.when(lambda r: r.operation in (r.CANCEL, r.FORGET)),
             ),
@@ -80,7 +82,7 @@ MANIFEST = Manifest(
             'ListMissions',
             'List missions.',
             rank=23,
-            stations=offer(_READ),
+            stations=offer(READ_MISSIONS),
             channel=ChannelValues('MissionsRequest', 'MissionsResponse', idempotent=True),
         ),
         action(
@@ -88,7 +90,7 @@ MANIFEST = Manifest(
             'RunMission',
             'Begin a mission and wait for its end.',
             rank=3,
-            stations=offer(_BEGIN, _READ, cancel=(_CANCEL,)),
+            stations=offer(BEGIN_MISSION, READ_MISSIONS, cancel=(_CANCEL,)),
         ),
     ),
 )

@@ -26,9 +26,9 @@ _NAVIGATE = 'Drive this robot to a place; Nav2 offers it.'
 
 NAV_WORKER = 'nav_worker'
 
-_READ = Right('read_tasks', Use.PUBLIC, 'See tasks and workers.')
+READ_TASKS = Right('read_tasks', Use.PUBLIC, 'See tasks and workers.')
 _WORK = Right('publish_worker', Use.CHANGE, 'Report the state of the worker of a robot.')
-_ADD = Right(
+ADD_TASK = Right(
     'add_task',
     Use.CHANGE,
     'Add a task.',
@@ -132,7 +132,7 @@ MANIFEST = Manifest(
             "Availability and position of this robot's worker.",
             IN,
             rank=19,
-            stations=newest(_READ, publish=(_WORK,)),
+            stations=newest(READ_TASKS, publish=(_WORK,)),
         ),
         topic(
             'worker_condition',
@@ -140,7 +140,7 @@ MANIFEST = Manifest(
             "Battery level of this robot's worker, and its reason for a pause.",
             IN,
             rank=19,
-            stations=newest(_READ, publish=(_WORK,)),
+            stations=newest(READ_TASKS, publish=(_WORK,)),
         ),
         topic(
             'task_order',
@@ -148,7 +148,7 @@ MANIFEST = Manifest(
             'Tasks that this robot has to do.',
             OUT,
             rank=20,
-            stations=offer(_READ, depth=20),
+            stations=offer(READ_TASKS, depth=20),
         ),
         topic(
             'task_step',
@@ -156,7 +156,7 @@ MANIFEST = Manifest(
             'Steps of transports, and tasks with a location or heading, that this robot has to do.',
             OUT,
             rank=20,
-            stations=offer(_READ, depth=20),
+            stations=offer(READ_TASKS, depth=20),
         ),
         topic(
             'worker_directive',
@@ -180,14 +180,14 @@ MANIFEST = Manifest(
             'Changes of tasks, as this robot applies them.',
             OUT,
             rank=22,
-            stations=offer(_READ),
+            stations=offer(READ_TASKS),
         ),
         service(
             'add_task',
             'AddTask',
             'Add a task at a place.',
             rank=16,
-            stations=offer(_ADD),
+            stations=offer(ADD_TASK),
             channel=ChannelValues('TaskRequest', 'TaskResponse', idempotent=True),
         ),
         service(
@@ -195,7 +195,7 @@ MANIFEST = Manifest(
             'AddTaskWithData',
             'Add a task that has data, or is at an object of the map.',
             rank=17,
-            stations=offer(_ADD),
+            stations=offer(ADD_TASK),
             channel=ChannelValues('TaskWithDataRequest', 'TaskResponse', idempotent=True),
         ),
         service(
@@ -203,7 +203,7 @@ MANIFEST = Manifest(
             'AddTaskWithPlaces',
             'Add a transport, or a task with a location name or a heading.',
             rank=17,
-            stations=offer(_ADD),
+            stations=offer(ADD_TASK),
             channel=ChannelValues('TaskRequest', 'TaskResponse', idempotent=True),
         ),
         service(
@@ -211,7 +211,7 @@ MANIFEST = Manifest(
             'AddTaskWithTerms',
             'Add a task for one robot, or a transport with confirmations.',
             rank=17,
-            stations=offer(_ADD),
+            stations=offer(ADD_TASK),
         ),
         service(
             'confirm_step',
@@ -241,7 +241,7 @@ MANIFEST = Manifest(
             'ListTasks',
             'List tasks.',
             rank=19,
-            stations=offer(_READ),
+            stations=offer(READ_TASKS),
             channel=ChannelValues('TasksRequest', 'TasksResponse', idempotent=True),
         ),
         service(
@@ -249,7 +249,7 @@ MANIFEST = Manifest(
             'ExplainWork',
             'Explain why tasks wait or were awarded, and list the workers.',
             rank=19,
-            stations=offer(_READ),
+            stations=offer(READ_TASKS),
             channel=ChannelValues('ExplainRequest', 'ExplainResponse', idempotent=True),
         ),
         # Not on the local channel, where a report would overtake an earlier message on `worker`.

@@ -93,6 +93,7 @@ class Missions:
         self._ended = 0
         self._bytes = 0
         self._touched: dict[str, None] = {}
+        self._progressed: dict[MissionRow, None] = {}
 
     def __len__(self) -> int:
         return len(self._rows)
@@ -135,6 +136,16 @@ class Missions:
         touched = tuple(self._touched)
         self._touched.clear()
         return touched
+
+    def note_progress(self, row: MissionRow) -> None:
+        """Note that the present entry has changed a mission's status or awaited signals."""
+        self._progressed[row] = None
+
+    def take_progressed(self) -> tuple[MissionRow, ...]:
+        """Return the missions of `note_progress`, at the end of an entry."""
+        rows = tuple(self._progressed)
+        self._progressed.clear()
+        return rows
 
     # -- operations -------------------------------------------------------------------------------
 
@@ -225,6 +236,7 @@ class Missions:
         row.parent_number = started.parent_number
         self._rows[mission] = row
         self._open[mission] = row
+        self.note_progress(row)
         self.record(row, started)
         if robot:
             self._employ(row, robot, lease)
@@ -244,6 +256,7 @@ class Missions:
         if row.status is MissionStatus.NONDETERMINISTIC:
             if asked.code in row.codes:
                 return MissionResultStatus.FENCED
+            self.note_progress(row)
         elif alive(row.lease) and (row.worker != asked.robot or row.lease == asked.lease):
             return MissionResultStatus.FENCED
         row.status = MissionStatus.RUNNING
@@ -255,6 +268,7 @@ class Missions:
         if asked.epoch != row.epoch:
             return MissionResultStatus.FENCED
         row.status = MissionStatus.NONDETERMINISTIC
+        self.note_progress(row)
         row.reason = asked.reason
         row.codes = (*row.codes, asked.code)[-bounds.CODES_MAX :]
         self._touched[row.mission] = None
@@ -411,6 +425,7 @@ class Missions:
     def _end(self, row: MissionRow, event: Event) -> None:
         self._leave(row)
         row.status = _STATUS[type(event)]
+        self.note_progress(row)
         row.lease = 0
         row.reason = ''
         row.activities = {}

@@ -54,7 +54,9 @@ _Row = TypeVar('_Row')
 
 class _Missions(Protocol):
     @property
-    def running(self) -> Collection[str]: ...
+    def running(self) -> Mapping[str, Any]: ...
+
+    def note_progress(self, row: Any) -> None: ...
 
 
 class _State(Protocol):
@@ -191,7 +193,7 @@ class ControlTable(ReplicatedType):
             case ConfirmStep():
                 status = self._confirm(state.tasks, operation, perform)
             case MissionSignals():
-                status = self._note_signals(state.missions.running, operation)
+                status = self._note_signals(state.missions, operation)
         return ControlResult(status, state.index), status is TaskResultStatus.DONE
 
     def _order(self, index: int, order: OrderRobot) -> TaskResultStatus:
@@ -265,7 +267,10 @@ class ControlTable(ReplicatedType):
         self._confirmations[name] = row
         return status
 
-    def _note_signals(self, running: Collection[str], row: MissionSignals) -> TaskResultStatus:
+    def _note_signals(self, missions: _Missions, row: MissionSignals) -> TaskResultStatus:
+        running = missions.running
+        if row.mission in running and row.awaited != self.signals(row.mission, row.begun).awaited:
+            missions.note_progress(running[row.mission])
         self._signals[row.mission] = row
         _prune(self._signals, running)
         return TaskResultStatus.DONE

@@ -37,6 +37,14 @@ def explainer(core: Core, now_ns: int) -> WorkExplainer:
     )
 
 
+def unreachable_warning(core: Core, index: int) -> str:
+    """Return why no robot can reach the task that a log entry has added, or ''."""
+    record = core.state.tasks.added_at(index)
+    if record is None or not distances_of(core).digest:
+        return ''
+    return explainer(core, core.sender.now_ns).unreachable(record)
+
+
 class _WarningKinds(dict[OperationKind, OperationKind]):
     """Cache of `with_warning`; it is needed because proposals compare kinds by identity."""
 
@@ -46,8 +54,7 @@ def with_warning(core: Core, kind: OperationKind) -> OperationKind:
 
     def response(key: int, status: Status, reason: str, result: TaskResult | None) -> Output:
         if status is Status.DECIDED and result is not None:
-            if record := core.state.tasks.added_at(result.index):
-                reason = explainer(core, core.sender.now_ns).unreachable(record) or reason
+            reason = unreachable_warning(core, result.index) or reason
         return kind.response(key, status, reason, result)
 
     if not distances_of(core).digest:

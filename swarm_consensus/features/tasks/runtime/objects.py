@@ -24,6 +24,7 @@ from swarm_consensus.features.tasks.messages import (
 from swarm_consensus.features.tasks.protocol.objects import tasks_at_objects
 from swarm_consensus.features.tasks.protocol.operations import (
     MOVES_MAX,
+    AddTaskAtObject,
     CancelTask,
     MoveTasks,
     TaskMove,
@@ -45,6 +46,39 @@ GONE_NS = 5 * SECOND
 NAMED_MAX = 5
 
 
+class KnownObjects:
+    """
+    The objects in this robot's map; shared through `Core.shared`.
+
+    :ivar places: their positions by current and former id.
+    """
+
+    def __init__(self) -> None:
+        self.places: dict[str, ObjectPlace] = {}
+        self._objects: tuple[ObjectPlace, ...] = ()
+
+    def update(self, objects: tuple[ObjectPlace, ...]) -> None:
+        """Replace all objects."""
+        self._objects = objects
+        self.places = {name: each for each in objects for name in each.aliases}
+        self.places |= {each.id: each for each in objects}
+
+    def placed(self, operation: AddTaskAtObject) -> AddTaskAtObject:
+        """Return a task with its object's present id and position; raise ValueError if unknown."""
+        place = self.places.get(operation.object)
+        if place is None:
+            raise ValueError(self._missing(operation.object))
+        task = replace(operation.add.task, x_m=place.x_m, y_m=place.y_m, z_m=place.z_m)
+        return replace(operation, add=replace(operation.add, task=task), object=place.id)
+
+    def _missing(self, name: str) -> str:
+        known = [each.id for each in self._objects[:NAMED_MAX]]
+        if not known:
+            return f"there is no '{name}': the map of objects is empty"
+        more = ' and others' if len(self._objects) > NAMED_MAX else ''
+        return f"there is no '{name}' in the map of objects, but {', '.join(known)}{more}"
+
+
 class TaskObjectFeature(Feature):
     """Runtime feature for tasks attached to objects."""
 
@@ -54,9 +88,7 @@ class TaskObjectFeature(Feature):
         self._state = core.state
         self._raft = core.raft
         self._proposals = core.proposals
-        self._objects: tuple[ObjectPlace, ...] = ()
-        # Object positions by current and former id.
-        self._places: dict[str, ObjectPlace] = {}
+        self._objects = core.shared(KnownObjects)
         # When this robot last knew the position of each task's object.
         self._known_ns: dict[str, int] = {}
         self._check_at_ns = 0
@@ -69,9 +101,7 @@ class TaskObjectFeature(Feature):
     ) -> None:
         """Process an update of object positions, or a request for a task at an object."""
         if isinstance(request, ObjectPlacesUpdate):
-            self._objects = request.objects
-            self._places = {name: each for each in request.objects for name in each.aliases}
-            self._places |= {each.id: each for each in request.objects}
+            self._objects.update(request.objects)
             self._check_at_ns = min(self._check_at_ns, self._checked_ns + FOLLOW_NS)
         else:
             self._add(request, now_ns, outputs)
@@ -79,28 +109,20 @@ class TaskObjectFeature(Feature):
     def _add(self, request: TaskAtObjectRequest, now_ns: int, outputs: list[Output]) -> None:
         operation = request.operation
         asked = operation.object
-        add = operation.add
         refusal_reason = ''
-        place = self._places.get(asked)
-        if place is not None:
-            task = replace(add.task, x_m=place.x_m, y_m=place.y_m, z_m=place.z_m)
-            operation = replace(operation, add=replace(add, task=task), object=place.id)
-        elif not request.request_id or not self._state.knows(request.request_id):
-            refusal_reason = self._missing(asked)
+        try:
+            operation = self._objects.placed(operation)
+        except ValueError as error:
+            if not (request.request_id and self._state.knows(request.request_id)):
+                refusal_reason = str(error)
         refusal_reason = size_refusal(self._core, operation.data) or refusal_reason
-        if place is not None and place.id != asked:
-            text = f"'{asked}' is {place.id} now, and task '{add.task.task}' refers to that object"
+        if operation.object != asked:
+            task = operation.add.task.task
+            text = f"'{asked}' is {operation.object} now, and task '{task}' refers to that object"
             outputs.append(Notice(text))
         request = replace(request, operation=operation)
         kind = with_warning(self._core, TASKS_AT_OBJECTS)
         self._proposals.request(kind, request, now_ns, outputs, refusal_reason)
-
-    def _missing(self, name: str) -> str:
-        known = [each.id for each in self._objects[:NAMED_MAX]]
-        if not known:
-            return f"there is no '{name}': the map of objects is empty"
-        more = ' and others' if len(self._objects) > NAMED_MAX else ''
-        return f"there is no '{name}' in the map of objects, but {', '.join(known)}{more}"
 
     # -- effects -----------------------------------------------------------------------------------
 
@@ -118,7 +140,7 @@ class TaskObjectFeature(Feature):
         moves: list[TaskMove] = []
         known_ns: dict[str, int] = {}
         for record, name in tasks_at_objects(self._state.tasks, self._state.keyvalue):
-            place = self._places.get(name)
+            place = self._objects.places.get(name)
             if place is not None:
                 known_ns[record.name] = now_ns
                 if place.id != name or _apart_m(record, place) > MOVED_M:

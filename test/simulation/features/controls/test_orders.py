@@ -159,7 +159,7 @@ def test_controls_are_refused_while_an_older_release_would_ignore_them():
     assert not depot.change(ControlRequest, ParkAll(True), robot='robot_1')
     assert depot.add('plain', 'west_1') and depot.finishes('plain')
     depot.restart('robot_2', consensus='')
-    assert depot.run(60, lambda: depot.state.format == 26)
+    assert depot.run(60, lambda: depot.state.format >= 26)
     assert depot.park_all() and arrives(depot, 'robot_1', 'robot_2')
 
 

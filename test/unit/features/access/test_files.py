@@ -49,7 +49,6 @@ def check(file: Path, capsys, *options: str) -> tuple[int, str]:
 @pytest.mark.parametrize(
     ('text', 'message'),
     [
-        ('roles: {pilot: [add_task]}', 'roles: has no effect without keys'),
         (f'members: {{a: {{key: {KEY}}}}}', 'members: has no effect without keys'),
         (KEYS + 'roles: {pilot: [ad_task]}', 'no right "ad_task"; did you mean "add_task"?'),
         (KEYS + 'roles: {pilot: [look:far]}', 'look takes no name'),

@@ -1,0 +1,47 @@
+"""Manifest of dispatch."""
+
+from __future__ import annotations
+
+from swarm_consensus.core.graph.access import offer
+from swarm_consensus.core.graph.name import service
+from swarm_consensus.core.manifest import (
+    ClientAttribute,
+    LogCommandKind,
+    Manifest,
+    Part,
+    RuntimePart,
+)
+from swarm_consensus.features.missions.manifest import BEGIN_MISSION, READ_MISSIONS
+from swarm_consensus.features.tasks.manifest import ADD_TASK, READ_TASKS
+
+# The first format that has receipts and events.
+FORMAT = 27
+
+MANIFEST = Manifest(
+    name='dispatch',
+    requires=('missions', 'tasks'),
+    runtime=(RuntimePart('runtime:DispatchFeature', requests=('messages:DispatchInput',)),),
+    commands=(LogCommandKind(23, 'protocol.table:DispatchTable', format=FORMAT),),
+    part=Part('node:DispatchServices'),
+    client=ClientAttribute('dispatch', 'client:DispatchMethods', 'client:AsyncioDispatchMethods'),
+    names=(
+        service(
+            'dispatch_work',
+            'DispatchWork',
+            'Add a task or begin a mission, once for each name.',
+            stations=offer(
+                ADD_TASK.on(lambda r: () if r.code else (r.name,)),
+                BEGIN_MISSION.on(lambda r: (r.code,) if r.code else ()),
+            ),
+        ),
+        service(
+            'read_work',
+            'ReadWork',
+            'Read tasks, missions or their events with all fields.',
+            stations=offer(
+                READ_TASKS.when(lambda r: r.kind != r.MISSIONS),
+                READ_MISSIONS.when(lambda r: r.kind != r.TASKS),
+            ),
+        ),
+    ),
+)

@@ -1,0 +1,82 @@
+"""Dispatch on a fleet in virtual time: through kills, a restore, and an update."""
+
+import json
+
+from swarm_testing.depot import TIMEOUT_NS, Depot
+
+from swarm_consensus.features.controls.messages import ControlRequest
+from swarm_consensus.features.dispatch.manifest import FORMAT
+from swarm_consensus.features.dispatch.messages import (
+    NAME_IN_USE,
+    DispatchRequest,
+    PageKind,
+    WorkReadRequest,
+)
+from swarm_consensus.features.missions.messages import MissionRequest
+from swarm_consensus.features.missions.protocol.operations import Signal
+from swarm_consensus.features.tasks.messages import ObjectPlace, ObjectPlacesUpdate
+from swarm_consensus.features.tasks.protocol.control_values import SetLocation
+
+
+def dispatch(depot, name, content, code='', robot=''):
+    return depot.ask(DispatchRequest, name, code, json.dumps(content), '', TIMEOUT_NS, robot=robot)
+
+
+def events(depot, after='0', robot=''):
+    answer = depot.ask(WorkReadRequest, PageKind.EVENTS, TIMEOUT_NS, '', '', after, robot=robot)
+    return json.loads(answer.page)['items']
+
+
+def test_robot_that_was_away_has_the_same_events_and_receipts():
+    depot = Depot(3, consensus='snapshot_entries: 16')
+    depot.shut_down('robot_3')
+    depot.run(10)
+    tray = {'at': 'west_1', 'to': 'west_2', 'confirm_dropoff': True}
+    first = dispatch(depot, 'tray', tray)
+    assert depot.run(150, lambda: events(depot)[-1]['awaits'] == ['dropoff'])
+    assert depot.confirm('tray') and depot.finishes('tray')
+    assert depot.change(ControlRequest, SetLocation('west_2', None))
+    depot.fleet.power_on('robot_3')
+    depot.run(20)
+    seen = events(depot, robot='robot_1')
+    assert events(depot, seen[2]['id'], 'robot_3') == seen[3:]
+    assert [(x['status'], x['load']) for x in seen if x['ended']] == [('DONE', 'DELIVERED')]
+    again = dispatch(depot, 'tray', tray, robot='robot_3')
+    assert (again.repeated, again.index) == (True, first.index)
+    assert 'west_2' in dispatch(depot, 'next', tray).reason
+
+
+def test_events_of_a_mission_name_its_signal_and_a_restore_is_a_gap():
+    depot = Depot(1, consensus='missions: [swarm_testing.depot:room_service]')
+    assert dispatch(depot, 'lunch', 'west_1', 'room_service').index
+    assert depot.run(30, lambda: events(depot)[-1]['awaits'] == ['ready'])
+    backup = depot.backup()
+    assert depot.change(MissionRequest, Signal('lunch', 'ready', b'null'))
+    assert depot.run(30, lambda: events(depot)[-1]['status'] == 'COMPLETED')
+    last_id = events(depot)[-1]['id']
+    depot.restore(backup)
+    depot.run(20)
+    assert [each['kind'] for each in events(depot, last_id)] == ['gap']
+    assert dispatch(depot, 'lunch', 'west_1', 'room_service').repeated
+    assert dispatch(depot, 'lunch', 'west_2', 'room_service').reason == NAME_IN_USE
+
+
+def test_task_at_an_object_can_be_repeated_after_the_object_is_gone():
+    depot = Depot(1, consensus='objects: true')
+    depot.swarm.put('robot_1', ObjectPlacesUpdate((ObjectPlace('object_1', (), 3.0, 4.0, 0.0),)))
+    assert dispatch(depot, 'visit', {'object': 'object_1'}).index
+    (task,) = json.loads(depot.ask(WorkReadRequest, PageKind.TASKS, TIMEOUT_NS).page)['items']
+    assert (task['object'], task['at']['x']) == ('object_1', 3.0)
+    depot.swarm.put('robot_1', ObjectPlacesUpdate(()))
+    assert dispatch(depot, 'visit', {'object': 'object_1'}).repeated
+    assert 'is empty' in dispatch(depot, 'next', {'object': 'object_1'}).reason
+
+
+def test_dispatch_is_refused_until_the_last_robot_is_updated():
+    depot = Depot(2, consensus=f'format_max: {FORMAT - 1}')
+    depot.restart('robot_1', consensus='')
+    depot.run(20)
+    assert f'format {FORMAT}' in dispatch(depot, 'a', {'at': 'west_1'}, robot='robot_1').reason
+    depot.restart('robot_2', consensus='')
+    assert depot.run(60, lambda: depot.state.format >= FORMAT)
+    assert dispatch(depot, 'a', {'at': 'west_1'}).index and depot.finishes('a')
