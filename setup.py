@@ -241,6 +241,7 @@ setup(
             f'sim_node = {PACKAGE}.simulation.node.sim_node:main',
             f'gazebo_node = {PACKAGE}.simulation.gazebo.gazebo_node:main',
             f'view_node = {PACKAGE}.views.live.view_node:main',
+            f'http_node = {PACKAGE}.views.http.node:main',
             f'agent_node = {PACKAGE}.features.agents.node:main',
             f'nav_worker = {PACKAGE}.features.tasks.worker.nav_worker:main',
             f'route_driver = {PACKAGE}.features.routes.driver_node.node:main',

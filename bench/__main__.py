@@ -51,6 +51,7 @@ MODULES = {
     'link': 'bench.link',
     'stations': 'bench.features.stations.stations',
     'dashboard': 'bench.dashboard',
+    'http_api': 'bench.http_api',
     'models': 'bench.features.models.models',
     'missions': 'bench.features.missions.missions',
     'search': 'bench.search',

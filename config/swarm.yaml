@@ -314,6 +314,10 @@ topics:
   #list_fleet: list_fleet
   # Service. Give an order to one robot, park or release all, or change a location.
   #control_fleet: control_fleet
+  # Service. Add a task or begin a mission, once for each name.
+  #dispatch_work: dispatch_work
+  # Service. Read tasks, missions or their events with all fields.
+  #read_work: read_work
   # Action. Wait for the decision on a subject.
   #decide: decide
   # Action. Drive this robot to a place; Nav2 offers it.
@@ -1296,3 +1300,22 @@ metrics:
   # IP address on which the endpoints listen. `0.0.0.0` or `::` opens them to the network, without
   # authentication.
   #address: "127.0.0.1"
+
+# The HTTP API for other systems; parameters of http_node.
+http:
+  # Configure and activate at start, without a lifecycle manager.
+  #autostart: true
+  # TCP port of the API. 0: this robot does not serve it. Between 0 and 65535.
+  #port: 0
+  # IP address on which it listens. `0.0.0.0` opens it to the network.
+  #address: "127.0.0.1"
+  # The tokens, each as `ROLE:FILE`. A missing file is created with a new token.
+  #tokens: []
+  # PEM file with the certificate for TLS. Empty: plain HTTP.
+  #certificate: ""
+  # PEM file with the private key of the certificate.
+  #key: ""
+  # Requests of one token; also the largest burst. Between 1 and 100000 1/s.
+  #rate_max: 500
+  # Open event streams and requests with `wait` of one token. Between 1 and 400.
+  #streams_max: 50

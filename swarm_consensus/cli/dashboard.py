@@ -1,10 +1,9 @@
-"""Show the running swarm in a browser, with buttons to propose and to transfer leadership."""
+"""Show the running swarm in a browser, and serve its HTTP API."""
 
 from __future__ import annotations
 
 import argparse
 import asyncio
-import ipaddress
 import os
 from pathlib import Path
 import signal
@@ -14,6 +13,13 @@ from typing import TYPE_CHECKING
 
 from swarm_consensus.core.cli.asking import add_file_arguments, add_swarm_argument
 from swarm_consensus.core.cli.silence import warn_of_silence
+from swarm_consensus.core.settings.value_check import check_value
+from swarm_consensus.views.http.settings import (
+    HTTP_PARAMETERS,
+    HttpSettings,
+    is_loopback,
+    role_entries,
+)
 
 if TYPE_CHECKING:
     from swarm_consensus.views.fleet_map.state import FleetMapOptions
@@ -47,6 +53,30 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help='file with the token for the buttons, created if missing; '
         f'or set {TOKEN_VARIABLE}. Without a token: read only',
     )
+    parser.add_argument(
+        '--role-token',
+        action='append',
+        default=[],
+        metavar='ROLE:FILE',
+        help='a token for /v1/ with the rights of a role, such as orders:orders.token; repeatable',
+    )
+    parser.add_argument(
+        '--no-page', action='store_true', help='serve only /v1/, where reads then need a token too'
+    )
+    parser.add_argument(
+        '--rate-max',
+        type=int,
+        default=HttpSettings().rate_max,
+        metavar='COUNT',
+        help='requests a second of one token at /v1/ (default: %(default)s)',
+    )
+    parser.add_argument(
+        '--streams-max',
+        type=int,
+        default=HttpSettings().streams_max,
+        metavar='COUNT',
+        help='open event streams and waits of one token (default: %(default)s)',
+    )
     parser.add_argument('--certificate', type=Path, help='PEM certificate file; enables TLS')
     parser.add_argument('--key', type=Path, help="PEM file with the certificate's private key")
     floor = parser.add_mutually_exclusive_group()
@@ -72,14 +102,6 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def is_loopback(host: str) -> bool:
-    """Return whether an address is reachable only from this machine."""
-    try:
-        return ipaddress.ip_address(host).is_loopback
-    except ValueError:
-        return host == 'localhost'
-
-
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
     # Restrict discovery to localhost unless the environment overrides it.
@@ -89,7 +111,13 @@ def run(arguments: argparse.Namespace) -> int:
     except ImportError:
         print(NO_AIOHTTP, file=sys.stderr)
         return 2
-    from swarm_consensus.views.live.access import Access, AccessError, token_from
+    from swarm_consensus.views.live.access import (
+        Access,
+        AccessError,
+        read_role_tokens,
+        tls_context,
+        token_from,
+    )
 
     if bool(arguments.certificate) != bool(arguments.key):
         print('give --certificate and --key together', file=sys.stderr)
@@ -98,28 +126,43 @@ def run(arguments: argparse.Namespace) -> int:
         token = os.environ.get(TOKEN_VARIABLE, '')
         if arguments.token_file is not None:
             token = token_from(arguments.token_file)
-        access = Access(token)
-        tls = None
-        if arguments.certificate:
-            tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
-            tls.load_cert_chain(arguments.certificate, arguments.key)
+        http = _http_settings(arguments)
+        access = Access(token, read_role_tokens(http))
+        if arguments.no_page and not access.tokens:
+            raise AccessError('--no-page needs a token: give --role-token or --token-file')
+        tls = tls_context(http)
         map_options = _map_options(arguments)
     except (AccessError, OSError, ValueError) as error:
         print(error, file=sys.stderr)
         return 2
     if not is_loopback(arguments.host):
-        print('everybody on the network can read this page', file=sys.stderr)
-        if tls is None and not access.read_only:
+        if not arguments.no_page:
+            print('everybody on the network can read this page', file=sys.stderr)
+        if tls is None and access.tokens:
             print(
-                'and can intercept the token: give --certificate and --key, or serve at loopback '
-                'behind `ssh -L` or a proxy',
+                'everybody on the network can intercept the token: give --certificate and --key, '
+                'or serve at loopback behind `ssh -L` or a proxy',
                 file=sys.stderr,
             )
     try:
-        return asyncio.run(_serve(arguments, access, tls, map_options))
+        return asyncio.run(_serve(arguments, access, tls, map_options, http))
     except OSError as error:
         print(f'cannot serve at {arguments.host}:{arguments.port}: {error}', file=sys.stderr)
         return 1
+
+
+def _http_settings(arguments: argparse.Namespace) -> HttpSettings:
+    for parameter in HTTP_PARAMETERS:
+        if parameter.name in ('rate_max', 'streams_max'):
+            check_value(parameter, getattr(arguments, parameter.name))
+    return HttpSettings(
+        tokens=tuple(arguments.role_token),
+        certificate=str(arguments.certificate or ''),
+        key=str(arguments.key or ''),
+        rate_max=arguments.rate_max,
+        streams_max=arguments.streams_max,
+        roles=tuple(role_entries(arguments.described.roles)) if arguments.described else (),
+    )
 
 
 def _map_options(arguments: argparse.Namespace) -> FleetMapOptions:
@@ -145,35 +188,29 @@ async def _serve(
     access: Access,
     tls: ssl.SSLContext | None,
     map_options: FleetMapOptions,
+    http: HttpSettings,
 ) -> int:
-    from aiohttp import web
-
     from swarm_consensus.views.live.listener import Listener
     from swarm_consensus.views.live.server import LOOPBACK_HOSTS, Dashboard, Settings
+    from swarm_consensus.views.live.serving import served
 
     hosts = LOOPBACK_HOSTS if is_loopback(arguments.host) else ()
     stop = asyncio.Event()
     loop = asyncio.get_running_loop()
     for number in (signal.SIGINT, signal.SIGTERM):
         loop.add_signal_handler(number, stop.set)
-    with Listener(arguments.swarm) as listener:
-        dashboard = Dashboard(listener, access, Settings(hosts=hosts, map_options=map_options))
-        runner = web.AppRunner(dashboard.app(), access_log=None)
-        await runner.setup()
+    settings = Settings(hosts=hosts, map_options=map_options, page=not arguments.no_page, http=http)
+    with Listener(arguments.swarm, follows_work=settings.page) as listener:
+        app = Dashboard(listener, access, settings).app()
         silence = warn_of_silence(
             lambda: listener.look().swarm, 'a swarm_status topic', arguments.described
         )
         try:
-            site = web.TCPSite(runner, arguments.host, arguments.port, ssl_context=tls)
-            await site.start()
-            port = runner.addresses[0][1]
-            scheme = 'https' if tls else 'http'
-            name = f'[{arguments.host}]' if ':' in arguments.host else arguments.host
-            print(f'{scheme}://{name}:{port}/', flush=True)
-            if access.read_only:
-                print('read only: there is no token', file=sys.stderr, flush=True)
-            await stop.wait()
+            async with served(app, arguments.host, arguments.port, tls) as url:
+                print(url, flush=True)
+                if not access.tokens:
+                    print('read only: there is no token', file=sys.stderr, flush=True)
+                await stop.wait()
         finally:
             silence.cancel()
-            await runner.cleanup()
     return 0

@@ -1,10 +1,11 @@
-"""Manifest of view_node."""
+"""Manifest of view_node and http_node."""
 
 from swarm_consensus.core.graph.access import LOCAL
 from swarm_consensus.core.graph.name import topic
 from swarm_consensus.core.manifest import Executable, Manifest
 
 VIEW_NODE = 'view_node'
+HTTP_NODE = 'http_node'
 
 MANIFEST = Manifest(
     name='views',
@@ -16,6 +17,7 @@ MANIFEST = Manifest(
             publishes=('swarm_markers', 'site_map'),
             subscribes=('odom',),
         ),
+        Executable(HTTP_NODE, 'http.node', validator='http.settings:validate_server'),
     ),
     names=(
         topic(

@@ -1,4 +1,4 @@
-"""The specification of view_node, and its table of parameters."""
+"""The specification of view_node, and the part of swarm.yaml for the nodes of the views."""
 
 from __future__ import annotations
 
@@ -6,11 +6,17 @@ from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.settings.compose import swarm_node
 from swarm_consensus.core.settings.schema import ParameterTable, YamlSchema
 from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.views.http.checks import HTTP, HTTP_TABLE, http_summary, http_warnings
 from swarm_consensus.views.manifest import VIEW_NODE
 from swarm_consensus.views.settings import VIEW_PARAMETERS
 
 _TITLE = '`view_node` (by itself, or with `view:=true` and `swarm up --view`)'
-SCHEMA = YamlSchema(tables=(ParameterTable(_TITLE, VIEW_PARAMETERS, rank=100),))
+SCHEMA = YamlSchema(
+    sections=(HTTP,),
+    tables=(ParameterTable(_TITLE, VIEW_PARAMETERS, rank=100), HTTP_TABLE),
+    warnings=http_warnings,
+    summary=http_summary,
+)
 
 
 def compose_view(swarm: Swarm, *, use_sim_time: bool = False) -> NodeSpec:

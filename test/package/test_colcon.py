@@ -33,6 +33,7 @@ EXECUTABLES = (
     'swarm',
     'velocity_gate',
     'view_node',
+    'http_node',
 )
 SCRIPTS = Path(sysconfig.get_path('scripts'))
 

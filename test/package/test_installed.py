@@ -35,6 +35,7 @@ EXECUTABLES = (
     'swarm',
     'velocity_gate',
     'view_node',
+    'http_node',
 )
 
 

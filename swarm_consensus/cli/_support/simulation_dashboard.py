@@ -2,16 +2,12 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 import math
 import sys
-import threading
 import time
 from typing import TYPE_CHECKING
-
-from aiohttp import web
 
 from swarm_consensus.cli._support.dashboard_flag import HOST
 from swarm_consensus.cli._support.simulation_source import SimulationSource, object_lines
@@ -24,6 +20,7 @@ from swarm_consensus.views.console.scene import SimulationScene
 from swarm_consensus.views.fleet_map.floor import floor_of_grid
 from swarm_consensus.views.live.access import Access
 from swarm_consensus.views.live.server import Dashboard, Settings
+from swarm_consensus.views.live.serving import served_in_thread
 from swarm_consensus.views.values import DutyRow, WorkerDuty
 
 if TYPE_CHECKING:
@@ -79,26 +76,13 @@ def watched_simulation(
         swarm.world.at(now_ns + SLOT_NS, step)
 
     swarm.world.at(swarm.world.now_ns, step)
-    with _served(dashboard.app(), port) as address:
-        yield address
-
-
-@contextmanager
-def _served(app: web.Application, port: int) -> Iterator[str]:
-    with ExitStack() as undo:
-        loop = asyncio.new_event_loop()
-        undo.callback(loop.close)
-        thread = threading.Thread(target=loop.run_forever, name='dashboard', daemon=True)
-        thread.start()
-        undo.callback(thread.join)
-        undo.callback(loop.call_soon_threadsafe, loop.stop)
-        undo.callback(sys.setswitchinterval, sys.getswitchinterval())
-        sys.setswitchinterval(SWITCH_S)
-        runner = web.AppRunner(app, access_log=None)
-        asyncio.run_coroutine_threadsafe(runner.setup(), loop).result()
-        undo.callback(lambda: asyncio.run_coroutine_threadsafe(runner.cleanup(), loop).result())
-        asyncio.run_coroutine_threadsafe(web.TCPSite(runner, HOST, port).start(), loop).result()
-        yield f'http://{HOST}:{runner.addresses[0][1]}/'
+    switch_s = sys.getswitchinterval()
+    sys.setswitchinterval(SWITCH_S)
+    try:
+        with served_in_thread(dashboard.app(), HOST, port) as address:
+            yield address
+    finally:
+        sys.setswitchinterval(switch_s)
 
 
 def search_scene(search: Search) -> SimulationScene:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping, Sequence
+import logging
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 import uuid
 
@@ -17,6 +18,7 @@ from aiohttp import web
 
 from swarm_consensus.client import AsyncioSwarmClient, ClientClosedError, SwarmClientError
 from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.features.stop.client import FleetMotion
 from swarm_consensus.views.console.scene import SimulationScene
 from swarm_consensus.views.console.web_requests import json_response, refusal, request_fields
 from swarm_consensus.views.fleet_map.state import FleetMapOptions
@@ -35,6 +37,8 @@ Collections = Mapping[str, Mapping[str, object]]
 # Slows down attempts to guess the token.
 WRONG_TOKEN_S = 0.5
 CHANGE_S = 10.0
+# Time after which a stop response lists the robots that are not at rest.
+STOP_S = 3.0
 IN_PROCESS = 'the in-process simulation takes no requests: run `swarm sim` with --ros or --gazebo'
 
 
@@ -62,6 +66,8 @@ class PanelContext:
         self.access = access
         self.in_process = in_process
         self.clients = ClientPool()
+        # The stop button has its own clients, so slow or large requests cannot delay or break it.
+        self.stop_clients = ClientPool()
         self.map_options = FleetMapOptions()
         self.watched = False
         self.scene = SimulationScene() if in_process else None
@@ -174,6 +180,23 @@ class PanelContext:
         if unanswered is not None:
             return unanswered
         raise refusal(web.HTTPServiceUnavailable, reason)
+
+    async def stop_robots(self) -> FleetMotion:
+        """Send a stop to the first robot that answers; errors become HTTP errors."""
+        try:
+            view = await self.look()
+        except Exception:
+            if self.last_view is None:
+                raise
+            logging.getLogger(__name__).exception('sending the stop to the last known robots')
+            view = self.last_view
+        return await self.ask_in_turn(
+            self.stop_clients,
+            view,
+            lambda client: client.fleet.stop(timeout=STOP_S),
+            # A result without robots means that there was no response.
+            lambda motion: bool(motion.robots),
+        )
 
     def _require_ros(self) -> None:
         if self.in_process:

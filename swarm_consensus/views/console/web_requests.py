@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from typing import Any
 
 from aiohttp import web
@@ -19,6 +20,11 @@ def json_response(content: object) -> web.Response:
 def refusal(kind: type[web.HTTPException], reason: str) -> web.HTTPException:
     """Return an HTTP error to raise; the page shows its reason."""
     return kind(text=json_text({'error': reason}), content_type='application/json')
+
+
+def refusal_reason(error: web.HTTPException) -> str:
+    """Return the reason of an error that `refusal` has made."""
+    return str(json.loads(error.text or '')['error'])
 
 
 def refuse_reserved(right: str, name: str) -> None:

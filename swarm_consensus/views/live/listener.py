@@ -26,6 +26,7 @@ class Listener:
     :param picture: the `Picture` to update; None creates a new one.
     :param extend: adds further subscriptions to the node before it spins.
     :param domain_id: the ROS domain; None takes it from the environment.
+    :param follows_work: as in `SwarmObserver`.
     """
 
     def __init__(
@@ -34,7 +35,9 @@ class Listener:
         picture: Picture | None = None,
         extend: Callable[[Node], object] = lambda _: None,
         domain_id: int | None = None,
+        follows_work: bool = True,
     ) -> None:
+        self._follows_work = follows_work
         self._domain_id = domain_id
         self._extend = extend
         self._swarm = swarm
@@ -49,7 +52,9 @@ class Listener:
                 enable_rosout=False,
                 start_parameter_services=False,
             )
-            self._observer = SwarmObserver(self._node, self._swarm, self._picture, logs=True)
+            self._observer = SwarmObserver(
+                self._node, self._swarm, self._picture, logs=True, follows_work=self._follows_work
+            )
             self._extend(self._node)
             self._executor = make_executor(self._context)
         except BaseException:

@@ -1,5 +1,5 @@
 """
-Dashboard server: a web page, its panels (views/console/), and the requests of its buttons.
+Dashboard server: a web page with its panels (views/console/), and the API (views/http/).
 
 This server provides all assets, so no internet access is needed. Requests that change state need a
 token (access.py). Cross-origin requests and DNS rebinding are rejected.
@@ -21,7 +21,7 @@ from swarm_consensus.client import ANY_REVISION, AsyncioSwarmClient, Decision, M
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.agents.assistant.approvals import TOO_LATE, answer, questions_now
 from swarm_consensus.views.console.feed import ViewerFeed
-from swarm_consensus.views.console.panel import PanelContext, ViewSource
+from swarm_consensus.views.console.panel import STOP_S, PanelContext, ViewSource
 from swarm_consensus.views.console.panels.controls import ControlsPanel
 from swarm_consensus.views.console.panels.evidence import EvidencePanel
 from swarm_consensus.views.console.panels.history import HistoryPanel
@@ -40,8 +40,10 @@ from swarm_consensus.views.console.web_requests import (
     request_fields,
 )
 from swarm_consensus.views.fleet_map.state import FleetMapOptions
+from swarm_consensus.views.http.api import HttpApi, problem_responses
+from swarm_consensus.views.http.limits import BODY_BYTES_MAX
+from swarm_consensus.views.http.settings import HttpSettings
 from swarm_consensus.views.live.access import Access
-from swarm_consensus.views.live.client_pool import ClientPool
 from swarm_consensus.views.live.listener import Listener
 from swarm_consensus.views.values import SwarmView
 
@@ -51,10 +53,8 @@ PANELS = (
 )
 PAGE = Path(__file__).parent / 'page'
 LOOPBACK_HOSTS = frozenset({'localhost', '127.0.0.1', '[::1]'})
-REQUEST_BYTES_MAX = 65_536
 ANSWER_S = 10.0
-# Time after which a stop response lists the robots that are not at rest.
-STOP_S = 3.0
+_LOGGER = logging.getLogger(__name__)
 # The page loads only local resources and cannot be framed. Plotly works because it adds its rules
 # to our style sheet; the map styles that it adds on load are blocked.
 HEADERS = {
@@ -76,11 +76,15 @@ class Settings:
     :param period_s: interval between snapshots.
     :param hosts: allowed host names; empty allows any.
     :param map_options: sources and frame of the map.
+    :param page: whether to serve the page and /api/ besides /v1/.
+    :param http: the settings of /v1/.
     """
 
     period_s: float = 0.5
     hosts: Collection[str] = LOOPBACK_HOSTS
     map_options: FleetMapOptions = FleetMapOptions()
+    page: bool = True
+    http: HttpSettings = HttpSettings()
 
 
 def plotly_file() -> Path | None:
@@ -103,17 +107,22 @@ class Dashboard:
 
     :param listener: a `Listener` whose context has been entered, or another source.
     :param in_process: whether the source is an in-process simulation, which feeds `panels`.
+    :param log: takes a line about each change through /v1/.
     """
 
     def __init__(
-        self, listener: ViewSource, access: Access, settings: Settings, in_process: bool = False
+        self,
+        listener: ViewSource,
+        access: Access,
+        settings: Settings,
+        in_process: bool = False,
+        log: Callable[[str], object] = _LOGGER.info,
     ) -> None:
         self._settings = settings
         self._context = PanelContext(listener, access, in_process)
         self._context.map_options = settings.map_options
-        # The stop button has its own clients, so slow or large requests cannot delay or break it.
-        self._stop_clients = ClientPool()
-        self.panels = tuple(kind(self._context) for kind in PANELS)
+        self.panels = tuple(kind(self._context) for kind in PANELS if settings.page)
+        self._api = HttpApi(self._context, settings.http, public=settings.page, log=log)
         self._feed = ViewerFeed(self._context, self.panels, settings.period_s, self._prepare_stop)
         if isinstance(listener, Listener):
             for panel in self.panels:
@@ -121,7 +130,18 @@ class Dashboard:
 
     def app(self) -> web.Application:
         """Return the application; the caller runs it and shuts it down."""
-        app = web.Application(middlewares=[self._check], client_max_size=REQUEST_BYTES_MAX)
+        app = web.Application(
+            middlewares=[problem_responses, self._check], client_max_size=BODY_BYTES_MAX
+        )
+        app.router.add_routes(self._api.routes())
+        if self._settings.page:
+            self._add_page(app)
+        app.on_response_prepare.append(_add_headers)
+        app.on_shutdown.append(self._shut_down)
+        app.on_cleanup.append(self._clean_up)
+        return app
+
+    def _add_page(self, app: web.Application) -> None:
         app.router.add_get('/', self._index)
         app.router.add_get('/api/picture', self._picture)
         app.router.add_get('/api/live', self._feed.snapshots)
@@ -138,17 +158,14 @@ class Dashboard:
         for panel in self.panels:
             app.router.add_routes(panel.routes())
         app.router.add_static('/page/', PAGE)
-        app.on_response_prepare.append(_add_headers)
-        app.on_shutdown.append(self._shut_down)
-        app.on_cleanup.append(self._clean_up)
-        return app
 
     async def _shut_down(self, _app: web.Application) -> None:
+        self._api.close()
         await self._feed.close()
 
     async def _clean_up(self, _app: web.Application) -> None:
         await asyncio.gather(*(panel.close() for panel in self.panels))
-        await asyncio.gather(self._context.clients.close(), self._stop_clients.close())
+        await asyncio.gather(self._context.clients.close(), self._context.stop_clients.close())
 
     # -- access control ----------------------------------------------------------------------------
 
@@ -193,7 +210,7 @@ class Dashboard:
         namespace = self._context.source.namespace_of(view.to_ask)
         if namespace and not self._context.access.read_only:
             # Discovery can take seconds, so connect before the button is pressed.
-            self._stop_clients.connect(namespace)
+            self._context.stop_clients.connect(namespace)
 
     async def _propose(self, request: web.Request) -> web.StreamResponse:
         await self._context.authorize(request)
@@ -233,20 +250,7 @@ class Dashboard:
     async def _stop(self, request: web.Request) -> web.StreamResponse:
         await self._context.authorize(request)
         await request_fields(request)
-        try:
-            picture = await self._context.look()
-        except Exception:
-            if self._context.last_view is None:
-                raise
-            logging.getLogger(__name__).exception('sending the stop to the last known robots')
-            picture = self._context.last_view
-        answer = await self._context.ask_in_turn(
-            self._stop_clients,
-            picture,
-            lambda client: client.fleet.stop(timeout=STOP_S),
-            # A result without robots means that there was no response.
-            lambda motion: bool(motion.robots),
-        )
+        answer = await self._context.stop_robots()
         moving = [
             f'{each.robot} {"NOT HEARD" if each.motion is None else each.motion.name}'
             for each in answer.robots
@@ -284,7 +288,7 @@ class Dashboard:
         # to which every robot announces itself once a second.
         view = self._context.last_view if self._context.watched else None
         questions = await self._context.ask_in_turn(
-            self._stop_clients, view or await self._context.look(), questions_now
+            self._context.stop_clients, view or await self._context.look(), questions_now
         )
         shown = ('key', 'index', 'asker', 'tool', 'arguments')
         return json_response(

@@ -137,6 +137,7 @@ class SwarmObserver:
     :param odom: odometry topic relative to each robot's namespace; '' disables it.
     :param frame_id: target frame for positions.
     :param logs: whether to keep the warnings on /rosout, for `details_of`.
+    :param follows_work: whether the snapshots have tasks, missions, routes and objects.
     """
 
     def __init__(
@@ -147,6 +148,7 @@ class SwarmObserver:
         odom: str = '',
         frame_id: str = '',
         logs: bool = False,
+        follows_work: bool = True,
     ) -> None:
         self._node = node
         self._clock = PacedClock()
@@ -169,11 +171,12 @@ class SwarmObserver:
         self._closed = False
         # Use the steady clock so that the view keeps updating while a simulation is paused.
         clock = Clock(clock_type=ClockType.STEADY_TIME)
-        self._timers = [
-            node.create_timer(LOOK_AROUND_S, lambda: self._look_around(), clock=clock),
-            node.create_timer(ASK_S, lambda: self._ask(), clock=clock),
-            node.create_timer(WORK_S, lambda: self._work.step(), clock=clock),
-        ]
+        self._timers = [node.create_timer(LOOK_AROUND_S, lambda: self._look_around(), clock=clock)]
+        if follows_work:
+            self._timers += [
+                node.create_timer(ASK_S, lambda: self._ask(), clock=clock),
+                node.create_timer(WORK_S, lambda: self._work.step(), clock=clock),
+            ]
         self._hear(DiagnosticArray, '/diagnostics', self._on_diagnostics, _MANY)
         if logs:
             self._hear(Log, '/rosout', self._on_log, _MANY)

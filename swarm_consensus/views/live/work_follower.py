@@ -134,10 +134,10 @@ class WorkFollower:
         self._task_copy = TaskCopy()
         self._mission_copy = MissionCopy()
         self._tasks = _Feed(
-            self._task_copy, _read_tasks, lambda each: _task_line(from_message(TaskState, each))
+            self._task_copy, _read_tasks, lambda each: task_line(from_message(TaskState, each))
         )
         self._missions = _Feed(
-            self._mission_copy, _read_missions, lambda each: _mission_line(report_from(each))
+            self._mission_copy, _read_missions, lambda each: mission_line(report_from(each))
         )
         self._subscriptions: list[Any] = []
         self.client: SwarmClient | None = None
@@ -248,7 +248,7 @@ async def _read_tasks(client: SwarmClient) -> tuple[list[TaskLine], str]:
         page = await client.tasks.list(after=after, ended=True, timeout=ANSWER_S)
         if not page.status.answered:
             raise SwarmClientError(page.reason)
-        lines += map(_task_line, page.tasks)
+        lines += map(task_line, page.tasks)
         if not (page.more and page.tasks):
             return lines, ''
 
@@ -269,11 +269,12 @@ async def _read_missions(client: SwarmClient) -> tuple[list[MissionLine], str]:
     more = True
     while more:
         reports, more = await pages.read(lines[-1].mission if lines else '') or ((), False)
-        lines += map(_mission_line, reports)
+        lines += map(mission_line, reports)
     return lines, f'its release lists only the first {len(lines)} missions' if cut else ''
 
 
-def _task_line(state: TaskState) -> TaskLine:
+def task_line(state: TaskState) -> TaskLine:
+    """Convert the state of a task."""
     return TaskLine(
         state.task,
         state.status.name,
@@ -286,7 +287,8 @@ def _task_line(state: TaskState) -> TaskLine:
     )
 
 
-def _mission_line(report: MissionReport) -> MissionLine:
+def mission_line(report: MissionReport) -> MissionLine:
+    """Convert the state of a mission."""
     return MissionLine(
         report.mission,
         report.name,

@@ -28,7 +28,12 @@ PATIENT_SWARM = (*PATIENT, CLI)
 LIMITS = ('timeout', 'begin_timeout', 'discovery_timeout')
 # The fixed timeouts of verbs, by module.
 CONSTANTS = {
-    'dashboard': {'views.live.server': 'ANSWER_S', 'views.console.panels.work': 'ANSWER_S'},
+    'dashboard': {
+        # The first, since the server's modules import this value.
+        'views.http.backend': 'SWARM_TIMEOUT_S',
+        'views.live.server': 'ANSWER_S',
+        'views.console.panels.work': 'ANSWER_S',
+    },
     'keys': {'features.access.cli.running': 'CONFIRM_S'},
 }
 

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Awaitable, Callable, Collection, Sequence
 from itertools import islice, takewhile
 import json
 from typing import Any
@@ -26,7 +26,13 @@ from swarm_consensus.client import (
 from swarm_consensus.core.cli.arguments import place_or_name
 from swarm_consensus.features.tasks.protocol.itinerary import LoadResolution
 from swarm_consensus.views.console.panel import Collections, Panel, PanelContext
-from swarm_consensus.views.console.web_requests import json_response, refusal, refuse_reserved
+from swarm_consensus.views.console.web_requests import (
+    json_response,
+    refusal,
+    refusal_reason,
+    refuse_reserved,
+)
+from swarm_consensus.views.live.work_follower import mission_line, task_line
 from swarm_consensus.views.mission_timeline import timeline
 from swarm_consensus.views.values import MissionLine, SwarmView, TaskLine, WorkView
 from swarm_consensus.views.work import Line
@@ -120,26 +126,52 @@ class WorkPanel(Panel):
     async def _task(self, request: web.Request) -> web.StreamResponse:
         name = request.query.get('name', '')
         work = await self._current()
-        return json_response(_find(work, 'task', work.tasks, name))
+        return json_response(await self._find(work, 'task', work.tasks, name, _read_task))
 
     async def _mission(self, request: web.Request) -> web.StreamResponse:
         name = request.query.get('name', '')
         work = await self._current()
         page = _page_number(request)
-        line = _find(work, 'mission', work.missions, name)
+        line = await self._find(work, 'mission', work.missions, name, _read_mission)
         try:
             _, (report, history) = await self.context.ask(
                 work.robot, lambda client: self._read_history(client, name)
             )
         except web.HTTPServiceUnavailable as error:
             # The last known state is still worth showing.
-            return json_response({'line': line, 'problem': json.loads(error.text or '')['error']})
+            return json_response({'line': line, 'problem': refusal_reason(error)})
         # The first page has the newest steps.
         steps = (await asyncio.to_thread(timeline, history))[::-1]
         found = _page(steps, page)
         found['items'].reverse()
         last_s = round(history[-1].time - history[0].time, 3) if history else 0.0
         return json_response({'line': line, 'result': report.result, 'last_s': last_s, **found})
+
+    async def _find(
+        self,
+        work: WorkView,
+        kind: str,
+        lines: Sequence[Line],
+        name: str,
+        read: Callable[[AsyncioSwarmClient, str], Awaitable[list[Line]]],
+    ) -> Line:
+        """Return a line of the view. That lags, so only a robot can say that there is none."""
+
+        async def read_current(client: AsyncioSwarmClient) -> list[Line]:
+            # After a linearizable read, the robot has every acknowledged change.
+            (await client.read_log(count_max=1, timeout=ANSWER_S)).raise_for_status()
+            return await read(client, name)
+
+        found = [line for line in lines if getattr(line, kind) == name]
+        if not found and (not work.robot or work.problem):
+            why = work.problem or 'no robot has answered yet'
+            raise refusal(web.HTTPServiceUnavailable, f"{kind} '{name}' is unknown here: {why}")
+        if not found and name and self.context.source.namespace_of(work.robot):
+            _, found = await self.context.ask(work.robot, read_current)
+        if not found:
+            reason = f"{work.robot} has no {kind} '{name}', or has forgotten it"
+            raise refusal(web.HTTPNotFound, reason)
+        return found[0]
 
     async def _read_history(
         self, client: AsyncioSwarmClient, name: str
@@ -248,14 +280,14 @@ def _mission_words(line: MissionLine) -> tuple[str, ...]:
     return line.mission, line.name, line.worker, line.reason, *line.under_way
 
 
-def _find(work: WorkView, kind: str, lines: Sequence[Line], name: str) -> Line:
-    for line in lines:
-        if getattr(line, kind) == name:
-            return line
-    if not work.robot or work.problem:
-        why = work.problem or 'no robot has answered yet'
-        raise refusal(web.HTTPServiceUnavailable, f"{kind} '{name}' is unknown here: {why}")
-    raise refusal(web.HTTPNotFound, f"{work.robot} has no {kind} '{name}', or has forgotten it")
+async def _read_task(client: AsyncioSwarmClient, name: str) -> list[TaskLine]:
+    page = await client.tasks.list(name, timeout=ANSWER_S)
+    return [task_line(each) for each in page.raise_for_status().tasks]
+
+
+async def _read_mission(client: AsyncioSwarmClient, name: str) -> list[MissionLine]:
+    page = await client.missions(name, count_max=1, timeout=ANSWER_S)
+    return [mission_line(each) for each in page.raise_for_status().missions if each.mission == name]
 
 
 def _page_number(request: web.Request) -> int:

@@ -27,6 +27,7 @@ from swarm_testing.unicode_texts import invalid_texts, is_invalid, mixed_text, t
 
 from swarm_consensus.client import LoadResolution, NoAnswerError, Status, SwarmClient
 from swarm_consensus.client.reference import GROUPS
+from swarm_consensus.features.dispatch.messages import PageKind
 from swarm_consensus.features.recall.store.sharing import stored_kind
 
 NEW = object()  # Replaced by a name that no earlier call has used.
@@ -218,6 +219,8 @@ CASES = {
         f'swarm.controls.{x}': case(robot=ROBOT) for x in ('out_of_service', 'charge', 'in_service')
     },
     **{f'swarm.controls.{x}_location': case(name=NEW) for x in ('add', 'move', 'remove')},
+    'swarm.dispatch.add': case(name=NEW, content={'at': {'x': 1, 'y': 2}}),
+    'swarm.dispatch.read': case(kind=PageKind.TASKS),
     'swarm.controls.park_all': case(),
     'swarm.controls.release': case(),
     'swarm.site.location': case(),

@@ -21,6 +21,7 @@ def assigned(kind: type) -> set[str]:
         ('swarm_consensus.inference.node.inference_node', 'InferenceNode'),
         ('swarm_consensus.simulation.node.sim_node', 'SimNode'),
         ('swarm_consensus.views.live.view_node', 'ViewNode'),
+        ('swarm_consensus.views.http.node', 'HttpNode'),
     ],
 )
 def test_node_does_not_overwrite_rclpy_attributes(module: str, name: str) -> None:

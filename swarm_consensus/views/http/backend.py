@@ -1,0 +1,123 @@
+"""Sends the requests of the API to a robot, and turns every failure into a ProblemError."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+import time
+from typing import Any, TypeVar
+
+import msgspec
+
+from swarm_consensus.client import AsyncioSwarmClient
+from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
+from swarm_consensus.core.client.errors import RobotNotFoundError, SwarmClientError
+from swarm_consensus.features.dispatch.documents import EventPage, MissionPage, TaskPage
+from swarm_consensus.features.dispatch.messages import PageKind
+from swarm_consensus.views.console.panel import IN_PROCESS, PanelContext
+from swarm_consensus.views.http.problems import ProblemCode, ProblemError, problem_of
+from swarm_consensus.views.live.client_pool import ClientPool
+from swarm_consensus.views.text import NO_ROBOT
+from swarm_consensus.views.values import SwarmView
+
+T = TypeVar('T')
+
+# The timeout of a request at the robot. It outlasts an election.
+SWARM_TIMEOUT_S = 5.0
+# A snapshot is too expensive for each request.
+VIEW_AGE_MAX_S = 0.5
+
+_KINDS: dict[type, PageKind] = {
+    TaskPage: PageKind.TASKS,
+    MissionPage: PageKind.MISSIONS,
+    EventPage: PageKind.EVENTS,
+}
+
+
+class SwarmBackend:
+    """
+    The swarm behind the API.
+
+    :param own_robot: the robot on which the server runs, if any. It is asked while it has a quorum.
+    """
+
+    def __init__(self, context: PanelContext, own_robot: str = '') -> None:
+        self.context = context
+        self._own_robot = own_robot
+        self._view: asyncio.Task[SwarmView] | None = None
+        self._view_s = 0.0
+
+    async def view(self) -> SwarmView:
+        """Return a recent snapshot."""
+        if self._view is None or time.monotonic() - self._view_s > VIEW_AGE_MAX_S:
+            self._view = asyncio.create_task(self.context.look())
+            self._view_s = time.monotonic()
+        return await asyncio.shield(self._view)
+
+    async def connect(self, *, changes: bool = False) -> RobotSession:
+        """Choose the robot for the next requests."""
+        view = await self.view()
+        usable = [row.robot for row in view.robots if row.heard and row.has_quorum]
+        robot = self._own_robot if self._own_robot in usable else view.to_ask
+        namespace = self.context.source.namespace_of(robot)
+        if not namespace:
+            detail = IN_PROCESS if self.context.in_process else NO_ROBOT
+            raise ProblemError(ProblemCode.UNAVAILABLE, detail)
+        return RobotSession(self.context.clients, robot, namespace, view.has_quorum, changes)
+
+    async def change(self, request: Callable[[AsyncioSwarmClient], Awaitable[T]]) -> T:
+        """Send a change, and return its result if that is a success."""
+        session = await self.connect(changes=True)
+        return await session.ask(request)
+
+    async def current(self, stale: bool) -> RobotSession:
+        """Return a robot that has applied every acknowledged change, unless it may be stale."""
+        session = await self.connect()
+        if not stale:
+            await session.ask(lambda client: client.read_log(count_max=1, timeout=SWARM_TIMEOUT_S))
+        return session
+
+    async def page(
+        self, kind: type[T], name: str = '', *, stale: bool = False, **filters: Any
+    ) -> T:
+        """Read a page; `filters` are those of `client.dispatch.read`."""
+        session = await self.connect()
+        reading = await session.ask(
+            lambda client: client.dispatch.read(
+                _KINDS[kind], name, linearizable=not stale, timeout=SWARM_TIMEOUT_S, **filters
+            )
+        )
+        return msgspec.json.decode(reading.page, type=kind)
+
+
+@dataclass(frozen=True)
+class RobotSession:
+    """Requests to one robot. `has_quorum` and `changes` are those of `problem_of`."""
+
+    clients: ClientPool
+    robot: str
+    namespace: str
+    has_quorum: bool
+    changes: bool
+
+    async def ask(
+        self,
+        request: Callable[[AsyncioSwarmClient], Awaitable[T]],
+        is_usable: Callable[[T], bool] = lambda answer: False,
+    ) -> T:
+        """Return the result of a request if it is a success, or usable all the same."""
+        try:
+            async with asyncio.timeout(DISCOVERY_TIMEOUT_S + SWARM_TIMEOUT_S):
+                answer = await self.clients.ask(self.namespace, request)
+        except (ValueError, RecursionError) as error:
+            raise ProblemError(ProblemCode.REFUSED, str(error)) from None
+        except RobotNotFoundError as error:
+            raise ProblemError(ProblemCode.UNAVAILABLE, str(error)) from None
+        except (SwarmClientError, TimeoutError) as error:
+            code = ProblemCode.OUTCOME_UNKNOWN if self.changes else ProblemCode.UNAVAILABLE
+            raise ProblemError(code, str(error) or f'{self.robot} has not answered') from None
+        problem = problem_of(answer, changes=self.changes, has_quorum=self.has_quorum)
+        if problem is not None and not is_usable(answer):
+            raise problem
+        return answer

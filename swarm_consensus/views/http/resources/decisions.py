@@ -1,0 +1,124 @@
+"""Decisions, with their level and evidence."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from msgspec import Meta, Struct
+
+from swarm_consensus.core.client.values import Decision
+from swarm_consensus.core.decisions.types import ANY_REVISION, Level
+from swarm_consensus.features.dispatch.documents import InputDocument, MayBeStale, about
+from swarm_consensus.views.console.event_log import event_log_reader
+from swarm_consensus.views.decision_log import line_of
+from swarm_consensus.views.evidence.decision_lookup import heard_robots
+from swarm_consensus.views.evidence.decisions import explain_line
+from swarm_consensus.views.evidence.explanation import EvidenceQuality
+from swarm_consensus.views.evidence.ids import DecisionId
+from swarm_consensus.views.http.backend import SWARM_TIMEOUT_S
+from swarm_consensus.views.http.call import KEY_HEADER, AllowStale, ApiCall, LongName
+from swarm_consensus.views.http.operation import operation
+from swarm_consensus.views.http.problems import not_found
+
+_Base64 = Annotated[bytes, about('Further bytes, in base64.')]
+_Revision = Annotated[int, Meta(ge=0, le=2**31 - 1)]
+
+
+class ProposalInput(InputDocument):
+    """A value for a subject."""
+
+    choice: LongName
+    value: _Base64 = b''
+    expected_revision: Annotated[_Revision | None, about('A precondition; 0: undecided.')] = None
+
+
+class BeliefDocument(Struct):
+    """The label that one robot found most likely."""
+
+    robot: str
+    label: str
+    probability: float
+
+
+class EvidenceDocument(Struct):
+    """The beliefs behind a decision. A proposed value has the quality `none`."""
+
+    quality: EvidenceQuality
+    summary: str
+    note: Annotated[str, about('Their source, or why they are approximate or unavailable.')]
+    beliefs: list[BeliefDocument]
+
+
+class DecisionDocument(Struct):
+    """The answer of the swarm about a subject."""
+
+    subject: str
+    choice: str
+    value: _Base64
+    revision: int
+    level: Annotated[str, about('Its guarantee: fused, agreed or committed.')]
+    status: Annotated[str, about('DECIDED if the policy is met; otherwise see `reason`.')]
+    reason: str
+    confidence: float
+    index: Annotated[int, about('Its log index; 0 unless it is committed.')]
+    proposer: str
+    voters: tuple[str, ...]
+    evidence: EvidenceDocument
+    may_be_stale: MayBeStale
+
+
+@operation('GET', '/decisions/{subject}', 'read_decisions:{subject}')
+async def get_decision(
+    call: ApiCall, subject: LongName, stale: AllowStale = False
+) -> DecisionDocument:
+    """Read the current decision on a subject. A fused one is always that of one robot."""
+    robot = await call.swarm.connect()
+    reading = await robot.ask(
+        lambda client: client.read(subject, linearizable=not stale, timeout=SWARM_TIMEOUT_S)
+    )
+    if reading.decision is None:
+        raise not_found(f"decision on '{subject}'", stale)
+    return await _document(call, robot.robot, reading.decision, stale)
+
+
+@operation('POST', '/decisions/{subject}', 'propose:{subject}', takes_key=True)
+async def propose(call: ApiCall, subject: LongName, body: ProposalInput) -> DecisionDocument:
+    """Propose a value. At the level agreed, a retry is safe only with `expected_revision`."""
+    revision = ANY_REVISION if body.expected_revision is None else body.expected_revision
+    robot = await call.swarm.connect(changes=True)
+    decision = await robot.ask(
+        lambda client: client.propose(
+            subject,
+            body.choice,
+            body.value,
+            expected_revision=revision,
+            timeout=SWARM_TIMEOUT_S,
+            request_id=call.request_id,
+        )
+    )
+    # A retry gets its first result, even if there is a newer decision.
+    return await _document(call, robot.robot, decision, stale=KEY_HEADER in call.request.headers)
+
+
+async def _document(call: ApiCall, robot: str, decision: Decision, stale: bool) -> DecisionDocument:
+    line = line_of(decision, decision.stamp_ns, {robot})
+    # The stamp is that of the read, so the time of the decision is unknown.
+    key = DecisionId(0, robot, line.level, line.revision, line.subject)
+    heard = heard_robots(await call.swarm.view())
+    found = await explain_line(event_log_reader(call.swarm.context), heard, key, line)
+    beliefs = [BeliefDocument(x.robot, x.label, x.probability) for x in found.testimonies]
+    return DecisionDocument(
+        subject=line.subject,
+        choice=line.choice,
+        value=decision.value,
+        revision=line.revision,
+        level=line.level,
+        status=line.status,
+        reason=line.reason,
+        confidence=line.confidence,
+        index=line.index,
+        proposer=line.proposer,
+        voters=line.voters,
+        evidence=EvidenceDocument(found.quality, found.sentence, found.note, beliefs),
+        may_be_stale=stale or decision.level is Level.FUSED,
+    )
