@@ -36,7 +36,14 @@ VARYING = {
 # The numbers of boots and of leases.
 LONG_NUMBER = re.compile(r'\d{10,}')
 # These methods use an action, a topic or a service that the channel does not carry.
-WITHOUT_CHANNEL = {'decide', 'status', 'run_mission', 'tasks.wait', 'tasks.confirm'}
+WITHOUT_CHANNEL = {
+    'decide',
+    'status',
+    'run_mission',
+    'tasks.wait',
+    'tasks.confirm',
+    'dispatch.read',
+}
 
 
 @dataclass(frozen=True)
@@ -150,6 +157,10 @@ def request_calls(directory: Path) -> list[Call]:
         call('query_mission', 'walk', 'done'),
         call('query_mission', 'walk', 'missing', {'a': 1}),
         call('forget_mission', 'walk'),
+        call('dispatch.add', 'named', {'at': {'x': 1, 'y': 2}, 'data': 'x' * 1000}),
+        call('dispatch.add', 'named', {'at': {'x': 1, 'y': 3}}),
+        call('dispatch.add', 'invalid', {'x' * 1000: 1}),
+        call('dispatch.add', 'invalid', {'\0': 1}),
         call('transfer_leadership', 'robot_1'),
         call('transfer_leadership', 'missing'),
         call('change_membership', ['robot_1']),

@@ -17,7 +17,12 @@ from swarm_consensus.core.client.twins import Twin, asked
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.settings.size_limits import VALUE
-from swarm_consensus.features.dispatch.messages import NAME_IN_USE, NO_ROOM, PageKind
+from swarm_consensus.features.dispatch.messages import (
+    NAME_IN_USE,
+    NO_ROOM,
+    DispatchRequest,
+    PageKind,
+)
 from swarm_consensus.features.tasks.protocol.operations import TaskResultStatus
 from swarm_consensus.srv import DispatchWork, ReadWork
 
@@ -67,16 +72,13 @@ class DispatchMethods(ClientMethods):
         :param code: the name of the mission's code; '' for a task.
         :raises ValueError: a text is invalid.
         """
-        request = DispatchWork.Request(
-            name=carried(name),
-            code=carried(code),
-            content=json_of(content),
-            request_id=self._connection.request_id(),
-        )
+        text = json_of(content)
+        request_id = self._connection.request_id()
         return self._connection.ask(
             DispatchWork,
             'dispatch_work',
-            request,
+            lambda: DispatchWork.Request(name=name, code=code, content=text, request_id=request_id),
+            value=lambda timeout_ns: DispatchRequest(0, name, code, text, request_id, timeout_ns),
             measure=_measure,
             convert=partial(from_message, DispatchOutcome),
             otherwise=lambda why: DispatchOutcome(Status.UNKNOWN, f'{why}; it may yet be done'),

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.graph.access import offer
-from swarm_consensus.core.graph.name import service
+from swarm_consensus.core.graph.name import ChannelValues, service
 from swarm_consensus.core.manifest import (
     ClientAttribute,
     LogCommandKind,
@@ -33,6 +33,7 @@ MANIFEST = Manifest(
                 ADD_TASK.on(lambda r: () if r.code else (r.name,)),
                 BEGIN_MISSION.on(lambda r: (r.code,) if r.code else ()),
             ),
+            channel=ChannelValues('DispatchRequest', 'DispatchResponse', idempotent=True),
         ),
         service(
             'read_work',

@@ -3,10 +3,13 @@
 from __future__ import annotations
 
 from enum import IntEnum
+from typing import Annotated
 
+from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.core.settings.size_limits import VALUE
 
 PAGE_ITEMS_MAX = 200
 NAME_IN_USE = 'this name is in use by work with other content'
@@ -28,7 +31,7 @@ class DispatchRequest(FeatureInput):
     key: int
     name: str
     code: str
-    content: str
+    content: Annotated[str, Bounds(length_max=VALUE.maximum)]
     request_id: str
     timeout_ns: int
 

@@ -7,6 +7,7 @@ import re
 
 import msgspec
 
+from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.types import Status
@@ -132,7 +133,9 @@ class DispatchFeature(Feature):
             operation = self._operation(request, is_current)
         except ValueError as error:
             if is_current:
-                outputs.append(_failure(request, Status.REFUSED, str(error)))
+                # The error may quote any part of the request.
+                reason = str(error).replace('\0', '')[:TEXT_CHARACTERS_MAX]
+                outputs.append(_failure(request, Status.REFUSED, reason))
             else:
                 # This robot may not know a new location yet, or the original of a retry.
                 self._catch_up(request, now_ns)

@@ -7,10 +7,12 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 import concurrent.futures
 from contextlib import asynccontextmanager, closing, contextmanager
 from itertools import islice
+import logging
 import ssl
 from typing import Any
 
 from aiohttp import web
+from aiohttp.http import HttpProcessingError
 
 # Half of the usual limit on file descriptors.
 CONNECTIONS_MAX = 512
@@ -19,6 +21,15 @@ HANDSHAKE_S = 5.0
 SHUTDOWN_S = 2.0
 # aiohttp stops reading a body when it has buffered twice this.
 READ_BUFFER_BYTES = 16_384
+
+
+def _is_server_error(record: logging.LogRecord) -> bool:
+    # Malformed HTTP gets 400. Its traceback would let any port scanner fill the log.
+    return not (record.exc_info and isinstance(record.exc_info[1], HttpProcessingError))
+
+
+_LOGGER = logging.getLogger(__name__)
+_LOGGER.addFilter(_is_server_error)
 
 
 @asynccontextmanager
@@ -49,7 +60,11 @@ async def served(
 
     app.middlewares.append(note_busy)
     runner = web.AppRunner(
-        app, access_log=None, shutdown_timeout=SHUTDOWN_S, read_bufsize=READ_BUFFER_BYTES
+        app,
+        access_log=None,
+        logger=_LOGGER,
+        shutdown_timeout=SHUTDOWN_S,
+        read_bufsize=READ_BUFFER_BYTES,
     )
     await runner.setup()
     try:

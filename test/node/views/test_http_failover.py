@@ -43,7 +43,7 @@ def send(name, clients):
     def accepted():
         try:
             response = put_task.sync_detailed(
-                name, client=next(clients), body=NewTask(at=Coordinates(**POINT))
+                name, client=next(clients), body=NewTask(at=Coordinates(**POINT), work=10)
             )
         except httpx.TransportError:
             return False
@@ -109,7 +109,9 @@ def test_each_order_is_done_once_and_each_end_is_seen_once(processes, tmp_path, 
         ends, last_id = following.result()
     assert sorted(done) == ORDERS
     assert sorted(ends) == [(name, 'DONE') for name in ORDERS]
-    assert {second.put(f'tasks/{name}', json={'at': POINT}).status_code for name in ORDERS} == {200}
+    assert {
+        second.put(f'tasks/{name}', json={'at': POINT, 'work': 10}).status_code for name in ORDERS
+    } == {200}
     assert 'orders at 127.0.0.1: PUT /v1/tasks/order_' in swarm['robot_2/http_node'].output
     assert problem(Api(second.url).get('tasks')) == '401 unauthorized'
 
