@@ -83,7 +83,8 @@ PURE = re.compile(
 )
 # Modules that may import ROS or each other.
 WITH_ROS = re.compile(
-    r'(cli|client|examples|operations|views\.(live|console)|inference\.node|simulation\.(node|gazebo))\b'
+    r'(cli|client|examples|operations|inference\.node|simulation\.(node|gazebo))\b'
+    r'|views\.(live|console|http\.(api|backend|call|node|openapi|operation|polling|resources))\b'
     r'|core\.(ros|node|link|client|cli)\b'
     r'|features\.(\w+\.(node|client|cli)|tasks\.worker|agents\.(assistant|cameras))\b'
     r'|features\.routes\.(driver_node|wire)\b'

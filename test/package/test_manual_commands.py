@@ -41,8 +41,8 @@ def mentions(page: Path, pattern: str) -> list[str]:
 
 def swarm_commands(page: Path) -> list[str]:
     commands = [command.removeprefix('sudo ') for command in shell_commands(page)]
-    # Pipes and redirections are no arguments.
-    return [re.split(r' [|>] ', each)[0] for each in commands if each.startswith('swarm ')]
+    # Pipes, redirections and `&` are no arguments.
+    return [re.split(r' [|>] | &$', each)[0] for each in commands if each.startswith('swarm ')]
 
 
 def check_swarm_command(command: str) -> None:

@@ -111,3 +111,16 @@ WRITE_HISTORY = Right(
     'write_history', Use.CHANGE, 'Add to the records and memories that robots write themselves.'
 )
 READ_TOPICS = Right('read_topics', Use.PRIVATE, 'See the topics of `station_topics`.', 'topic')
+READ_TASKS = Right('read_tasks', Use.PUBLIC, 'See tasks and workers.')
+ADD_TASK = Right(
+    'add_task',
+    Use.CHANGE,
+    'Add a task.',
+    'task',
+    lambda request: (request.task.task,),
+    NameSpace.TASK,
+)
+READ_MISSIONS = Right('read_missions', Use.PUBLIC, 'See missions and their history.')
+BEGIN_MISSION = Right(
+    'begin_mission', Use.CHANGE, 'Begin a mission, by the name of its code.', 'name'
+)

@@ -2,7 +2,13 @@
 
 from __future__ import annotations
 
-from swarm_consensus.core.graph.access import offer
+from swarm_consensus.core.graph.access import (
+    ADD_TASK,
+    BEGIN_MISSION,
+    READ_MISSIONS,
+    READ_TASKS,
+    offer,
+)
 from swarm_consensus.core.graph.name import ChannelValues, service
 from swarm_consensus.core.manifest import (
     ClientAttribute,
@@ -11,8 +17,6 @@ from swarm_consensus.core.manifest import (
     Part,
     RuntimePart,
 )
-from swarm_consensus.features.missions.manifest import BEGIN_MISSION, READ_MISSIONS
-from swarm_consensus.features.tasks.manifest import ADD_TASK, READ_TASKS
 
 # The first format that has receipts and events.
 FORMAT = 27

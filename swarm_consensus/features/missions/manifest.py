@@ -1,6 +1,13 @@
 """Manifest of missions."""
 
-from swarm_consensus.core.graph.access import NameSpace, Right, Use, offer
+from swarm_consensus.core.graph.access import (
+    BEGIN_MISSION,
+    READ_MISSIONS,
+    NameSpace,
+    Right,
+    Use,
+    offer,
+)
 from swarm_consensus.core.graph.name import OUT, ChannelValues, action, service, topic
 from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
@@ -12,11 +19,7 @@ from swarm_consensus.core.manifest import (
     Verb,
 )
 
-READ_MISSIONS = Right('read_missions', Use.PUBLIC, 'See missions and their history.')
 _QUERY = Right('query_mission', Use.PRIVATE, 'Query a mission.', 'mission')
-BEGIN_MISSION = Right(
-    'begin_mission', Use.CHANGE, 'Begin a mission, by the name of its code.', 'name'
-)
 _SIGNAL = Right('signal_mission', Use.CHANGE, 'Send a signal to a mission.', 'mission')
 _CANCEL = Right('cancel_mission', Use.CHANGE, 'Cancel or forget a mission.', 'mission')
 

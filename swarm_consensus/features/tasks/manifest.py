@@ -2,7 +2,16 @@
 
 from functools import partial
 
-from swarm_consensus.core.graph.access import LOCAL, NameSpace, Right, Use, newest, offer
+from swarm_consensus.core.graph.access import (
+    ADD_TASK,
+    LOCAL,
+    READ_TASKS,
+    NameSpace,
+    Right,
+    Use,
+    newest,
+    offer,
+)
 from swarm_consensus.core.graph.name import IN, OUT, ChannelValues, action, service, topic
 from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.manifest import (
@@ -26,16 +35,7 @@ _NAVIGATE = 'Drive this robot to a place; Nav2 offers it.'
 
 NAV_WORKER = 'nav_worker'
 
-READ_TASKS = Right('read_tasks', Use.PUBLIC, 'See tasks and workers.')
 _WORK = Right('publish_worker', Use.CHANGE, 'Report the state of the worker of a robot.')
-ADD_TASK = Right(
-    'add_task',
-    Use.CHANGE,
-    'Add a task.',
-    'task',
-    lambda request: (request.task.task,),
-    NameSpace.TASK,
-)
 _CANCEL = Right('cancel_task', Use.CHANGE, 'Cancel a task.', 'task', changes=NameSpace.TASK)
 _RESOLVE = Right(
     'resolve_transport',

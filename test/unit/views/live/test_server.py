@@ -91,8 +91,8 @@ def talk(
         return await asked(made_up)
 
     dashboard._context.clients.ask = ask  # type: ignore[method-assign]
-    dashboard._stop_clients.ask = ask  # type: ignore[method-assign]
-    dashboard._stop_clients.connect = made_up.connected.append  # type: ignore[method-assign]
+    dashboard._context.stop_clients.ask = ask  # type: ignore[method-assign]
+    dashboard._context.stop_clients.connect = made_up.connected.append  # type: ignore[method-assign]
     made_up.dashboard = dashboard
 
     async def run() -> None:

@@ -84,7 +84,6 @@ def test_tasks_are_searched_filtered_and_paged(panel, query, matching, first):
     [
         ('/api/tasks?page=0', None, 400, 'a number from 1'),
         ('/api/missions?status=OPEN', None, 400, "no status 'OPEN'"),
-        ('/api/task?name=x', None, 404, "r1 has no task 'x'"),
         ('/api/task/add', {'x': 1, 'y': 2}, 400, "'task' must not be empty"),
         ('/api/task/add', {'task': 'swarm_consensus/1'}, 403, 'internally'),
         ('/api/task/cancel', {'task': 'swarm_consensus/1'}, 403, 'internally'),
@@ -97,6 +96,20 @@ def test_bad_input_gets_a_clear_error(panel, path, body, status, reason):
     code, found = call(panel, path, body)
     assert code == status
     assert reason in found['error']
+
+
+def test_a_robot_is_asked_about_a_task_that_the_view_lacks(panel):
+    tasks = []
+
+    async def ask(robot, question):
+        return robot, tasks
+
+    panel.context.ask = ask
+    code, found = call(panel, '/api/task?name=x')
+    assert code == 404
+    assert "r1 has no task 'x'" in found['error']
+    tasks.append(TaskLine('x', 'OPEN', (), ''))
+    assert call(panel, '/api/task?name=x')[1]['status'] == 'OPEN'
 
 
 def test_every_change_needs_the_token(panel, monkeypatch):
