@@ -95,6 +95,8 @@ set(interface_files
   msg/Misbehaviour.msg
   msg/MissionEvent.msg
   msg/MissionState.msg
+  msg/ModelChoice.msg
+  msg/ModelRunner.msg
   msg/ModelTrial.msg
   msg/ModelVersion.msg
   msg/ObjectMap.msg

@@ -53,6 +53,8 @@ MODULES = {
     'dashboard': 'bench.dashboard',
     'http_api': 'bench.http_api',
     'models': 'bench.features.models.models',
+    'rollout': 'bench.features.models.rollout',
+    'blind_camera': 'bench.blind_camera',
     'missions': 'bench.features.missions.missions',
     'search': 'bench.search',
     'second_look': 'bench.features.search.second_look',

@@ -79,7 +79,9 @@ def _measure(subjects: Mapping[int, Sequence[str]]) -> dict[str, float]:
             schedule |= {x: at + levels.SETTLE_S + n * PERIOD_S for n, x in enumerate(names)}
             at = max(schedule.values()) + levels.DEADLINE_S
         pool = stack.enter_context(ThreadPoolExecutor(hosts.count))
-        probes = [pool.submit(call, _probe, robot, schedule) for robot, call in calls.items()]
+        probes = [
+            pool.submit(call, probe_decisions, robot, schedule) for robot, call in calls.items()
+        ]
         for loss, at in changes.items():
             time.sleep(max(0.0, at - time.monotonic()))
             for host in range(hosts.count):
@@ -94,7 +96,9 @@ async def _prepare(client: Any) -> None:
     await leader_of(client, levels.ROBOTS)
 
 
-async def _probe(client: Any, robot: str, schedule: Mapping[str, float]) -> dict[str, float]:
+async def probe_decisions(
+    client: Any, robot: str, schedule: Mapping[str, float]
+) -> dict[str, float]:
     """Publish a robot's beliefs on schedule, and return the time of each first answer."""
     answered: dict[str, float] = {}
 

@@ -96,6 +96,8 @@ topics:
   #detections: detections
   # Topic. The images with the boxes of the detections, while there is a subscriber.
   #detections_image: detections_image
+  # Topic. The headers of a detector's images that show nothing.
+  #blind_images: blind_images
   # Topic. Decisions of the swarm, as this robot learns of them.
   #decision: decision
   # Topic. State of the swarm, as this robot sees it.
@@ -217,6 +219,10 @@ topics:
   #park_all: park_all
   # Topic. True confirms the step at which this robot waits.
   #confirm_button: confirm_button
+  # Topic. The model files that the inference nodes must run or try.
+  #model_assignments: model_assignments
+  # Topic. The file that an inference node runs, and its last trial.
+  #model_status: model_status
   # Service. Propose a value.
   #propose: propose
   # Service. Read a subject or the log.
@@ -318,6 +324,10 @@ topics:
   #dispatch_work: dispatch_work
   # Service. Read tasks, missions or their events with all fields.
   #read_work: read_work
+  # Service. Roll out a model file, or take it back.
+  #change_model: change_model
+  # Service. List the model files that the robots run or try.
+  #list_models: list_models
   # Action. Wait for the decision on a subject.
   #decide: decide
   # Action. Drive this robot to a place; Nav2 offers it.
@@ -654,6 +664,9 @@ consensus:
   #metrics_port: 0
   # IP address on which the endpoint listens. It replaces `metrics.address`.
   #metrics_address: "127.0.0.1"
+  # Highest rate at which this robot fetches a pushed file. A higher one delays decisions. Between
+  # 1000 and 1000000000 bytes/s.
+  #push_bytes_per_second: 200000
   # A run that keeps its schedule from two occurrences, and lasts this long, is a finding. Between 1
   # and 31622400 s.
   #schedules_stuck_after: 1200.0
@@ -708,6 +721,8 @@ inference:
   #model: ""
   # SHA-256 that the model file must have, in hex. Empty: any.
   #model_hash: ""
+  # Name of the model in `swarm models`. Empty: the name of its file, without the suffix.
+  #model_name: ""
   # Name under which the robots share the parameters of this model and decide on them. Empty: the
   # model is never updated.
   #exchange: ""
@@ -717,6 +732,9 @@ inference:
   # Maximum loss of accuracy on the held-out batch that is accepted from new parameters. Between 0
   # and 1.
   #trial_margin: 0.02
+  # Time after which the trial of a pushed file counts as hung. TensorRT may need more. Between 1
+  # and 86400 s.
+  #trial_timeout: 120.0
   # Names of the model's outputs, in order. In swarm.yaml the default is the subject's labels. A
   # detector may provide its own.
   #labels: []
@@ -818,6 +836,10 @@ inference:
   # Maximum inference rate. If frames arrive faster, the newest is used. 0: no limit. Between 0 and
   # 10000 Hz. Can be changed while the node runs.
   #rate_max: 30.0
+  # For images that are dark, covered, saturated or frozen. `report`: there is a finding, and they
+  # search no floor. `drop`: they also give no beliefs or detections. `ignore`: no check. One of
+  # report, drop, ignore.
+  #blind_camera: report
   # Time without a frame, or spent on one frame, after which diagnostics warn. 0: never. Between 0
   # and 86400 s. Can be changed while the node runs.
   #input_timeout: 5.0

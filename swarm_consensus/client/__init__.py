@@ -72,6 +72,9 @@ from swarm_consensus.features.objects.client import (
     ObjectList,
 )
 from swarm_consensus.features.recall.client import MemoryList, RecalledMemory, RememberOutcome
+from swarm_consensus.features.rollout.client import PushProgress, RolloutOutcome
+from swarm_consensus.features.rollout.messages import ModelChoice, ModelListing
+from swarm_consensus.features.rollout.protocol.values import ModelRunner
 from swarm_consensus.features.routes.client import FloorOutcome, RouteList
 from swarm_consensus.features.routes.listing import ClosedArea, RouteState
 from swarm_consensus.features.routes.messages import HeldPath
@@ -222,7 +225,12 @@ __all__ = [
     'Itinerary',
     'LoadResolution',
     'LoadState',
+    'ModelChoice',
+    'ModelListing',
+    'ModelRunner',
     'PageKind',
+    'PushProgress',
+    'RolloutOutcome',
     'TaskResultStatus',
     'TaskRun',
     'TaskState',

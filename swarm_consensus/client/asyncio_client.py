@@ -13,6 +13,7 @@ from swarm_consensus.features.missions.client.methods import AsyncioMissionMetho
 from swarm_consensus.features.models.client import AsyncioModelMethods
 from swarm_consensus.features.objects.client import AsyncioObjects
 from swarm_consensus.features.recall.client import AsyncioMemories
+from swarm_consensus.features.rollout.client import AsyncioRolloutMethods
 from swarm_consensus.features.routes.client import AsyncioRouteMethods
 from swarm_consensus.features.schedules.client import AsyncioScheduleMethods
 from swarm_consensus.features.search.client import AsyncioSearchMethods
@@ -56,4 +57,5 @@ class AsyncioSwarmClient(
     schedules: AsyncioScheduleMethods
     controls: AsyncioControlMethods
     dispatch: AsyncioDispatchMethods
+    rollout: AsyncioRolloutMethods
     search: AsyncioSearchMethods

@@ -29,6 +29,7 @@ from swarm_consensus.features.missions.client.methods import MissionMethods
 from swarm_consensus.features.models.client import ModelMethods
 from swarm_consensus.features.objects.client import Objects
 from swarm_consensus.features.recall.client import Memories
+from swarm_consensus.features.rollout.client import RolloutMethods
 from swarm_consensus.features.routes.client import RouteMethods
 from swarm_consensus.features.schedules.client import ScheduleMethods
 from swarm_consensus.features.search.client import SearchMethods
@@ -60,6 +61,7 @@ GROUPS: tuple[tuple[str, str, type], ...] = (
     ('Schedules', 'swarm.schedules', ScheduleMethods),
     ('Controls', 'swarm.controls', ControlMethods),
     ('Dispatch', 'swarm.dispatch', DispatchMethods),
+    ('Rollout', 'swarm.rollout', RolloutMethods),
     ('Stops', 'swarm.fleet', Fleet),
     ('Map of objects', 'swarm.objects', Objects),
     ('Searches and questions', 'swarm.search', SearchMethods),

@@ -13,6 +13,7 @@ from swarm_consensus.features.missions.client.methods import MissionMethods
 from swarm_consensus.features.models.client import ModelMethods
 from swarm_consensus.features.objects.client import Objects
 from swarm_consensus.features.recall.client import Memories
+from swarm_consensus.features.rollout.client import RolloutMethods
 from swarm_consensus.features.routes.client import RouteMethods
 from swarm_consensus.features.schedules.client import ScheduleMethods
 from swarm_consensus.features.search.client import SearchMethods
@@ -49,4 +50,5 @@ class RobotClient(BaseClient, KeyValueMethods, MissionMethods, ModelMethods, Fin
     schedules: ScheduleMethods
     controls: ControlMethods
     dispatch: DispatchMethods
+    rollout: RolloutMethods
     search: SearchMethods

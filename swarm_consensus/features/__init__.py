@@ -26,6 +26,7 @@ FEATURES = (
     'charging',
     'controls',
     'dispatch',
+    'rollout',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

@@ -1,7 +1,7 @@
 """Manifest of inference_node."""
 
 from swarm_consensus.core.graph.access import LOCAL, LOOK, READ_OBJECTS, newest
-from swarm_consensus.core.graph.name import service, topic
+from swarm_consensus.core.graph.name import IN, service, topic
 from swarm_consensus.core.manifest import Executable, Manifest
 
 INFERENCE_NODE = 'inference_node'
@@ -22,8 +22,17 @@ MANIFEST = Manifest(
                 'model_trial',
                 'detections_3d',
                 'diagnostics',
+                'model_status',
+                'blind_images',
             ),
-            subscribes=('flow', 'model_version', 'model_candidate', 'tf', 'tf_static'),
+            subscribes=(
+                'flow',
+                'model_version',
+                'model_candidate',
+                'tf',
+                'tf_static',
+                'model_assignments',
+            ),
             services=('adopt_model',),
             shared_memory=True,
             hosted='node.hosted_node:HostedInferenceNode',
@@ -43,6 +52,15 @@ MANIFEST = Manifest(
             'The images with the boxes of the detections, while there is a subscriber.',
             rank=3,
             stations=newest(LOOK),
+        ),
+        topic(
+            'blind_images',
+            'std_msgs/msg/Header',
+            "The headers of a detector's images that show nothing.",
+            IN,
+            overridable=False,
+            rank=3,
+            stations=LOCAL,
         ),
         service(
             'adopt_model',

@@ -37,6 +37,8 @@ class InferenceSettings(SettingsGroup):
     """Path of the ONNX model."""
     model_hash: str = ''
     """SHA-256 that the model file must have, in hex. Empty: any."""
+    model_name: str = ''
+    """Name of the model in `swarm models`. Empty: the name of its file, without the suffix."""
     exchange: str = ''
     """Name under which the robots share the parameters of this model and decide on them. Empty: the
     model is never updated."""
@@ -45,6 +47,8 @@ class InferenceSettings(SettingsGroup):
     are tested on it before they are used. Empty: they only have to run."""
     trial_margin: Annotated[float, Option(0.0, 1.0)] = 0.02
     """Maximum loss of accuracy on the held-out batch that is accepted from new parameters."""
+    trial_timeout: Annotated[float, Option(1.0, 86_400.0, 's')] = 120.0
+    """Time after which the trial of a pushed file counts as hung. TensorRT may need more."""
     labels: tuple[str, ...] = ()
     """Names of the model's outputs, in order. In swarm.yaml the default is the subject's labels. A
     detector may provide its own."""
@@ -141,6 +145,9 @@ class InferenceSettings(SettingsGroup):
     """Test runs on zeros at start, so that the first frame is not slow."""
     rate_max: Annotated[float, Option(0.0, 10_000.0, 'Hz', tunable=True)] = 30.0
     """Maximum inference rate. If frames arrive faster, the newest is used. 0: no limit."""
+    blind_camera: Literal['report', 'drop', 'ignore'] = 'report'
+    """For images that are dark, covered, saturated or frozen. `report`: there is a finding, and
+    they search no floor. `drop`: they also give no beliefs or detections. `ignore`: no check."""
     input_timeout: Annotated[float, Option(0.0, 86_400.0, 's', tunable=True)] = 5.0
     """Time without a frame, or spent on one frame, after which diagnostics warn. 0: never."""
 

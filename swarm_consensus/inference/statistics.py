@@ -24,6 +24,7 @@ class Counters:
     :param non_finite: frames whose output contained NaN or infinity.
     :param invalid: frames whose output was not of the declared kind.
     :param published: frames for which a belief was published.
+    :param blind: frames that `blind_camera: drop` has dropped.
     :param unstamped: frames without a stamp, for which the arrival time was used.
     """
 
@@ -36,6 +37,7 @@ class Counters:
     invalid: int = 0
     published: int = 0
     unstamped: int = 0
+    blind: int = 0
 
 
 @value

@@ -29,6 +29,7 @@ def test_every_doctor_finding_code_has_a_test(repository: Path) -> None:
         *('unit/**/test_nav2_check.py', 'simulation/features/routes/test_held_paths.py'),
         'unit/features/charging/test_*.py',
         'simulation/features/controls/test_*.py',
+        *('simulation/features/rollout/test_*.py', 'node/inference/test_blind_camera.py'),
         *('simulation/features/tasks/test_depot.py', 'unit/**/test_route_driver_goals.py'),
     )
     work = [file for pattern in patterns for file in (repository / 'test').glob(pattern)]

@@ -93,6 +93,11 @@ class Policies:
             found = self._found[subject] = self._search(subject)
             return found
 
+    def put(self, policy: Policy) -> None:
+        """Replace the policy of that name."""
+        self._by_name[policy.name] = policy
+        self._found.clear()
+
     def _search(self, subject: str) -> Policy | None:
         name = subject
         while name:

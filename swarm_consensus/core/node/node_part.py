@@ -54,6 +54,7 @@ class PartContext:
     :param audit: the event log's function that writes the stream `audit`; empty on a shared link.
     :param positions: callbacks for each position that the worker reports; None means unknown.
     :param locations: the present locations of the site. The list is replaced in one assignment.
+    :param pushed_models: the hashes of the pushed files that this robot runs; replaced likewise.
     :param activity_observers: called in the runtime thread with each `OwnActivity`.
     :param format_in_force: returns the format that the swarm currently uses; thread-safe.
     :param link_problems: returns what impairs the link, given the robots that are reachable; for
@@ -80,6 +81,7 @@ class PartContext:
     audit: list[Callable[[bytes, Callable[[str], None]], None]] = field(default_factory=list)
     positions: list[Callable[[Any], None]] = field(default_factory=list)
     locations: list[Any] = field(default_factory=list)
+    pushed_models: list[str] = field(default_factory=list)
     activity_observers: list[Callable[[Any], None]] = field(default_factory=list)
     format_in_force: Callable[[], int] = lambda: 1
     link_problems: Callable[[Sequence[str]], tuple[str, ...]] = lambda _heard: ()

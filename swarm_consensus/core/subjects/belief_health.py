@@ -206,11 +206,11 @@ class BeliefHealth:
     :ivar problems: full problem descriptions, including problems with peers' evidence.
     """
 
-    def __init__(self, config: RuntimeConfig) -> None:
+    def __init__(self, config: RuntimeConfig, policies: Policies | None = None) -> None:
         self._robot = config.robot
         self._robots = config.robots
         self._others_max = config.members_max
-        self._policies = Policies(config.policies)
+        self._policies = policies or Policies(config.policies)
         self._own: dict[str, _Own] = {}
         self._others: dict[str, _Others] = {}
         self._told: dict[str, tuple[BeliefProblem | None, int]] = {}

@@ -88,7 +88,10 @@ class DecisionCoordinator:
         self._state = state
         self._incarnation = incarnation
         self._request_ids = request_ids
-        self._subjects = Subjects(Policies(config.policies), config.subjects_open_max)
+        # The policies of swarm.yaml, and those in force, whose labels a pushed model may change.
+        self._configured = {policy.name: policy for policy in config.policies}
+        self._policies = Policies(config.policies)
+        self._subjects = Subjects(self._policies, config.subjects_open_max)
         self.absences = self._subjects.absences
         self._attempts: dict[str, _Attempt] = {}
         self._in_flight: dict[str, str] = {}
@@ -100,7 +103,7 @@ class DecisionCoordinator:
         self.dropped: Counter[str] = Counter()
         self.weight = config.weight
         self.partial = False
-        self.sight = BeliefHealth(config)
+        self.sight = BeliefHealth(config, self._policies)
         self.on_evidence: EvidenceListener | None = None
         self.electorate: Callable[[Level, int], Electorate] = lambda level, now_ns: ALONE
         self.policies_differ = False
@@ -130,7 +133,7 @@ class DecisionCoordinator:
             incarnation=self._incarnation,
             sequence=self._sequence,
             subject=subject,
-            labels_hash=labels_hash or policy.labels_hash,
+            labels_hash=labels_hash or self._configured[policy.name].labels_hash,
             log_likelihood=log_likelihood,
             weight=self.weight,
             age_us=max(age_ns, 0) // 1000,
@@ -188,6 +191,15 @@ class DecisionCoordinator:
         """Close the round of a subject for which the swarm has no evidence left."""
         self._given.pop(subject, None)
         self._close(subject, now_ns)
+
+    def relabel(self, policy: Policy, now_ns: int) -> None:
+        """Use a policy with other labels. Its open rounds end, so no decision mixes both sets."""
+        if policy == self._policies.find(policy.name):
+            return
+        self._policies.put(policy)
+        for subject in [each for each in self.open if self.policy(each) is policy]:
+            self._attempts.pop(subject, None)
+            self._close(subject, now_ns)
 
     def depart(self, robots: Collection[str]) -> list[str]:
         """Drop the evidence of departed robots and return the affected open subjects."""
@@ -299,6 +311,9 @@ class DecisionCoordinator:
             return verdict
         verdicts: list[tuple[Verdict | None, int]] = []
         for policy, count in voters.tally(subject, own):
+            if policy is not None and policy.labels == self._configured[own.name].labels:
+                # Peers announce the labels of their file, and the log changes them on all robots.
+                policy = replace(policy, labels=own.labels, labels_hash=own.labels_hash)
             if policy is not None and applies_to_pool(policy, own):
                 theirs = self._subjects.verdict(subject, now_ns, alive, given, policy)
                 if theirs is None or current is None or _gives_way(current, theirs, policy.revise):

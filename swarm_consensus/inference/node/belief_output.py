@@ -12,8 +12,8 @@ from rclpy.qos_overriding_options import QoSOverridingOptions
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.inference.likelihood import LikelihoodRule
+from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.node.output import Arrival, Loaded
-from swarm_consensus.inference.spec import Spec
 from swarm_consensus.msg import Belief
 
 # One image may show many objects.
@@ -29,12 +29,13 @@ class BeliefOutput:
 
     unit = 'beliefs'
 
-    def __init__(self, node: ManagedNode, robot: str, spec: Spec, numbers: Iterator[int]) -> None:
+    def __init__(
+        self, node: ManagedNode, robot: str, model: Network, numbers: Iterator[int]
+    ) -> None:
         self._node = node
         self._numbers = numbers
-        self._rule = LikelihoodRule(spec.output_kind, prior=spec.prior)
-        self._labels = list(spec.labels)
-        self._belief = Belief(robot=robot, labels_hash=labels_hash(spec.labels))
+        self._belief = Belief(robot=robot)
+        self.use(model)
         self._publisher = node.create_lifecycle_publisher(
             Belief,
             'belief',
@@ -43,6 +44,13 @@ class BeliefOutput:
             ),
             qos_overriding_options=QoSOverridingOptions.with_default_policies(),
         )
+
+    def use(self, model: Network) -> None:
+        """See InferenceOutput."""
+        spec = model.spec
+        self._rule = LikelihoodRule(spec.output_kind, prior=spec.prior)
+        self._labels = list(spec.labels)
+        self._belief.labels_hash = labels_hash(spec.labels)
 
     def prepare(self, arrival: Arrival) -> None:
         """Do nothing; the result depends only on the frame."""

@@ -17,6 +17,7 @@ from vision_msgs.msg import Detection2DArray
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.inference.detection.boxes import Floats, Indices
 from swarm_consensus.inference.detection.detector import Boxes, Detector, Thresholds
+from swarm_consensus.inference.loading import Network
 from swarm_consensus.inference.node.detection_messages import boxes_to_serialized
 from swarm_consensus.inference.node.detector_status import RecentResults
 from swarm_consensus.inference.node.output import Arrival, Loaded
@@ -36,7 +37,7 @@ class DetectionOutput:
         self, node: ManagedNode, model: Detector, places: PlaceTopics | None = None
     ) -> None:
         self._node = node
-        self._model = model
+        self._model: Network = model
         self._places = places
         self._thresholds: Thresholds | None = None
         self._detected = self._refused = self._refused_before = 0
@@ -52,6 +53,10 @@ class DetectionOutput:
         self._pictures = node.create_lifecycle_publisher(
             Image, 'detections_image', QoSProfile(depth=1), qos_overriding_options=overriding()
         )
+
+    def use(self, model: Network) -> None:
+        """See InferenceOutput."""
+        self._model = model
 
     def prepare(self, arrival: Arrival) -> None:
         """Retain the depth and transforms for this image while the model runs."""

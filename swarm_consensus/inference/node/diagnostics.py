@@ -31,6 +31,7 @@ class InferenceReport:
     :param flow_rate: rate limit requested by consensus_node in Hz; 0 means no limit.
     :param last_error: error of the last unusable frame.
     :param busy_s: time spent on the current frame so far.
+    :param dropping: why all frames are dropped on purpose; '' if they are not.
     """
 
     info: ModelInfo
@@ -49,6 +50,7 @@ class InferenceReport:
     flow_rate: float
     last_error: str
     busy_s: float
+    dropping: str = ''
 
 
 class Diagnostics:
@@ -108,6 +110,8 @@ def judge(report: InferenceReport, new: dict[str, int]) -> tuple[bytes, str]:
             DiagnosticStatus.STALE,
             f'no frame on {report.topic} for {report.since_frame:.0f} s',
         )
+    if report.dropping:
+        return DiagnosticStatus.ERROR, report.dropping
     # A fallback is permanent, so other warnings must not hide it.
     warnings = [report.trouble, report.info.fallback, *report.info.warnings]
     if any(warnings):

@@ -41,13 +41,16 @@ from swarm_consensus.inference.errors import (
 )
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.node.belief_rate import BeliefRate
+from swarm_consensus.inference.node.camera_health import CameraHealth
 from swarm_consensus.inference.node.diagnostics import Diagnostics, InferenceReport, numbers
 from swarm_consensus.inference.node.model_adoption import AdoptionRequest, ModelAdoption
 from swarm_consensus.inference.node.model_following import ModelFollowing, accuracy
+from swarm_consensus.inference.node.model_topics import ModelTopics
 from swarm_consensus.inference.node.output import Arrival, InferenceOutput, Loaded
 from swarm_consensus.inference.node.sensors import TOPICS, Sensor, sensor_for, stamp_and_frame
 from swarm_consensus.inference.node.validation import TEXT_CHARACTERS_MAX, validate_inference
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
+from swarm_consensus.inference.spec import Spec
 from swarm_consensus.inference.statistics import Counters, Window
 from swarm_consensus.inference.worker import InferenceWorker
 from swarm_consensus.srv import AdoptModel
@@ -75,6 +78,8 @@ class InferenceNode(ManagedNode):
         self._adoption: ModelAdoption | None = None
         self._service: Any = None
         self._following: ModelFollowing | None = None
+        self._model_topics: ModelTopics | None = None
+        self._camera: CameraHealth | None = None
         self._worker: InferenceWorker[Arrival] | None = None
         self._subscription: SensorSubscription | None = None
         self._rate: BeliefRate | None = None
@@ -125,10 +130,10 @@ class InferenceNode(ManagedNode):
             self.raise_in_executor,
             slots=values['subjects_max'] if self._by_frame else 1,
         )
-        self._adoption = ModelAdoption(
-            spec, values['held_out'], values['trial_margin'], self._swap, self.raise_in_executor
-        )
+        self._adoption = self._make_adoption(spec)
         self._loaded = Loaded(model, sensor)
+        # The model that the output is set up for; the worker changes it between two frames.
+        self._in_use = self._loaded
         self._output = self._make_output(model)
         self._create_entities(sensor, values, values['topic'] or TOPICS[spec.input])
         self._tune(values)
@@ -158,6 +163,11 @@ class InferenceNode(ManagedNode):
         if self._worker is not None:
             self._worker.stop()
             self._worker = None
+        for part in (self._model_topics, self._camera):
+            if part is not None:
+                part.destroy()
+        self._model_topics = None
+        self._camera = None
         if self._adoption is not None:
             self._adoption.stop()
             self._adoption = None
@@ -185,6 +195,12 @@ class InferenceNode(ManagedNode):
         self._diagnostics_publisher = self._status_publisher = None
         self._loaded = None
 
+    def _make_adoption(self, spec: Spec) -> ModelAdoption:
+        values: Mapping[str, Any] = self._settings.values
+        return ModelAdoption(
+            spec, values['held_out'], values['trial_margin'], self._swap, self.raise_in_executor
+        )
+
     def _make_output(self, model: Network) -> InferenceOutput:
         # Imported lazily: each output has its own message types, which are slow to import.
         if self._detects:
@@ -195,7 +211,7 @@ class InferenceNode(ManagedNode):
             return DetectionOutput(self, model, self._make_places())
         from swarm_consensus.inference.node.belief_output import BeliefOutput
 
-        return BeliefOutput(self, self._robot, model.spec, self._numbers)
+        return BeliefOutput(self, self._robot, model, self._numbers)
 
     def _make_places(self) -> PlaceTopics | None:
         if self._settings.values['places'] == 'none':
@@ -240,6 +256,8 @@ class InferenceNode(ManagedNode):
         self._service = self.create_service(
             AdoptModel, '~/adopt_model', self._on_adopt, callback_group=group
         )
+        self._camera = CameraHealth(self, values)
+        self._model_topics = ModelTopics(self, group, values, self._switch)
         if values['exchange']:
             assert self._adoption is not None
             self._following = ModelFollowing(
@@ -300,7 +318,7 @@ class InferenceNode(ManagedNode):
         if self._output is None or self._rate is None:
             return
         values: Mapping[str, Any] = self._settings.values
-        self._output.tune(values)
+        self._output.tune({**values, **self._in_use.overrides})
         if 'rate_max' in changed:
             self._rate.set_rate_max(values['rate_max'])
 
@@ -314,6 +332,13 @@ class InferenceNode(ManagedNode):
             self._following.try_again()
         self._counters.superseded = self._worker.superseded
         values: Mapping[str, Any] = self._settings.values
+        assert self._model_topics is not None and self._camera is not None
+        self._model_topics.report(self._model_hash())
+        blind = self._camera.finding(self._subscription.topic_name)
+        switch = self._model_topics.switch
+        dropping = blind.text if blind and self._camera.drops else ''
+        if switch is not None and switch.is_outdated(self._loaded.model):
+            dropping = dropping or 'it waits for the model file that the swarm has chosen'
         report = InferenceReport(
             info=self._loaded.model.info,
             counters=self._counters,
@@ -325,18 +350,21 @@ class InferenceNode(ManagedNode):
             input_timeout=values['input_timeout'],
             topic=self._subscription.topic_name,
             unit=self._output.unit,
-            trouble=self._output.trouble(),
+            trouble=self._output.trouble() or (blind.text if blind else ''),
             output=self._output.values(),
             rate_max=values['rate_max'],
             flow_rate=self._rate.flow_hz,
             last_error=self._last_error,
             busy_s=self._worker.busy_s,
+            dropping=dropping,
         )
         status = self._diagnostics.status(report)
         if self._diagnostics_publisher.get_subscription_count():
             status.values = numbers(report)
             if status.level == DiagnosticStatus.STALE:
                 status.values.append(findings_value([self._silent_topics.finding(report.topic)]))
+            elif blind and blind.text in status.message:
+                status.values.append(findings_value([blind]))
             elif status.level == DiagnosticStatus.ERROR and not self._subject:
                 status.values.append(findings_value([failed_detector(status.message)]))
             message = DiagnosticArray(status=[status])
@@ -345,6 +373,8 @@ class InferenceNode(ManagedNode):
         if self._subject:
             self._status_publisher.publish(inference_status(status, self._subject))
         self._say_blind(status)
+        if blind and blind.text in status.message:
+            self._complain(str(blind))
 
     def _say_blind(self, status: DiagnosticStatus) -> None:
         """Log once when frames stop arriving, and again when inference recovers."""
@@ -379,11 +409,20 @@ class InferenceNode(ManagedNode):
     def _model_hash(self) -> str:
         return '' if self._loaded is None else self._loaded.model.info.sha256
 
-    # -- in the adoption thread --------------------------------------------------------------------
+    # -- in the threads of the adoption and the switch ---------------------------------------------
 
-    def _swap(self, model: Network) -> None:
+    def _switch(self, model: Network, overrides: Mapping[str, Any]) -> None:
+        """Change to another file, to which later calls of `adopt_model` then apply."""
+        assert self._adoption is not None
+        self._adoption.stop()
+        self._swap(model, overrides)
+        self._adoption = self._make_adoption(model.spec)
+
+    def _swap(self, model: Network, overrides: Mapping[str, Any] | None = None) -> None:
         """Switch models from the next frame on; the current frame keeps the old one."""
-        self._loaded = Loaded(model, sensor_for(model))
+        assert self._loaded is not None
+        kept = self._loaded.overrides if overrides is None else overrides
+        self._loaded = Loaded(model, sensor_for(model), kept)
         self.get_logger().info(
             f'from the next frame on, using model {model.info.sha256[:12]} for {self._subject!r}, '
             f'{model.info.run_time * 1000.0:.2f} ms a run'
@@ -395,14 +434,26 @@ class InferenceNode(ManagedNode):
         """Process one frame: fill the model input, run the model and publish."""
         loaded = self._loaded
         assert loaded is not None and self._output is not None
+        assert self._model_topics is not None and self._camera is not None
+        if loaded is not self._in_use:
+            self._in_use = loaded
+            self._output.use(loaded.model)
+            self._tune({})
         self._output.prepare(arrival)
         begun = time.perf_counter()
         try:
-            loaded.sensor.write(arrival.message)
+            pixels = loaded.sensor.write(arrival.message)
         except FrameError as error:
             self._counters.malformed += 1
             self._complain(f'frame dropped: {error}')
             return
+        if not self._camera.admits(arrival, pixels):
+            self._counters.blind += 1
+            return
+        if (switch := self._model_topics.switch) is not None:
+            switch.usable_message = arrival.message
+            if switch.is_outdated(loaded.model):
+                return
         written = time.perf_counter()
         if loaded.sensor.warning and (warning := loaded.sensor.warning(arrival.message)):
             self._complain(warning)

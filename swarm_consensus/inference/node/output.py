@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import field
 from typing import Any, Protocol
 
 from builtin_interfaces.msg import Time
@@ -29,10 +30,11 @@ class Arrival:
 
 @value
 class Loaded:
-    """A model and its input adapter, which are replaced together."""
+    """A model, its input adapter, and the parameters that a push has replaced."""
 
     model: Network
     sensor: Sensor
+    overrides: Mapping[str, Any] = field(default_factory=dict)
 
 
 class InferenceOutput(Protocol):
@@ -43,6 +45,9 @@ class InferenceOutput(Protocol):
     """
 
     unit: str
+
+    def use(self, model: Network) -> None:
+        """Take over the labels of another model, before `tune`; called in the worker thread."""
 
     def prepare(self, arrival: Arrival) -> None:
         """Signal that the model starts on this frame; called in the worker thread."""

@@ -31,13 +31,14 @@ class Sensor:
     Reader for one kind of sensor message.
 
     :param message_type: message type to subscribe to.
-    :param write: puts the data of a message into the model's input; raises FrameError.
+    :param write: puts the data of a message into the model's input, and returns its image, if it
+        is one; raises FrameError.
     :param read: returns the image in a message; None if the sensor has no images.
     :param warning: returns why a valid message may give poor results, or ''.
     """
 
     message_type: type
-    write: Callable[[Any], None]
+    write: Callable[[Any], Pixels | None]
     read: Callable[[Any], Pixels] | None = None
     warning: Callable[[Any], str] | None = None
 
@@ -69,6 +70,11 @@ def stamp_and_frame(message: Any) -> tuple[Time | None, str]:
     return (stamp if set_by_driver and fits else None), header.frame_id
 
 
+def _written(preprocessor: ImagePreprocessor, pixels: Pixels) -> Pixels:
+    preprocessor.write(pixels)
+    return pixels
+
+
 def _image(spec: Spec, preprocessor: Preprocessor) -> Sensor:
     from sensor_msgs.msg import Image
 
@@ -77,7 +83,7 @@ def _image(spec: Spec, preprocessor: Preprocessor) -> Sensor:
     def read(message: Image) -> Pixels:
         return read_image(message, spec.image_pixels_max)
 
-    return Sensor(Image, lambda message: preprocessor.write(read(message)), read)
+    return Sensor(Image, lambda message: _written(preprocessor, read(message)), read)
 
 
 def _compressed_image(spec: Spec, preprocessor: Preprocessor) -> Sensor:
@@ -93,7 +99,9 @@ def _compressed_image(spec: Spec, preprocessor: Preprocessor) -> Sensor:
     def warning(message: CompressedImage) -> str:
         return '' if spec.color is Color.GRAY else lost_color(message.format)
 
-    return Sensor(CompressedImage, lambda message: preprocessor.write(read(message)), read, warning)
+    return Sensor(
+        CompressedImage, lambda message: _written(preprocessor, read(message)), read, warning
+    )
 
 
 def _laser_scan(_spec: Spec, preprocessor: Preprocessor) -> Sensor:

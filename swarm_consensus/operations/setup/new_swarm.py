@@ -121,7 +121,7 @@ def _model(new: NewSwarm) -> list[str]:
         return [
             '# To decide with a classifier:',
             '#inference:',
-            f'#  - {{subject: sign, model: sign.onnx, topic: {DEFAULT_TOPIC}}}',
+            f'#  - {{subject: sign, model: sign.onnx, topic: {DEFAULT_TOPIC}, blind_camera: drop}}',
             '#subjects:',
             '#  sign: {labels: [stop, go]}',
         ]
@@ -129,6 +129,7 @@ def _model(new: NewSwarm) -> list[str]:
         'inference:',
         _line(f'  - model: {_scalar(new.model)}', 'relative to this file, or absolute'),
         _line(f'    topic: {_scalar(new.topic)}', 'images, in the namespace of each robot'),
+        _line('    blind_camera: drop', 'a covered, dark or frozen camera gives no evidence'),
     ]
     labels = _line(f'    labels: {_list(new.labels)}', "in the order of the model's outputs")
     if new.labels_file:

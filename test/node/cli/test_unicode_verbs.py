@@ -71,6 +71,7 @@ COMMANDS: dict[str, dict[str, str]] = {
     'objects': {},
     'params': {},
     'park': {},
+    'models': {},
     'propose': {'subject': NEW, 'choice': 'c'},
     'questions': {'name': 'question_1'},
     'recall': {},

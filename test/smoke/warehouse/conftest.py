@@ -12,6 +12,7 @@ import numpy as np
 import pytest
 from rclpy.qos import qos_profile_sensor_data
 from sensor_msgs.msg import CameraInfo
+from std_msgs.msg import Header
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import linear_model
 from swarm_testing.robot_processes import RobotProcesses
@@ -56,7 +57,7 @@ def camera_messages() -> dict[str, CameraInfo | Detection3DArray]:
     return {'camera_info': info, 'detections_3d': detections}
 
 
-def publish_frames(probe: NodeProbe, finished: threading.Event) -> None:
+def publish_frames(probe: NodeProbe, finished: threading.Event, is_blind: bool) -> None:
     """Publish what a robot's localization and detector would, until `finished` is set."""
     tf = probe.publisher(TFMessage, 'tf')
     poses = transforms()
@@ -65,8 +66,13 @@ def publish_frames(probe: NodeProbe, finished: threading.Event) -> None:
         topic: probe.publisher(type(message), topic, qos_profile_sensor_data)
         for topic, message in messages.items()
     }
+    blind = probe.publisher(Header, 'blind_images')
+    if is_blind:
+        probe.wait_for_subscriber(blind)
     while not finished.wait(FRAME_PERIOD_S):
         stamp = probe.node.get_clock().now().to_msg()
+        if is_blind:
+            blind.publish(Header(stamp=stamp, frame_id='optical'))
         for pose in poses:
             pose.header.stamp = stamp
         tf.publish(TFMessage(transforms=poses))
@@ -77,11 +83,17 @@ def publish_frames(probe: NodeProbe, finished: threading.Event) -> None:
 
 
 @pytest.fixture
-def cup() -> Iterator[tuple[float, float]]:
+def is_blind() -> bool:
+    """Whether the detector of robot_1 reports its images as blind."""
+    return False
+
+
+@pytest.fixture
+def cup(is_blind: bool) -> Iterator[tuple[float, float]]:
     """The map position of a cup that robot_1 sees during the test."""
     finished = threading.Event()
     with NodeProbe('/robot_1') as probe:
-        camera = threading.Thread(target=publish_frames, args=(probe, finished))
+        camera = threading.Thread(target=publish_frames, args=(probe, finished, is_blind))
         camera.start()
         yield (4.5, 4.0)
         finished.set()

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import asyncio
+
 import pytest
 from swarm_testing.polling import until
 
@@ -21,3 +23,14 @@ async def test_a_search_reports_what_another_robot_has_seen(robot_2):
     assert [each.label for each in search.found] == ['cup']
     # The robot has not turned, so the floor behind it is a gap.
     assert 0.0 < search.share < 0.5 and search.gaps
+
+
+@pytest.mark.parametrize('is_blind', [True])
+@pytest.mark.usefixtures('cup')
+async def test_a_blind_camera_searches_no_floor(robot_1):
+    await until(robot_1.objects, lambda x: x.objects)
+    await asyncio.sleep(2)
+    name = (await robot_1.search.start('cup', (1.0, 2.0, 5.0, 6.0))).raise_for_status().name
+    await asyncio.sleep(4)
+    assert (await robot_1.search.cancel(name)).done
+    assert (await robot_1.search.wait(name)).search.share == 0.0

@@ -116,3 +116,38 @@ def answering_model(
     helper.set_model_props(model, dict(properties or {}))
     onnx.save(model, str(path))
     return path
+
+
+def with_ballast(source: Path, path: Path, *, size: int = 4, loops: int = 0) -> Path:
+    """Copy a model, with `size` more bytes of weights, and a loop of that many empty rounds."""
+    model = onnx.load(str(source))
+    graph = model.graph
+    output = graph.output[0].name
+    for node in graph.node:
+        node.output[:] = ['plain' if name == output else name for name in node.output]
+    constants = {
+        'ballast': np.random.default_rng(size).random(size // 4, np.float32),
+        'nought': np.zeros((), np.float32),
+        'loops': np.array(loops, np.int64),
+    }
+    graph.initializer.extend(numpy_helper.from_array(x, name) for name, x in constants.items())
+    body = helper.make_graph(
+        [helper.make_node('Identity', ['go'], ['go_on']), helper.make_node('Neg', ['a'], ['b'])],
+        'round',
+        [value('round', [], TensorProto.INT64), value('go', [], TensorProto.BOOL), value('a', [])],
+        [value('go_on', [], TensorProto.BOOL), value('b', [])],
+    )
+    # The zero depends on the input, so that onnxruntime cannot remove these nodes.
+    graph.node.extend(
+        [
+            helper.make_node('ReduceMax', ['plain'], ['largest'], keepdims=0),
+            helper.make_node('Mul', ['largest', 'nought'], ['no_time']),
+            helper.make_node('Loop', ['loops', '', 'no_time'], ['looped'], body=body),
+            helper.make_node('Cast', ['looped'], ['first'], to=TensorProto.INT64),
+            helper.make_node('Gather', ['ballast', 'first'], ['picked']),
+            helper.make_node('Mul', ['picked', 'nought'], ['no_change']),
+            helper.make_node('Add', ['plain', 'no_change'], [output]),
+        ]
+    )
+    onnx.save(model, str(path))
+    return path

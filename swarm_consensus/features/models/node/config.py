@@ -11,15 +11,16 @@ from typing import Any
 from swarm_consensus.core.settings.problems import MachineError
 from swarm_consensus.features.models.node.worker import SharedModel
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
-from swarm_consensus.features.models.protocol.messages import NAME_CHARACTERS_MAX
+from swarm_consensus.features.models.protocol.messages import (
+    CHUNK_OVERHEAD_BYTES,
+    NAME_CHARACTERS_MAX,
+)
 from swarm_consensus.features.models.protocol.quantise import Encoding
 from swarm_consensus.features.models.settings import ModelSettings
 from swarm_consensus.inference.parameters.blobs import CHUNK_BYTES
 from swarm_consensus.inference.parameters.errors import ParametersError
 
 MODEL_NAME = re.compile(rf'[A-Za-z0-9][A-Za-z0-9_.-]{{0,{NAME_CHARACTERS_MAX - 1}}}')
-# Frame overhead in addition to a chunk.
-CHUNK_OVERHEAD_BYTES = 500
 
 
 def models_from(values: Mapping[str, Any]) -> tuple[SharedModel, ...]:

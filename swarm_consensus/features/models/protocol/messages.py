@@ -12,6 +12,8 @@ from swarm_consensus.inference.parameters.blobs import CHUNK_BYTES, Hash
 HASHES_MAX = 64
 NAME_CHARACTERS_MAX = 128
 MANIFEST_BYTES_MAX = 1024
+# Frame overhead in addition to a chunk.
+CHUNK_OVERHEAD_BYTES = 500
 
 Hashes = Annotated[tuple[Hash, ...], Bounds(length_max=HASHES_MAX)]
 

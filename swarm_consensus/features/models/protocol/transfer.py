@@ -153,6 +153,9 @@ class _Peer:
     window: float = WINDOW_FIRST
     under_way: int = 0
 
+    def halve_window(self) -> None:
+        self.window = max(1.0, self.window / 2)
+
 
 class BlobTransfer:
     """
@@ -320,6 +323,8 @@ class BlobTransfer:
     def _lacks(self, chunk: bytes, want: _Want, robot: str) -> None:
         want.lacking[robot] = self._now + self._config.lacking_ticks
         if want.holder == robot:
+            # Otherwise robots without the blob would be preferred to a source after its timeouts.
+            self._peers[robot].halve_window()
             self._release(chunk, want)
 
     def _release(self, chunk: bytes, want: _Want) -> None:
@@ -332,13 +337,20 @@ class BlobTransfer:
 
     # -- time -------------------------------------------------------------------------------------
 
-    def tick(self, ticks: int, alive: Collection[str], may_serve: bool = True) -> None:
+    def tick(
+        self,
+        ticks: int,
+        alive: Collection[str],
+        may_serve: bool = True,
+        in_flight_max: int | None = None,
+    ) -> None:
         """
         Advance time, request missing chunks and serve requested ones.
 
         :param ticks: ticks since the last call.
         :param alive: the other robots that are alive.
         :param may_serve: whether the radio has capacity for chunks.
+        :param in_flight_max: limit on the requested chunks, over all robots.
         """
         self._now += ticks
         if self._serving and may_serve:
@@ -351,18 +363,17 @@ class BlobTransfer:
             if name not in alive and not self._peers[name].under_way:
                 del self._peers[name]
         self._expire()
-        self._ask(alive)
+        self._ask(alive, in_flight_max)
 
     def _expire(self) -> None:
         for chunk, want in tuple(self._under_way.items()):
             if want.due <= self._now:
                 self.counters.timeouts += 1
-                peer = self._peers[want.holder]
-                peer.window = max(1.0, peer.window / 2)
+                self._peers[want.holder].halve_window()
                 want.attempts += 1
                 self._release(chunk, want)
 
-    def _ask(self, alive: Collection[str]) -> None:
+    def _ask(self, alive: Collection[str], in_flight_max: int | None) -> None:
         others = sorted(alive)
         room = {
             name: int(self._peers.setdefault(name, _Peer()).window) - self._peers[name].under_way
@@ -370,6 +381,8 @@ class BlobTransfer:
         }
         asked: dict[str, list[bytes]] = {}
         free = sum(max(0, each) for each in room.values())
+        if in_flight_max is not None:
+            free = min(free, max(0, in_flight_max - len(self._under_way)))
         passed_over = 0
         for chunk, want in self._wants.items():
             if not free:

@@ -17,7 +17,6 @@ from swarm_consensus.core.raft.raft import Raft
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.runtime_types.events import Notice, Output
-from swarm_consensus.core.transport.frame import TrafficClass
 from swarm_consensus.core.transport.guard import Receipt
 from swarm_consensus.features.models.chunks import Chunks, MemoryChunks
 from swarm_consensus.features.models.messages import (
@@ -48,12 +47,8 @@ from swarm_consensus.features.models.protocol.exchange import (
     Ready,
     Want,
 )
-from swarm_consensus.features.models.protocol.messages import (
-    Chunk,
-    ContributionNotification,
-    ModelMessage,
-)
-from swarm_consensus.features.models.protocol.transfer import BlobTransfer, TransferConfig
+from swarm_consensus.features.models.protocol.messages import ContributionNotification, ModelMessage
+from swarm_consensus.features.models.runtime.courier import ChunkCourier
 from swarm_consensus.features.models.runtime.setup import ModelSetup
 from swarm_consensus.inference.parameters.blobs import Blob, chunks_of
 from swarm_consensus.inference.parameters.errors import ParametersError
@@ -67,8 +62,6 @@ SUBJECT_PREFIX = 'model/'
 TELL_NS = 2 * SECOND
 # How long to wait for a version's contributions before fetching its result instead.
 PATIENCE_NS = 10 * SECOND
-# Timeout of a chunk request.
-ANSWER_NS = SECOND // 2
 # How long the leader waits for its merged version to be decided before merging again.
 MERGE_RETRY_NS = 20 * SECOND
 # How long to wait for decided parameters before warning the operator.
@@ -153,22 +146,13 @@ class ModelFeature(Feature):
         self._chunks = chunks = MemoryChunks() if stored is None else stored
         self._state = core.state
         self._raft = core.raft
-        self._members = core.members
         self._sender = core.sender
         self._dropped = core.deciding.dropped
         self._cleanup = ModelCleanup(core.raft, core.request_ids.new_read, core.now_ns)
         self._ticks = 0
         self._report_ns = 0
-        self._no_room = 0
-        self._transfer = BlobTransfer(
-            TransferConfig(
-                answer_ticks=max(1, ANSWER_NS // config.tick_ns),
-                lacking_ticks=max(1, 2 * ANSWER_NS // config.tick_ns),
-            ),
-            core.random,
-            chunks.held,
-            chunks.read,
-        )
+        self._courier = ChunkCourier(core, chunks, core.random)
+        self._transfer = self._courier.transfer
         self._models = {
             setup.name: _Model(
                 setup,
@@ -214,7 +198,7 @@ class ModelFeature(Feature):
             tuple(found),
             len(self._transfer.wanted),
             replace(counters, by_robot=dict(counters.by_robot)),
-            self._no_room,
+            self._courier.no_room,
         )
 
     def _here(self, blob: Blob) -> bool:
@@ -340,11 +324,7 @@ class ModelFeature(Feature):
                 self._tell(model, now_ns)
             if model.setup.merge_at and leads:
                 self._merge_by_itself(model, now_ns, outputs)
-        if ticks and not self._transfer.idle:
-            own = self._config.robot
-            others = [name for name in self._members.named_alive(now_ns) if name != own]
-            room = not self._sender.overloaded(TrafficClass.BULK)
-            self._transfer.tick(ticks, others, may_serve=room)
+        self._courier.tick(ticks, now_ns)
         if ticks and now_ns >= self._report_ns:
             self._report_ns = now_ns + SECOND
             outputs.append(self._report())
@@ -377,19 +357,7 @@ class ModelFeature(Feature):
             for effect in model.exchange.take():
                 done = True
                 self._do(model, effect, outputs)
-        batch = self._transfer.take()
-        for keep in batch.keep:
-            if not self._chunks.keep(keep.hash, keep.data):
-                self._no_room += 1
-        for send in batch.send:
-            self._sender.offer(send.message, (send.to,))
-        for serve in batch.serve:
-            data = self._chunks.read(serve.hash)
-            if data is not None:
-                # The key deduplicates repeated requests for a chunk that is still queued.
-                key = f'chunk {serve.to} {serve.hash.hex()}'
-                self._sender.offer(Chunk(serve.hash, data), (serve.to,), key)
-        for told in batch.tell:
+        for told in self._courier.carry_out():
             done = True
             for model in self._models.values():
                 if isinstance(told, Arrived):

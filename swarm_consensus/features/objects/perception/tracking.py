@@ -195,6 +195,8 @@ class Tracking:
         self.problems = self._tracker.problems
         self.taken = 0
         self.view: FieldOfView | None = None
+        # The frame of the camera that has that view.
+        self.sensor = ''
         self.place: Floats | None = None
         self.walls: Walls | None = None
         self.base: tuple[float, float, float] | None = None
@@ -326,6 +328,7 @@ class Tracking:
         pivot = self._base(frame, sensor, look.stamp_ns, pose)
         view = self._view(frame, sensor, look.stamp_ns, pose) if waiting.complete else None
         self.view, self.place = view, pivot
+        self.sensor = sensor
         positions = pose.apply(look.positions)
         covariances = pose.rotation @ look.covariances @ pose.rotation.T
         origin = None if pivot is None else pose.translation

@@ -8,12 +8,14 @@ from typing import TYPE_CHECKING, NamedTuple
 import zlib
 
 from sensor_msgs.msg import LaserScan
+from std_msgs.msg import Header
 
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.core.geometry.transforms import NoTransformError
 from swarm_consensus.core.node.node_part import PartContext
+from swarm_consensus.core.ros.convert import stamp_to_ns
 from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.features.search.messages import ScoutNotification
 from swarm_consensus.features.search.scouting.scout import Scout
@@ -34,6 +36,14 @@ SCAN_INTERVAL_NS = 100 * MILLISECOND
 SCANS_MAX = 100
 # A scan belongs to an image if their stamps differ by at most this much.
 SKEW_NS = 500 * MILLISECOND
+
+
+# The images of a camera count again this long after its last blind one. The header of a blind image
+# may arrive after its detections, and the one before it then stands in.
+RECOVERY_NS = 500 * MILLISECOND
+# Detections come at most this late. An older stamp means that the clock was set back.
+DELAY_MAX_NS = SCANS_MAX * SCAN_INTERVAL_NS
+CAMERAS_MAX = 32
 
 
 class _Scan(NamedTuple):
@@ -58,9 +68,12 @@ class ScoutSensors:
         crop = None
         if settings.second_look and settings.second_look_camera:
             crop = self._objects.cropper(settings.second_look_camera, 'second_look_camera')
-        models = sorted(config.profile.models.values())
-        model = zlib.crc32(' '.join(models).encode())
-        self._create = partial(Scout, config.robot, settings, site, model=model, crop=crop)
+        self._models = sorted(config.profile.models.values())
+        self._pushed_models = context.pushed_models
+        self._model = 0
+        # The stamp of the newest message on `blind_images`, by the frame of its camera.
+        self._blind_ns: dict[str, int] = {}
+        self._create = partial(Scout, config.robot, settings, site, crop=crop)
         if settings.search_scan:
             self._objects.match(settings.search_scan, (LaserScan,), self._on_scan)
         self._objects.followers.append(self)
@@ -72,15 +85,27 @@ class ScoutSensors:
 
     def step(self, sharing: MapSharing, now_ns: int) -> list[Input]:
         """Return the scout's operations. Each activation of the node has its own map."""
-        if self._scout is None or self._scout.sharing is not sharing:
-            self._scout = self._create(sharing)
+        # The calibration of one model does not hold for the file that a push puts in its place.
+        model = zlib.crc32(' '.join([*self._models, *self._pushed_models]).encode())
+        if self._scout is None or self._scout.sharing is not sharing or model != self._model:
+            self._model = model
+            self._scout = self._create(sharing, model=model)
         return self._scout.step(now_ns)
 
     def tracked(self, stamp_ns: int) -> None:
         """Pass the view of the newest image to the scout."""
         tracking = self._objects.tracking
+        blind_ns = self._blind_ns.get(tracking.sensor)
+        if blind_ns is not None and -DELAY_MAX_NS <= stamp_ns - blind_ns <= RECOVERY_NS:
+            return
         if self._scout is not None and tracking.view is not None and tracking.base is not None:
             self._scout.see(tracking.view, tracking.base, partial(self._scan_at, stamp_ns))
+
+    def on_blind(self, header: Header) -> None:
+        """Take a message of `blind_images`."""
+        if len(self._blind_ns) >= CAMERAS_MAX:
+            self._blind_ns.clear()
+        self._blind_ns[header.frame_id.lstrip('/')] = stamp_to_ns(header.stamp)
 
     def _on_scan(self, kind: type, data: bytes) -> None:
         try:

@@ -4,11 +4,14 @@ from __future__ import annotations
 
 from functools import partial
 
+from std_msgs.msg import Header
+
 from swarm_consensus import msg
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.qos import reliable_qos
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.search import messages
 from swarm_consensus.features.search.listing import QuestionState, SearchState
@@ -29,6 +32,7 @@ class SearchServices(NodePart):
             from swarm_consensus.features.search.node.sensors import ScoutSensors
 
             self._sensors = ScoutSensors(context)
+            self._subscribe(Header, 'blind_images', self._sensors.on_blind, reliable_qos(10))
         self._serve(ListSearches, 'list_searches', self._on_list)
         self._serve(ChangeSearch, 'change_search', self._on_change)
 

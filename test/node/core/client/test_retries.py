@@ -44,6 +44,8 @@ ELSEWHERE |= {f'swarm.search.{x}' for x in ('start', 'cancel', 'answer')}
 ELSEWHERE |= {f'swarm.controls.{x}' for x in ('out_of_service', 'in_service', 'charge', 'go_to')}
 ELSEWHERE |= {f'swarm.controls.{x}_location' for x in ('add', 'move', 'remove')}
 ELSEWHERE |= {'swarm.controls.park_all', 'swarm.controls.release', 'swarm.tasks.confirm'}
+# test_push.py repeats it.
+ELSEWHERE |= {'swarm.rollout.roll_back'}
 
 
 def changes(swarm, leases=(0, 0), steps=''):

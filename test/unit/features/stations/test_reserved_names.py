@@ -60,6 +60,7 @@ def requests(space, name):
             ),
             ('resolve_transport', {'task': name}),
             ('cancel_task', {'task': name}),
+            ('dispatch_work', {'name': name}),
         ],
     }[space]
 
@@ -124,7 +125,7 @@ def test_every_mutating_right_declares_its_name_space():
     # No feature uses models, missions, schedules, searches, locations or confirmations internally.
     assert {x.name for x in scoped if x.changes is None} == {
         *('operate_schedule', 'start_search', 'confirm_step', 'order_robot', 'change_location'),
-        *('change_models', 'begin_mission', 'signal_mission', 'cancel_mission'),
+        *('change_models', 'push_models', 'begin_mission', 'signal_mission', 'cancel_mission'),
     }
 
 

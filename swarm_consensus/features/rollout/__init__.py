@@ -1,0 +1,1 @@
+"""Rolls a model file out to the robots that run that model."""

@@ -1,0 +1,222 @@
+"""Show which model files the robots run, roll out a new one, or return to the last."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import json
+import math
+from operator import attrgetter
+from pathlib import Path
+import sys
+import time
+from typing import TYPE_CHECKING, Any
+
+from swarm_consensus.core.cli.arguments import seconds
+from swarm_consensus.core.cli.asking import add_robot_arguments, ask, exit_code
+from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.inference.labels import read_label_file
+from swarm_consensus.inference.pushed.offers import FILE_SETTINGS
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.rollout.client import PushProgress
+    from swarm_consensus.features.rollout.messages import ModelListing
+    from swarm_consensus.features.rollout.protocol.values import ModelRunner
+
+GROUP = 'operate'
+HASH_SHOWN = 12
+# How long the command waits for the robots that are up to switch.
+SWITCH_S = 60.0
+POLL_S = 0.5
+
+
+def add_arguments(parser: argparse.ArgumentParser) -> None:
+    """Declare the arguments of the verb."""
+    add = parser.add_argument
+    add('action', nargs='?', default='list', choices=('list', 'push', 'rollback', 'cancel'))
+    add(
+        'name',
+        nargs='?',
+        default='',
+        help='the model; rollback and cancel need none if there is one',
+    )
+    add('onnx', nargs='?', type=Path, metavar='FILE', help='push: the new ONNX file')
+    add('--labels', type=Path, metavar='FILE', help='push: its labels, one per line or as JSON')
+    add(
+        '--set',
+        action='append',
+        default=[],
+        type=_setting,
+        metavar='KEY=VALUE',
+        help=f'push: a setting of this file; repeatable. Keys: {", ".join(FILE_SETTINGS)}',
+    )
+    add(
+        '--time-max',
+        type=seconds,
+        default=0.0,
+        metavar='SECONDS',
+        help='push: limit per image (default: twice the present time, and at least 0.1 s)',
+    )
+    add(
+        '--deadline',
+        type=seconds,
+        default=1800.0,
+        metavar='SECONDS',
+        help='push: time for the transfer and the trials (default: %(default)s)',
+    )
+    add('--original', action='store_true', help='rollback: to the file of swarm.yaml')
+    add_robot_arguments(parser, timeout=30.0)
+
+
+def _setting(text: str) -> tuple[str, object]:
+    key, equals, given = text.partition('=')
+    if not equals:
+        raise argparse.ArgumentTypeError('write KEY=VALUE, such as mean=[0.5,0.5,0.5]')
+    try:
+        return key, json.loads(given)
+    except ValueError:
+        return key, given
+
+
+def _misuse(arguments: argparse.Namespace) -> str:
+    pushes = arguments.action == 'push'
+    if pushes and not arguments.onnx:
+        return 'give a model and a file: swarm models push NAME FILE'
+    if not pushes and (arguments.onnx or arguments.labels or arguments.set):
+        return 'only push takes a file, labels or settings'
+    if arguments.original and arguments.action != 'rollback':
+        return 'only rollback takes --original'
+    return ''
+
+
+def run(arguments: argparse.Namespace) -> int:
+    """Run the verb."""
+    if problem := _misuse(arguments):
+        print(problem, file=sys.stderr)
+        return 2
+    action = {'list': _list, 'push': _push}.get(arguments.action, _take_back)
+    return ask(arguments, lambda client: action(client.rollout, arguments))
+
+
+def _state(runner: ModelRunner, found: ModelListing) -> str:
+    choice = found.choice(runner.model)
+    if not runner.sha256:
+        return 'does not answer'
+    loading = f'fetching, {runner.fetched} %' if runner.fetched < 100 else 'trying the file'
+    if choice.on_trial:
+        return loading if runner.tried != choice.candidate else _verdict(runner)
+    if runner.revision != choice.revision:
+        return f'behind: {runner.problem or (loading if runner.fetched < 100 else "switching")}'
+    return f'runs {choice.file or "the file of swarm.yaml"} ({runner.sha256[:HASH_SHOWN]})'
+
+
+def _verdict(runner: ModelRunner) -> str:
+    return f'{"accepts" if runner.accepted else "refuses"}: {runner.verdict}'
+
+
+def _line(runner: ModelRunner, state: str, found: ModelListing) -> str:
+    away = 'away; last report: ' if runner.robot in found.away else ''
+    return escaped(f'{runner.model}  {runner.robot}/{runner.node}  {away}{state}')
+
+
+async def _list(rollout: Any, arguments: argparse.Namespace) -> int:
+    found = await rollout.list(timeout=arguments.timeout)
+    runners = [each for each in found.runners if arguments.name in ('', each.model)]
+    for runner in sorted(runners, key=attrgetter('model')):
+        print(_line(runner, _state(runner, found), found))
+    for choice in found.models:
+        if choice.refusal and arguments.name in ('', choice.model):
+            print(escaped(f'{choice.model}: the last push was not adopted: {choice.refusal}'))
+    if found.unreported:
+        print(escaped(f'No report from {", ".join(found.unreported)}.'))
+    elif found.status.answered and not runners:
+        print(f'No robot runs {"this" if arguments.name else "a"} model.')
+    return exit_code(found)
+
+
+class _Progress:
+    """Prints each new line about a model once."""
+
+    def __init__(self, model: str) -> None:
+        self._model = model
+        self._printed: set[str] = set()
+
+    def on_push(self, progress: PushProgress) -> None:
+        found = progress.listing
+        if found is None:
+            self._print(f'uploading, {math.floor(10 * progress.uploaded) * 10} %')
+            return
+        choice = found.choice(self._model)
+        for runner in (each for each in found.runners if each.model == self._model):
+            if runner.tried == choice.candidate:
+                self._print(_line(runner, _verdict(runner), found))
+            elif choice.on_trial and runner.robot not in found.away:
+                self._print(_line(runner, _state(runner, found), found))
+
+    async def follow_switch(self, rollout: Any, revision: int, timeout_s: float) -> int:
+        """Wait until the robots that are up run a revision; return the exit code."""
+        deadline_s = time.monotonic() + SWITCH_S
+        while True:
+            found = await rollout.list(timeout=timeout_s)
+            runners = [
+                x for x in found.runners if x.model == self._model and x.robot not in found.away
+            ]
+            for runner in runners:
+                self._print(_line(runner, _state(runner, found), found))
+            switched = found.status.answered and all(
+                x.sha256 and x.revision == revision for x in runners
+            )
+            if switched or time.monotonic() >= deadline_s:
+                break
+            await asyncio.sleep(POLL_S)
+        if found.away:
+            self._print(escaped(f'Away, and will catch up: {", ".join(found.away)}.'))
+        if not switched:
+            print('The file is in force, but not all robots run it yet.', file=sys.stderr)
+        return 0 if switched else 1
+
+    def _print(self, line: str) -> None:
+        if line not in self._printed:
+            self._printed.add(line)
+            print(line, flush=True)
+
+
+async def _push(rollout: Any, arguments: argparse.Namespace) -> int:
+    progress = _Progress(arguments.name)
+    try:
+        outcome = await rollout.push(
+            arguments.name,
+            arguments.onnx,
+            labels=read_label_file(arguments.labels) if arguments.labels else (),
+            settings=dict(arguments.set),
+            time_max=arguments.time_max,
+            deadline=arguments.deadline,
+            timeout=arguments.timeout,
+            on_progress=progress.on_push,
+        )
+    except (OSError, ValueError) as error:
+        print(escaped(f'REFUSED: {error}'), file=sys.stderr)
+        return 1
+    return exit_code(outcome) or await progress.follow_switch(
+        rollout, outcome.revision, arguments.timeout
+    )
+
+
+async def _take_back(rollout: Any, arguments: argparse.Namespace) -> int:
+    name = arguments.name
+    timeout_s = arguments.timeout
+    if not name:
+        found = await rollout.list(timeout=timeout_s)
+        if not found.status.answered:
+            return exit_code(found)
+        if len(found.models) != 1:
+            pushed = ', '.join(each.model for each in found.models) or 'none'
+            print(escaped(f'name the model; these were pushed: {pushed}'), file=sys.stderr)
+            return 2
+        name = found.models[0].model
+    if arguments.action == 'cancel':
+        return exit_code(await rollout.cancel(name, timeout=timeout_s))
+    outcome = await rollout.roll_back(name, to_original=arguments.original, timeout=timeout_s)
+    return exit_code(outcome) or await _Progress(name).follow_switch(
+        rollout, outcome.revision, timeout_s
+    )

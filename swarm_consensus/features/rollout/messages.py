@@ -1,0 +1,101 @@
+"""Runtime inputs and outputs of the rollout."""
+
+from __future__ import annotations
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
+from swarm_consensus.features.rollout.protocol.values import ModelChange, ModelRow, ModelRunner
+from swarm_consensus.inference.parameters.blobs import Blob
+from swarm_consensus.inference.pushed.offers import RunnerStatus
+
+UPLOAD_CHUNKS_MAX = 8
+
+
+@value
+class ModelChangeRequest(FeatureInput):
+    """Request to push, cancel or roll back."""
+
+    key: int
+    operation: ModelChange
+    request_id: str
+    timeout_ns: int
+
+
+@value
+class ModelChangeResponse(FeatureOutput):
+    """Response to a ModelChangeRequest; always sent."""
+
+    key: int
+    status: Status
+    reason: str
+    revision: int = 0
+
+
+@value
+class ModelChoice:
+    """The file that the swarm has chosen for a model; see msg/ModelChoice.msg."""
+
+    model: str
+    revision: int = 0
+    file: str = ''
+    candidate: int = 0
+    on_trial: bool = False
+    refusal: str = ''
+
+
+@value
+class ModelListing:
+    """The model files of the swarm, according to one robot; see srv/ListModels.srv."""
+
+    status: Status
+    reason: str
+    models: tuple[ModelChoice, ...] = ()
+    runners: tuple[ModelRunner, ...] = ()
+    away: tuple[str, ...] = ()
+    unreported: tuple[str, ...] = ()
+
+    def choice(self, model: str) -> ModelChoice:
+        """Return the choice for a model, also if it was never pushed."""
+        return next((each for each in self.models if each.model == model), ModelChoice(model))
+
+
+@value
+class ModelListRequest(FeatureInput):
+    """Request for the listing."""
+
+    key: int
+
+
+@value
+class ModelListResponse(FeatureOutput):
+    """Response to a ModelListRequest; always sent."""
+
+    key: int
+    listing: ModelListing
+
+
+@value
+class RunnerUpdate(FeatureInput):
+    """A message on the topic `model_status`."""
+
+    status: RunnerStatus
+
+
+@value
+class ChosenFiles(FeatureOutput):
+    """The table's rows at a log index; sent when they change, and when a file has arrived."""
+
+    index: int
+    rows: tuple[ModelRow, ...]
+
+
+@value
+class MissingFiles(FeatureInput):
+    """The files of `ChosenFiles` that this robot lacks, and why it could not store one, if so."""
+
+    blobs: tuple[Blob, ...]
+    problem: str = ''
+
+
+RolloutInput = ModelChangeRequest | ModelListRequest | RunnerUpdate | MissingFiles

@@ -1,0 +1,192 @@
+"""The services and topics of the rollout in consensus_node. A thread does the work on files."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from pathlib import Path
+import threading
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+from std_msgs.msg import String
+
+from swarm_consensus import msg
+from swarm_consensus.core.base.calls import duration_ns
+from swarm_consensus.core.base.reasons import INACTIVE
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.loop.driver import Driver
+from swarm_consensus.core.node.audit import audit_change
+from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
+from swarm_consensus.core.ros.same_fields import to_message
+from swarm_consensus.features.rollout import messages
+from swarm_consensus.features.rollout.protocol.values import (
+    RUNNERS_MAX,
+    EndTrial,
+    ModelChange,
+    PushedFile,
+    PushFile,
+    RollBack,
+)
+from swarm_consensus.features.rollout.settings import RolloutSettings
+from swarm_consensus.inference.parameters.blobs import CHUNK_BYTES, chunk_hash, chunks_of
+from swarm_consensus.inference.pushed.offers import RunnerStatus
+from swarm_consensus.srv import ChangeModel, ListModels
+
+if TYPE_CHECKING:
+    from swarm_consensus.features.rollout.store import FileStore
+
+DEADLINE_S_MAX = 86_400.0
+
+
+class RolloutServices(NodePart):
+    """Node part for the rollout."""
+
+    outputs = (messages.ChosenFiles,)
+
+    def __init__(self, context: PartContext) -> None:
+        super().__init__(context)
+        self._context = context
+        self._models = context.config.of(RolloutSettings).models_by_node()
+        self._pushed: dict[str, str] = {}
+        # None until the runtime has opened the robot's directory.
+        self._directory: Path | None = None
+        self._store: FileStore | None = None
+        self._lock = threading.Lock()
+        self._serve(ChangeModel, 'change_model', self._on_change)
+        self._serve(ListModels, 'list_models', self._on_list)
+        self._assignments = self._advertise(String, 'model_assignments', latched_qos(1))
+        self._subscribe(String, 'model_status', self._on_status, reliable_qos(RUNNERS_MAX))
+
+    def begin(self, driver: Driver) -> None:
+        """Prepare the thread, which starts with its first job."""
+        super().begin(driver)
+        self._thread = ThreadPoolExecutor(1, 'rollout')
+
+    def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
+        """Assign the files of the last boot, and give the runtime access to the chunks."""
+        self._directory = folder / 'rollout'
+        if self._directory.exists():
+            self._in_thread(None)
+        return {'file_chunks': lambda: self._opened().chunks}
+
+    def end(self) -> None:
+        """Join the thread."""
+        if self._driver is not None:
+            self._thread.shutdown(cancel_futures=True)
+        super().end()
+        self._directory = None
+        self._store = None
+
+    def deliver(self, output: messages.ChosenFiles) -> None:
+        """Pass the choice to the thread."""
+        self._in_thread(output)
+
+    def _opened(self) -> FileStore:
+        # Most swarms never push a file.
+        from swarm_consensus.features.rollout.store import FileStore
+
+        with self._lock:
+            if self._directory is None:
+                raise ValueError(INACTIVE)
+            if self._store is None:
+                self._store = FileStore(self._directory, set(self._models.values()))
+            return self._store
+
+    def _in_thread(self, chosen: messages.ChosenFiles | None) -> None:
+        def run() -> None:
+            try:
+                self._assign(chosen)
+            except Exception as error:  # noqa: BLE001 -- it stops the node
+                self._context.failed(error)
+
+        self._thread.submit(run)
+
+    def _assign(self, chosen: messages.ChosenFiles | None) -> None:
+        """Provide the files of a choice, or with None of the saved one, and tell the nodes."""
+        store = self._opened()
+        try:
+            if chosen is None:
+                store.load()
+            else:
+                store.choose(chosen)
+            missing = messages.MissingFiles(store.missing())
+        except (OSError, ValueError) as error:
+            missing = messages.MissingFiles((), f'a pushed file cannot be stored: {error}')
+            self._node.get_logger().warning(missing.problem)
+        self._assignments.publish(String(data=msgspec.json.encode(store.assignments()).decode()))
+        if (driver := self._driver) is not None:
+            driver.put(missing)
+
+    def _on_status(self, message: String) -> None:
+        try:
+            status = msgspec.json.decode(message.data, type=RunnerStatus)
+        except (msgspec.DecodeError, RecursionError) as error:
+            text = f'ignoring a message on model_status: {error}'
+            self._node.get_logger().warning(text, throttle_duration_sec=10.0)
+            return
+        if status.node in self._models and (driver := self._driver) is not None:
+            self._pushed[status.node] = status.sha256 if status.revision else ''
+            self._context.pushed_models[:] = sorted(filter(None, self._pushed.values()))
+            driver.put(messages.RunnerUpdate(status))
+
+    async def _on_list(
+        self, request: ListModels.Request, response: ListModels.Response
+    ) -> ListModels.Response:
+        answer = await self._ask(messages.ModelListRequest)
+        found = answer.listing if answer else messages.ModelListing(Status.REFUSED, INACTIVE)
+        return to_message(
+            response,
+            found,
+            models=[to_message(msg.ModelChoice(), each) for each in found.models],
+            runners=[to_message(msg.ModelRunner(), each) for each in found.runners],
+        )
+
+    async def _on_change(
+        self, request: ChangeModel.Request, response: ChangeModel.Response
+    ) -> ChangeModel.Response:
+        own_answer = partial(messages.ModelChangeResponse, 0)
+        try:
+            if request.operation == request.UPLOAD:
+                self._keep(bytes(request.data), request.leaves)
+                return to_message(response, own_answer(Status.DECIDED, ''))
+            operation = self._operation(request)
+        except (OSError, ValueError, msgspec.DecodeError, RecursionError) as error:
+            return to_message(response, own_answer(Status.REFUSED, str(error)))
+        timeout_ns = duration_ns(request.timeout)
+        answer = await self._requests.change(
+            lambda key: messages.ModelChangeRequest(key, operation, request.request_id, timeout_ns),
+            own_answer,
+        )
+        arguments = {
+            'operation': type(operation).__name__,
+            'model': request.model,
+            'revision': answer.revision,
+        }
+        audit_change(self._context, 'change_model', arguments, answer.status)
+        return to_message(response, answer)
+
+    def _keep(self, data: bytes, leaves: bool) -> None:
+        if len(data) > messages.UPLOAD_CHUNKS_MAX * CHUNK_BYTES:
+            raise ValueError(f'an upload has at most {messages.UPLOAD_CHUNKS_MAX} chunks')
+        chunks = self._opened().chunks
+        for start in range(0, len(data), CHUNK_BYTES):
+            chunk = data[start : start + CHUNK_BYTES]
+            if not chunks.keep(chunk_hash(chunk, leaf=leaves), chunk):
+                raise ValueError('the disk has no room for the file')
+
+    def _operation(self, request: ChangeModel.Request) -> ModelChange:
+        if request.operation == request.CANCEL:
+            return EndTrial(request.model, 0, 'its trial was cancelled')
+        if request.operation in (request.ROLL_BACK, request.RESET):
+            return RollBack(request.model, request.operation == request.RESET)
+        if request.operation != request.PUSH:
+            raise ValueError(f'unknown operation {request.operation}')
+        if not (0 <= request.time_max <= DEADLINE_S_MAX and 0 < request.deadline <= DEADLINE_S_MAX):
+            raise ValueError(f'time_max and deadline must be from 0 to {DEADLINE_S_MAX:g} s')
+        file = msgspec.json.decode(request.description, type=PushedFile)
+        chunks = self._opened().chunks
+        if not all(map(chunks.held, chunks_of(file.blob, chunks.read))):
+            raise ValueError('the upload is incomplete; push the file again')
+        return PushFile(request.model, file, request.time_max, request.deadline)

@@ -1,0 +1,1 @@
+"""The replicated choice of files, and the message that carries their chunks."""

@@ -1,0 +1,122 @@
+"""
+Recognizes images that show nothing: dark, covered, saturated, or frozen.
+
+It reads a fixed grid of pixels, so its cost does not grow with the image. A cover that lets much
+light through looks like a plain wall, and is not found.
+"""
+
+from __future__ import annotations
+
+from enum import Enum
+from functools import lru_cache
+from typing import Any
+
+import numpy as np
+from numpy.typing import NDArray
+
+from swarm_consensus.inference.pixels import Geometry, Pixels
+from swarm_consensus.inference.spec import Color
+
+# The grid has this many blocks a side. The mean of a block's samples has little sensor noise.
+BLOCKS = 16
+BLOCK_SAMPLES = 3
+SAMPLES = BLOCKS * BLOCK_SAMPLES
+# Levels of brightness, from 0 to 255.
+DARK_MAX = 14.0
+COVERED_MAX = 64.0
+SATURATED_MIN = 245.0
+# A covered lens has no step between neighbouring blocks beyond this, plus that of its noise.
+EDGE_MIN = 5.0
+# This many blocks may be exceptions, such as hot pixels or a printed time.
+OUTLIERS = 4
+# Drivers repeat an image for a moment when they run faster than the sensor.
+FROZEN_S = 1.5
+# A fault is reported once it has lasted this long, so not while the exposure adapts.
+LASTING_S = 1.5
+
+_LUMA = {
+    Color.RGB: np.array([0.299, 0.587, 0.114], np.float32),
+    Color.BGR: np.array([0.114, 0.587, 0.299], np.float32),
+    Color.GRAY: np.ones(1, np.float32),
+}
+
+
+class CameraFault(Enum):
+    """Why an image shows nothing; the values follow "the camera"."""
+
+    DARK = 'is dark or covered'
+    COVERED = 'is covered'
+    SATURATED = 'is saturated'
+    FROZEN = 'is frozen on one image'
+
+
+class CameraCheck:
+    """
+    Checks the images of one camera.
+
+    :param may_repeat: whether equal images are normal, as from a simulator without noise.
+    :ivar lasting: the fault to report, or None.
+    """
+
+    def __init__(self, may_repeat: bool = False) -> None:
+        self.lasting: CameraFault | None = None
+        self._may_repeat = may_repeat
+        self._samples = b''
+        self._changed_s = 0.0
+        self._faulty_since_s: float | None = None
+
+    def check(self, pixels: Pixels, now_s: float) -> CameraFault | None:
+        """Return the fault of the next image, or None. One below 48 pixels a side has none."""
+        fault = None
+        if min(pixels.geometry.height, pixels.geometry.width) >= SAMPLES:
+            samples = _samples(pixels)
+            # Depth and thermal images have no fixed range of brightness.
+            if samples.dtype == np.uint8:
+                fault = _exposure_fault(samples @ _LUMA[pixels.geometry.color])
+            if self._is_frozen(samples, now_s) and fault is None:
+                fault = CameraFault.FROZEN
+        if fault is None:
+            self._faulty_since_s = None
+        elif self._faulty_since_s is None:
+            self._faulty_since_s = self._changed_s if fault is CameraFault.FROZEN else now_s
+        lasts = self._faulty_since_s is not None and now_s - self._faulty_since_s >= LASTING_S
+        self.lasting = fault if lasts else None
+        return fault
+
+    def _is_frozen(self, samples: NDArray[Any], now_s: float) -> bool:
+        if (content := samples.tobytes()) != self._samples:
+            self._samples = content
+            self._changed_s = now_s
+        if self._may_repeat or now_s - self._changed_s < FROZEN_S:
+            return False
+        # JPEG removes the noise from a plain wall, whose images are then equal.
+        return bool((samples != samples[0, 0]).any())
+
+
+def _samples(pixels: Pixels) -> NDArray[Any]:
+    """Return the pixels of the grid: [SAMPLES, SAMPLES, channels]."""
+    return pixels.items[_grid(pixels.geometry)]
+
+
+@lru_cache(4)
+def _grid(shape: Geometry) -> NDArray[np.intp]:
+    centres = (np.arange(SAMPLES) + 0.5) / SAMPLES
+    rows = (centres * shape.height).astype(np.intp) * shape.row
+    columns = (centres * shape.width).astype(np.intp) * shape.pixel
+    channels = np.arange(shape.color.channels) * shape.channel
+    return np.asarray(rows[:, None, None] + columns[None, :, None] + channels)
+
+
+def _exposure_fault(luma: NDArray[np.float32]) -> CameraFault | None:
+    blocks = luma.reshape(BLOCKS, BLOCK_SAMPLES, BLOCKS, BLOCK_SAMPLES).mean(axis=(1, 3))
+    levels = np.sort(blocks, axis=None)
+    if levels[OUTLIERS] >= SATURATED_MIN:
+        return CameraFault.SATURATED
+    brightest = levels[-1 - OUTLIERS]
+    if brightest <= DARK_MAX:
+        return CameraFault.DARK
+    if brightest > COVERED_MAX:
+        return None
+    steps = np.sort(np.abs([np.diff(blocks), np.diff(blocks.T)]), axis=None)
+    noise = np.median(np.abs(np.diff(luma)))
+    return CameraFault.COVERED if steps[-1 - OUTLIERS] < EDGE_MIN + noise else None

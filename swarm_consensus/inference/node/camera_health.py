@@ -1,0 +1,54 @@
+"""The check of the camera in inference_node, its topic `blind_images`, and its finding."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+import time
+from typing import Any
+
+from std_msgs.msg import Header
+
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.inference.camera_check import CameraCheck
+from swarm_consensus.inference.node.output import Arrival
+from swarm_consensus.inference.pixels import Pixels
+
+DEPTH = 10
+
+
+class CameraHealth:
+    """Applies the parameter `blind_camera` to each image."""
+
+    def __init__(self, node: ManagedNode, values: Mapping[str, Any]) -> None:
+        self._node = node
+        # The images of a tracker are crops of several objects, and not those of a camera.
+        self._checks = values['blind_camera'] != 'ignore' and values['subject_from'] == 'fixed'
+        self.drops = values['blind_camera'] == 'drop'
+        self._check = CameraCheck(may_repeat=node.get_parameter('use_sim_time').value)
+        self._publisher = None
+        if values['task'] == 'detection':
+            self._publisher = node.create_lifecycle_publisher(Header, 'blind_images', DEPTH)
+
+    def admits(self, arrival: Arrival, pixels: Pixels | None) -> bool:
+        """Check a message in the worker's thread; return whether the model may use it."""
+        if pixels is None or not self._checks or not self._check.check(pixels, time.monotonic()):
+            return True
+        if self._publisher is not None:
+            self._publisher.publish(Header(stamp=arrival.stamp, frame_id=arrival.frame_id))
+        return not self.drops
+
+    def finding(self, topic: str) -> Finding | None:
+        """Return the finding about a lasting fault."""
+        if (fault := self._check.lasting) is None:
+            return None
+        effect = 'gives no evidence' if self.drops else 'still gives evidence'
+        fix = 'check its lens, light and driver'
+        if not self.drops:
+            fix += '; set `blind_camera` to drop, or to ignore for a feed of still images'
+        return Finding('camera-blind', f'the camera on {topic} {fault.value}, and {effect}', fix)
+
+    def destroy(self) -> None:
+        """Destroy the publisher."""
+        if self._publisher is not None:
+            self._node.destroy_lifecycle_publisher(self._publisher)

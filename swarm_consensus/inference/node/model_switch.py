@@ -1,0 +1,167 @@
+"""
+Follows the swarm's choice of a model file, in a thread beside the running model.
+
+A file is loaded into this process only after it has worked in another one. A candidate is accepted
+only once it is loaded, so the switch to it cannot fail.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from pathlib import Path
+import threading
+from typing import Any
+
+from rclpy.serialization import serialize_message
+
+from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.storage.turns import started
+from swarm_consensus.inference.errors import ModelError
+from swarm_consensus.inference.loading import Network, load
+from swarm_consensus.inference.node.trial_process import TrialRequest, TrialResult, run_trial
+from swarm_consensus.inference.node.validation import validate_inference
+from swarm_consensus.inference.pushed.offers import FileOffer, ModelAssignment, RunnerStatus
+
+# A trial takes the messages of this time, up to a number and a size.
+SAMPLING_S = 3.0
+SAMPLES_MAX = 20
+SAMPLE_BYTES_MAX = 32 << 20
+# The pause before the file in force is tried again after a failure.
+RETRY_S = 60.0
+
+
+class ModelSwitch:
+    """
+    The thread, from construction until `stop`.
+
+    :param values: the parameters of the node.
+    :param swap: called in the thread with the next model, and the parameters that it replaces.
+    :ivar status: the report for consensus_node, without `sha256`.
+    :ivar usable_message: the newest message that is valid, and was not dropped as blind.
+    """
+
+    def __init__(
+        self,
+        status: RunnerStatus,
+        values: Mapping[str, Any],
+        assignment: ModelAssignment,
+        swap: Callable[[Network, Mapping[str, Any]], None],
+        failed: Callable[[Exception], None],
+    ) -> None:
+        self.status = status
+        self.usable_message: Any = None
+        self._values = values
+        self._swap = swap
+        self._assignment = assignment
+        self._running = FileOffer()
+        # The accepted candidate, by revision.
+        self._prepared: dict[int, Network] = {}
+        # After a restart, the file of swarm.yaml must not stand in for one that is on the disk.
+        self._is_starting = bool(assignment.current.path)
+        self._changed = threading.Event()
+        self._stopping = threading.Event()
+        self._thread = started('model switch', self._work, failed)
+
+    def assign(self, assignment: ModelAssignment) -> None:
+        """Take the newest assignment."""
+        if assignment != self._assignment:
+            self._assignment = assignment
+            self._changed.set()
+
+    def is_outdated(self, model: Network) -> bool:
+        """Return whether the results of a model must be dropped, since its labels are replaced."""
+        labels = self._assignment.current.labels
+        is_replaced = labels != model.spec.labels if labels else bool(self._running.labels)
+        return self._is_starting or is_replaced
+
+    def stop(self) -> None:
+        """End a trial, and join the thread."""
+        self._stopping.set()
+        self._changed.set()
+        self._thread.join()
+
+    def _work(self) -> None:
+        while not self._stopping.is_set():
+            assignment = self._assignment
+            self._follow(assignment.current)
+            self._is_starting = False
+            candidate = assignment.candidate
+            if candidate is None or candidate.revision != self.status.tried:
+                self._prepared.clear()
+                if candidate is not None and candidate.path:
+                    self._try(candidate, assignment.time_max_s)
+            self._changed.wait(RETRY_S if self.status.problem else None)
+            self._changed.clear()
+
+    def _follow(self, offer: FileOffer) -> None:
+        problem = ''
+        is_here = offer.path or not offer.revision
+        if is_here and offer.revision != self._running.revision:
+            model = self._prepared.pop(offer.revision, None)
+            if model is None:
+                model, problem = self._load(offer, None)
+            if model is not None and self._is_wanted(offer):
+                self._swap(model, offer.overrides())
+                self._running = offer
+        self.status = replace(self.status, revision=self._running.revision, problem=problem)
+
+    def _try(self, offer: FileOffer, time_max_s: float) -> None:
+        model, text = self._load(offer, time_max_s)
+        if not self._is_wanted(offer):
+            return
+        if model is not None:
+            self._prepared[offer.revision] = model
+        self.status = replace(
+            self.status, tried=offer.revision, accepted=model is not None, verdict=text
+        )
+
+    def _is_wanted(self, offer: FileOffer) -> bool:
+        assignment = self._assignment
+        return offer in (assignment.current, assignment.candidate) and not self._stopping.is_set()
+
+    def _load(self, offer: FileOffer, time_max_s: float | None) -> tuple[Network | None, str]:
+        """Return a model and its measurements, or None and why. A time limit asks to compare it."""
+        model = None
+        try:
+            values = {**self._values, **offer.overrides()}
+            result = (
+                self._trial(offer, values, time_max_s) if offer.revision else TrialResult(True, '')
+            )
+            text = result.text
+            if result.accepted:
+                model = load(validate_inference(values))
+        except (ModelError, OSError, ValueError) as error:
+            text = str(error)
+        if offer.path:
+            text = text.replace(offer.path, Path(offer.path).name)
+        return model, text
+
+    def _trial(
+        self, offer: FileOffer, values: dict[str, Any], time_max_s: float | None
+    ) -> TrialResult:
+        for setting in ('model_hash', 'exchange'):
+            if self._values[setting]:
+                return TrialResult(False, f'`{setting}` in swarm.yaml ties this node to its file')
+        request = TrialRequest(
+            new=values,
+            running=None if time_max_s is None else {**self._values, **self._running.overrides()},
+            original=dict(self._values),
+            messages=self._samples(1 if time_max_s is None else SAMPLES_MAX),
+            time_max_s=time_max_s or 0.0,
+        )
+        return run_trial(request, lambda: self._is_wanted(offer))
+
+    def _samples(self, count: int) -> list[bytes]:
+        """Collect distinct live messages; fewer than `count` if the sensor is slow."""
+        found: list[bytes] = []
+        last = None
+        for _ in range(count):
+            if (
+                self._stopping.wait(SAMPLING_S / SAMPLES_MAX)
+                or sum(map(len, found)) > SAMPLE_BYTES_MAX
+            ):
+                break
+            if (message := self.usable_message) is not last:
+                found.append(serialize_message(message))
+                last = message
+        return found

@@ -1,0 +1,75 @@
+"""The topics on which inference_node learns of pushed files, and reports on them."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping
+from typing import TYPE_CHECKING, Any
+
+import msgspec
+from rclpy.callback_groups import CallbackGroup
+from std_msgs.msg import String
+
+from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.ros.managed import ManagedNode
+from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
+from swarm_consensus.inference.loading import Network
+from swarm_consensus.inference.pushed.offers import ModelAssignment, RunnerStatus, model_name
+
+if TYPE_CHECKING:
+    from swarm_consensus.inference.node.model_switch import ModelSwitch
+
+
+class ModelTopics:
+    """
+    Subscribes to `model_assignments`, and publishes `model_status` after the first of them.
+
+    :param swap: as in `ModelSwitch`.
+    :ivar switch: None in a swarm that has never used `swarm models`.
+    """
+
+    def __init__(
+        self,
+        node: ManagedNode,
+        group: CallbackGroup,
+        values: Mapping[str, Any],
+        swap: Callable[[Network, Mapping[str, Any]], None],
+    ) -> None:
+        self.switch: ModelSwitch | None = None
+        self._node = node
+        self._values = values
+        self._swap = swap
+        self._publisher = node.create_lifecycle_publisher(String, 'model_status', reliable_qos(1))
+        self._subscription = node.create_subscription(
+            String, 'model_assignments', self._on_assignments, latched_qos(1), callback_group=group
+        )
+
+    def report(self, sha256: str) -> None:
+        """Publish the status, given the hash of the running file."""
+        if self.switch is not None:
+            status = replace(self.switch.status, sha256=sha256)
+            self._publisher.publish(String(data=msgspec.json.encode(status).decode()))
+
+    def destroy(self) -> None:
+        """Stop the switch, and destroy the entities."""
+        self._node.destroy_subscription(self._subscription)
+        if self.switch is not None:
+            self.switch.stop()
+        self._node.destroy_lifecycle_publisher(self._publisher)
+
+    def _on_assignments(self, message: String) -> None:
+        from swarm_consensus.inference.node.model_switch import ModelSwitch
+
+        node = self._node
+        try:
+            assignments = msgspec.json.decode(message.data, type=dict[str, ModelAssignment])
+        except (msgspec.DecodeError, RecursionError) as error:
+            node.get_logger().warning(f'ignoring a message on model_assignments: {error}')
+            return
+        assignment = assignments.get(model_name(self._values), ModelAssignment())
+        if self.switch is None:
+            subject = '' if self._values['task'] == 'detection' else self._values['subject']
+            status = RunnerStatus(node.get_name(), subject)
+            self.switch = ModelSwitch(
+                status, self._values, assignment, self._swap, node.raise_in_executor
+            )
+        self.switch.assign(assignment)

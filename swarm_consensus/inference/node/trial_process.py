@@ -1,0 +1,106 @@
+"""
+Tries a model file in a child process, so that a crash or a hang of onnxruntime ends only that.
+
+The child reads a `TrialRequest` from a file, and writes a `TrialResult` beside it.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import partial
+import math
+import os
+from pathlib import Path
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from typing import Any
+
+import msgspec
+from rclpy.serialization import deserialize_message
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.inference.errors import ModelError
+from swarm_consensus.inference.loading import Network
+from swarm_consensus.inference.node.sensors import sensor_for
+from swarm_consensus.inference.pushed.measure import checked_model, compare
+
+POLL_S = 0.1
+# The robot's own work goes first.
+NICENESS = 10
+_REQUEST = 'request'
+_RESULT = 'result'
+
+
+@value
+class TrialRequest:
+    """
+    The arguments of `compare`, with serialized messages of the sensor.
+
+    :param running: None only checks that the file works, since the swarm has already chosen it.
+    """
+
+    new: dict[str, Any]
+    running: dict[str, Any] | None
+    original: dict[str, Any]
+    messages: list[bytes]
+    time_max_s: float
+
+
+@value
+class TrialResult:
+    """The measurements of a file that has passed, or why it has failed."""
+
+    accepted: bool
+    text: str
+
+
+def run_trial(request: TrialRequest, is_wanted: Callable[[], bool]) -> TrialResult:
+    """Run a trial for as long as it is wanted, and at most for `trial_timeout`."""
+    timeout_s = request.original['trial_timeout']
+    deadline_s = time.monotonic() + timeout_s
+    with tempfile.TemporaryDirectory(prefix='swarm_trial_') as directory:
+        Path(directory, _REQUEST).write_bytes(msgspec.msgpack.encode(request))
+        with subprocess.Popen([sys.executable, '-m', __name__, directory]) as child:
+            while (code := child.poll()) is None and is_wanted() and time.monotonic() < deadline_s:
+                time.sleep(POLL_S)
+            child.kill()
+        if code == 0:
+            return msgspec.msgpack.decode(Path(directory, _RESULT).read_bytes(), type=TrialResult)
+    if code in (None, -signal.SIGALRM):
+        return TrialResult(False, f'it hangs or is too slow: trial_timeout is {timeout_s:g} s')
+    cause = signal.strsignal(-code) if code < 0 else f'exit code {code}'
+    return TrialResult(False, f'it has crashed the runtime, or used up the memory ({cause})')
+
+
+def _feed(message: bytes, model: Network) -> None:
+    sensor = sensor_for(model)
+    sensor.write(deserialize_message(message, sensor.message_type))
+
+
+def _result_of(request: TrialRequest) -> TrialResult:
+    feeds = [partial(_feed, message) for message in request.messages]
+    try:
+        if request.running is None:
+            checked_model(request.new, feeds)
+            return TrialResult(True, '')
+        text = compare(request.new, request.running, request.original, feeds, request.time_max_s)
+    except (ModelError, ValueError) as error:
+        return TrialResult(False, str(error))
+    return TrialResult(True, text)
+
+
+def _main(directory: Path) -> None:
+    request = msgspec.msgpack.decode((directory / _REQUEST).read_bytes(), type=TrialRequest)
+    # A child that hangs must also end if its node was killed.
+    signal.alarm(math.ceil(request.original['trial_timeout']))
+    os.nice(NICENESS)
+    # If memory runs out, the kernel ends this process first.
+    Path('/proc/self/oom_score_adj').write_text('1000')
+    (directory / _RESULT).write_bytes(msgspec.msgpack.encode(_result_of(request)))
+
+
+if __name__ == '__main__':
+    _main(Path(sys.argv[1]))

@@ -1,0 +1,134 @@
+"""
+Measures a pushed file beside the running one. Use it in a process of its own (trial_process.py).
+
+The models are loaded one after the other, and see the same messages.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+import math
+from operator import attrgetter
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from swarm_consensus.core.base.units import MS_PER_S
+from swarm_consensus.inference.detection.detector import Thresholds
+from swarm_consensus.inference.dry_run import dry_run
+from swarm_consensus.inference.errors import ModelError, describe_error
+from swarm_consensus.inference.likelihood import as_logits
+from swarm_consensus.inference.loading import Network, load
+from swarm_consensus.inference.model import LoadedModel
+from swarm_consensus.inference.node.validation import validate_inference
+from swarm_consensus.inference.trial import HeldOut, load_held_out, objection, score
+
+# Without a limit from the user, a file may take this long, or SLOWER_MAX times as long as before.
+FAST_S = 0.1
+SLOWER_MAX = 2.0
+# A held-out batch is preprocessed, and so fits only a model with the same of these settings.
+_PREPROCESSING = attrgetter('layout', 'color', 'scale', 'mean', 'std')
+
+_Values = Mapping[str, Any]
+# Writes one message into the input of a model; raises FrameError.
+_Feed = Callable[[Network], None]
+
+
+def checked_model(values: _Values, feeds: Sequence[_Feed]) -> tuple[Network, list[list[str]]]:
+    """Return a model, and its labels for each message; raise ModelError if it fails."""
+    model = load(validate_inference(values))
+    if isinstance(model, LoadedModel) and not feeds:
+        dry_run(model)
+    answers = []
+    for feed in feeds:
+        try:
+            feed(model)
+            answers.append(_labels_seen(model, values))
+        except Exception as error:  # onnxruntime's errors have no common type.
+            raise ModelError(f'it fails on a live image: {describe_error(error)}') from error
+    return model, answers
+
+
+def compare(
+    new: _Values, running: _Values, original: _Values, feeds: Sequence[_Feed], time_max_s: float
+) -> str:
+    """
+    Return the measurements of a new model; raise ModelError if it must not replace the running one.
+
+    :param original: the parameters of swarm.yaml, for which the held-out batch was made.
+    """
+    before_mb = _peak_mb()
+    model, answers = checked_model(new, feeds)
+    memory_mb = _peak_mb() - before_mb
+    if memory_mb > (free_mb := _available_mb()):
+        raise ModelError(f'it needs {memory_mb:.0f} MB, and leaves only {free_mb:.0f} MB free')
+    try:
+        old_model, old_answers = checked_model(running, feeds)
+    except ModelError as error:
+        # A broken model must not block its own replacement.
+        return (
+            f'{_timing(model, math.nan, time_max_s or math.inf)}; the running file fails: {error}'
+        )
+    timing = _timing(model, old_model.info.run_time, time_max_s)
+    found = [f'{len(model.spec.labels)} labels', timing, f'{memory_mb:.0f} MB']
+    if original['held_out']:
+        found.append(_accuracy(model, old_model, original))
+    same = sum(ours == theirs for ours, theirs in zip(answers, old_answers, strict=True))
+    found.append(f'agrees on {same} of {len(feeds)} live images' if feeds else 'no live images')
+    return ', '.join(filter(None, [*found, model.info.fallback, *model.info.warnings]))
+
+
+def _timing(model: Network, old_s: float, time_max_s: float) -> str:
+    time_s = model.info.run_time
+    timing = f'{time_s * MS_PER_S:.1f} ms an image (now {old_s * MS_PER_S:.1f})'
+    limit_s = time_max_s or max(FAST_S, SLOWER_MAX * old_s)
+    if time_s > limit_s:
+        raise ModelError(f'too slow: {timing}, and --time-max is {limit_s * MS_PER_S:.0f} ms')
+    return timing
+
+
+def _labels_seen(model: Network, values: _Values) -> list[str]:
+    """Run a model; return its most likely label, or the sorted labels of its detections."""
+    labels = model.spec.labels
+    if isinstance(model, LoadedModel):
+        return [labels[int(as_logits(model.run(), model.spec.output_kind).argmax())]]
+    thresholds = Thresholds(values['score_min'], values['overlap_max'], values['detections_max'])
+    boxes = model.read(model.run(), thresholds)
+    if boxes.refused and not len(boxes.classes):
+        raise ModelError(boxes.reason)
+    return sorted(labels[number] for number in boxes.classes)
+
+
+def _accuracy(model: Network, old_model: Network, original: _Values) -> str:
+    assert isinstance(model, LoadedModel) and isinstance(old_model, LoadedModel)
+    base = LoadedModel(validate_inference(original))
+    batch = load_held_out(Path(original['held_out']).expanduser(), base)
+    names = [base.spec.labels[number] for number in batch.labels]
+    scores = []
+    for each in (model, old_model):
+        if _input_of(each) != _input_of(base) or not set(names) <= set(each.spec.labels):
+            return 'accuracy unknown (the held-out batch has another input or other labels)'
+        truth = np.array([each.spec.labels.index(name) for name in names])
+        scores.append(score(each, HeldOut(batch.inputs, truth)))
+    new, old = scores
+    if reason := objection(new, old, original['trial_margin']):
+        raise ModelError(reason)
+    return f'accuracy {new.accuracy:.3f} (now {old.accuracy:.3f})'
+
+
+def _input_of(model: LoadedModel) -> object:
+    buffer = model.preprocessor.buffer
+    return buffer.shape, buffer.dtype, _PREPROCESSING(model.spec)
+
+
+def _peak_mb() -> float:
+    return _field_mb('/proc/self/status', 'VmHWM')
+
+
+def _available_mb() -> float:
+    return _field_mb('/proc/meminfo', 'MemAvailable')
+
+
+def _field_mb(file: str, field: str) -> float:
+    return int(Path(file).read_text().partition(f'{field}:')[2].split()[0]) / 1024

@@ -1,0 +1,127 @@
+"""`swarm models` with real robots, whose classifiers see one tensor all the time."""
+
+import asyncio
+from functools import partial
+import threading
+
+import numpy as np
+import pytest
+from std_msgs.msg import Float32MultiArray
+from swarm_testing.commands import swarm as command
+from swarm_testing.monitoring import eventually
+from swarm_testing.node_probe import NodeProbe
+from swarm_testing.onnx_models import linear_model, with_ballast
+from swarm_testing.patience import WAIT_S
+from swarm_testing.smoke_swarms import ready_swarm, run_command
+
+from swarm_consensus.client.swarm_client import SwarmClient
+from swarm_consensus.msg import Belief
+
+SWARM = """
+swarm: push
+robots: 3
+consensus: {election_ticks: 100, heartbeat_ticks: 20}
+inference:
+  - {subject: sign, model: signs.onnx, input: tensor, held_out: batch.npz}
+subjects:
+  sign: {labels: [stop, go], revise: on_change}
+"""
+
+
+def classifier(path, weights):
+    return linear_model(path, [1, 2], np.array(weights, np.float32))
+
+
+@pytest.fixture(scope='module')
+def swarm(tmp_path_factory):
+    directory = tmp_path_factory.mktemp('push')
+    classifier(directory / 'signs.onnx', [[9, 0], [0, 9]])
+    np.savez(directory / 'batch.npz', inputs=np.eye(2), labels=[0, 1])
+    with ready_swarm(directory, SWARM) as robots:
+        yield robots
+
+
+@pytest.fixture(scope='module', autouse=True)
+def beliefs(swarm):
+    """Feed the sensors, and collect the beliefs by robot."""
+    finished = threading.Event()
+    with NodeProbe('/') as probe:
+        for robot in swarm.names:
+            sensor = probe.publisher(Float32MultiArray, f'/{robot}/tensor')
+            probe.node.create_timer(
+                0.2, partial(sensor.publish, Float32MultiArray(data=[1.0, 0.0]))
+            )
+        found = {robot: probe.collect(Belief, f'/{robot}/belief') for robot in swarm.names}
+        spinner = threading.Thread(target=probe.wait_for, args=(finished.is_set, 10 * WAIT_S))
+        spinner.start()
+        yield found
+        finished.set()
+        spinner.join()
+
+
+def models(words='', expected_code=0):
+    return run_command(f'swarm models {words} --robot robot_1', expected_code)
+
+
+def wait_for_labels(beliefs, robots, labels):
+    for robot in robots:
+        beliefs[robot].clear()
+    eventually(lambda: all(beliefs[x] and beliefs[x][-1].labels == labels for x in robots))
+
+
+def wait_for_choice(choice):
+    eventually(lambda: choice in command('decide', 'sign', '--robot', 'robot_1')[1])
+
+
+def test_bad_files_are_refused_with_their_cause_and_nothing_changes(beliefs, tmp_path):
+    good = classifier(tmp_path / 'good.onnx', [[8, 0], [0, 8]])
+    (tmp_path / 'cut.onnx').write_bytes(good.read_bytes()[:100])
+    causes = {
+        tmp_path / 'cut.onnx': 'truncated',
+        f'{good} --set topic=other': "cannot set 'topic'",
+        classifier(tmp_path / 'wide.onnx', np.ones((2, 3))): 'labels has 2 entries',
+        classifier(tmp_path / 'wrong.onnx', [[0, 9], [9, 0]]): 'accuracy 0.0000',
+        f'{with_ballast(good, tmp_path / "slow.onnx", loops=10_000)} --time-max 1ms': 'too slow',
+    }
+    wait_for_labels(beliefs, beliefs, ['stop', 'go'])
+    for file, cause in causes.items():
+        assert cause in models(f'push signs {file}', 1)
+    assert 'refused by robot_1, robot_2, robot_3' in models()
+    assert len({each.model_hash for seen in beliefs.values() for each in seen}) == 1
+
+
+def test_new_labels_reach_a_robot_that_was_off_outlast_a_power_cut_and_roll_back(
+    swarm, beliefs, tmp_path
+):
+    labels = ['slow', 'halt', 'drive']
+    small = classifier(tmp_path / 'small.onnx', [[0, 9, 0], [0, 0, 9]])
+    file = with_ballast(small, tmp_path / 'new one.onnx', size=500_000)
+    (tmp_path / 'labels.txt').write_text('\n'.join(labels))
+    assert models().count('runs the file of swarm.yaml') == 3
+    swarm.kill(['robot_3'])
+    eventually(lambda: 'away' in command('models', '--robot', 'robot_1')[1])
+    wait_for_choice('stop')
+    output = models(f'push signs "{file}" --set temperature=2')
+    assert 'accuracy unknown' in output and 'agrees on 0 of' in output
+    assert output.count('runs new_one.onnx') == 2 and 'will catch up: robot_3' in output
+    wait_for_choice('halt')
+    assert np.ptp(beliefs['robot_1'][-1].log_likelihood) == pytest.approx(4.5)
+    swarm.start('robot_3')
+    wait_for_labels(beliefs, ['robot_3'], labels)
+
+    swarm.kill(swarm.names)
+    swarm.start('robot_3')
+    wait_for_labels(beliefs, ['robot_3'], labels)
+    swarm.start_all()
+    swarm.wait_for_quorum()
+    assert models('rollback').count('runs the file of swarm.yaml') == 3
+    wait_for_choice('stop')
+
+    async def roll_back_twice():
+        async with SwarmClient.connect('robot_2') as client:
+            return [await client.rollout.roll_back('signs', request_id='again') for _ in range(2)]
+
+    first, repeated = asyncio.run(roll_back_twice())
+    assert first.revision == repeated.revision > 0
+    wait_for_choice('halt')
+    assert models('rollback signs --original').count('runs the file of swarm.yaml') == 3
