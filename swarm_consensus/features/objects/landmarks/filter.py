@@ -194,6 +194,11 @@ class LandmarkFilter:
         """Add pose uncertainty, with standard deviations in m and rad."""
         self._covariance[(0, 1, 2), (0, 1, 2)] += (way**2, way**2, turn**2)
 
+    def relocate(self, place: Floats, turn: float) -> None:
+        """Move the robot to a position and turn it, without changing the landmarks."""
+        self._mean[:2] = place
+        self._mean[2] += turn
+
     def expected(self) -> tuple[Floats, Floats]:
         """Return the landmark positions in the robot frame, with covariances."""
         places, by = self._derivatives()

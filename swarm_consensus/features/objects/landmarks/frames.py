@@ -20,6 +20,7 @@ from itertools import combinations
 import numpy as np
 
 from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.features.objects.landmarks.ghosts import PeerLandmarks
 from swarm_consensus.features.objects.map.alignment import (
     Alignment,
     AlignmentSettings,
@@ -72,20 +73,17 @@ class _Group:
     :param ways: transform from each robot's frame to that of the first, in joining order.
     :param known: the group's landmarks, in the first robot's frame.
     :param voters: number of robots that have seen each landmark.
+    :param numbers: the local robot's number for each landmark; 0 if it does not report it.
     """
 
     ways: dict[str, Alignment]
     known: Landmarks
     voters: Integers
-
-    @classmethod
-    def of(cls, robot: str, known: Landmarks) -> _Group:
-        """Return a group of one robot."""
-        return cls({robot: STILL}, known, np.ones(len(known), np.int64))
+    numbers: Integers
 
     def join(self, other: _Group, way: Alignment) -> None:
         """Merge another group, given the transform from its frame."""
-        self.known, self.voters = _together(self, other, way)
+        self.known, self.voters, self.numbers = _together(self, other, way)
         for name, its_way in other.ways.items():
             self.ways[name] = way.after(its_way)
 
@@ -117,6 +115,7 @@ class Frames:
         self.reason = 'nothing was seen yet'
         self.is_stray = False
         self._mine = np.zeros((0, 2))
+        self._numbers = np.zeros(0, np.int64)
         self._alone_us: int | None = None
         self._together_us: int | None = None
 
@@ -147,6 +146,24 @@ class Frames:
                 return replace(found, places=group.ways[self._robot].inverse().apply(found.places))
         return None
 
+    def peer_landmarks(self) -> PeerLandmarks | None:
+        """Return the landmarks that the `mates` report, or None if there are no mates."""
+        if not self.mates:
+            return None
+        group = next(each for each in self._groups if self._robot in each.ways)
+        lone = (group.voters == 1) & (group.numbers > 0)
+        known = group.known.take(np.flatnonzero(~lone))
+        return PeerLandmarks(
+            known=replace(known, places=group.ways[self._robot].inverse().apply(known.places)),
+            voters=group.voters[~lone],
+            numbers=group.numbers[~lone],
+        )
+
+    def _single(self, robot: str, known: Landmarks) -> _Group:
+        """Return a group of one robot."""
+        numbers = self._numbers if robot == self._robot else np.zeros(len(known), np.int64)
+        return _Group({robot: STILL}, known, np.ones(len(known), np.int64), numbers)
+
     def _group(self) -> dict[str, Alignment]:
         for group in self._groups:
             if self._robot in group.ways:
@@ -163,11 +180,13 @@ class Frames:
         :param placements: placements reported by the other robots.
         """
         known = {name: _landmarks(tracks, row) for row, name in enumerate(tracks.robots)}
+        if self._robot in known:
+            self._numbers = tracks.numbers[_stationary(tracks, tracks.robots.index(self._robot))]
         if self._memory is not None:
             known[MEMORY] = _remembered(self._memory, tracks.labels)
         groups = [self._followed(group, known) for group in self._groups]
         found = {name for group in groups for name in group.ways}
-        groups += [_Group.of(name, known[name]) for name in known if name not in found]
+        groups += [self._single(name, known[name]) for name in known if name not in found]
         self._groups = [group for group in groups if group.ways]
         self._join(now_us)
         ways = self._group()
@@ -253,7 +272,8 @@ class Frames:
     def _followed(self, group: _Group, known: Mapping[str, Landmarks]) -> _Group:
         """Return a refitted group, without the robots that no longer match."""
         # Start with no landmarks, but with the current label columns.
-        left = _Group({}, next(iter(known.values())).first(0), np.zeros(0, np.int64))
+        empty = np.zeros(0, np.int64)
+        left = _Group({}, next(iter(known.values())).first(0), empty, empty)
         for name, way in group.ways.items():
             if name not in known:
                 continue
@@ -262,7 +282,7 @@ class Frames:
             if left.ways:
                 found = followed(self._settings, known[name], left.known, way)
             if found is not None:
-                left.join(_Group.of(name, known[name]), found)
+                left.join(self._single(name, known[name]), found)
         return left
 
     def _join(self, now_us: int) -> None:
@@ -311,17 +331,24 @@ def _bent(way: Alignment) -> Alignment:
     return replace(way, deviation=max(way.deviation, BEND_M))
 
 
-def _landmarks(tracks: Estimates, owner: int) -> Landmarks:
-    """Return the stationary objects that a robot reports, most certain first."""
+def _stationary(tracks: Estimates, owner: int) -> Integers:
+    """Return the rows of the stationary objects that a robot reports, most certain first."""
     rows = np.flatnonzero((tracks.owners == owner) & ~tracks.velocities.any(axis=1))
     spread = deviations(tracks.covariances[rows])
-    order = np.lexsort((spread, -tracks.log_odds[rows]))
-    rows = rows[order]
-    return Landmarks(tracks.positions[rows, :2], tracks.beliefs[rows], spread[order])
+    return np.asarray(rows[np.lexsort((spread, -tracks.log_odds[rows]))])
 
 
-def _together(first: _Group, second: _Group, way: Alignment) -> tuple[Landmarks, Integers]:
-    """Return the landmarks of two groups in the frame of the first, and their voters."""
+def _landmarks(tracks: Estimates, owner: int) -> Landmarks:
+    """Return the `_stationary` objects of a robot."""
+    rows = _stationary(tracks, owner)
+    spread = deviations(tracks.covariances[rows])
+    return Landmarks(tracks.positions[rows, :2], tracks.beliefs[rows], spread)
+
+
+def _together(
+    first: _Group, second: _Group, way: Alignment
+) -> tuple[Landmarks, Integers, Integers]:
+    """Return the landmarks of two groups in the frame of the first, with voters and numbers."""
     one, other = first.known, second.known
     rows, columns = np.array(way.matches, np.int64).reshape(-1, 2).T
     places = way.apply(other.places)
@@ -347,13 +374,16 @@ def _together(first: _Group, second: _Group, way: Alignment) -> tuple[Landmarks,
         ),
         np.concatenate((both**-0.5, one.deviations[alone[0]], other.deviations[alone[1]])),
     )
-    voters = np.concatenate(
-        (first.voters[columns] + second.voters[rows], first.voters[alone[0]],
-         second.voters[alone[1]])
-    )  # fmt: skip
+
+    def summed(ours: Integers, theirs: Integers) -> Integers:
+        return np.concatenate((ours[columns] + theirs[rows], ours[alone[0]], theirs[alone[1]]))
+
+    voters = summed(first.voters, second.voters)
+    # The local robot is in at most one of the groups, so one of two numbers is 0.
+    numbers = summed(first.numbers, second.numbers)
     # Put the most certain landmarks first: those that several robots have seen.
     order = np.lexsort((found.deviations, voters < 2))
-    return found.take(order), voters[order]
+    return found.take(order), voters[order], numbers[order]
 
 
 def _softened(beliefs: Floats) -> Floats:

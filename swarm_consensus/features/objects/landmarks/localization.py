@@ -42,7 +42,7 @@ SIGN_M = 0.15
 MATCH_DEVIATIONS, MOVING_MAX = 3.0, 0.5
 # A landmark that is another robot is hidden immediately, and dropped when unseen for this long.
 MATE_KEPT_S = 30.0
-# Interval for refreshing the landmarks borrowed from other robots.
+# Interval for removing ghosts, and for refreshing the landmarks borrowed from other robots.
 BORROW_S = 6.0
 # To align sooner, a robot also reports unconfirmed landmarks. It continues for this long after
 # alignment, until they are evaluated.
@@ -167,6 +167,7 @@ class LandmarkLocalization:
         memory: SavedLandmarks | None = None,
     ) -> None:
         self._slam = LandmarkSlam(slam)
+        self._alignment = alignment
         self._frames = Frames(alignment, robot, memory)
         self._paths = TeamPaths(robot)
         self._frame = 1
@@ -234,6 +235,8 @@ class LandmarkLocalization:
             own = self._slam.tracks(self._look.detections.stamp_ns)
             gone = self._paths.among(own) & (own.last_seen_ns / SECOND < time_s - MATE_KEPT_S)
             self._slam.forget(own.numbers[gone].tolist())
+            if (peers := self._frames.peer_landmarks()) is not None:
+                self._slam.remove_ghosts(self._alignment, peers, told.tracks.labels)
             self._slam.borrow(team, told.tracks.labels)
         if not self._frames.is_stray:
             self._fits_s = time_s

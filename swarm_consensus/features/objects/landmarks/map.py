@@ -36,7 +36,7 @@ from swarm_consensus.features.objects.landmarks.sightings import (
     same,
     widened,
 )
-from swarm_consensus.features.objects.map.alignment import Landmarks, deviations, fitted
+from swarm_consensus.features.objects.map.alignment import Flags, Landmarks, deviations, fitted
 from swarm_consensus.features.objects.perception import evidence
 from swarm_consensus.features.objects.perception.assignment import assign
 from swarm_consensus.features.objects.perception.tracker import Tracks
@@ -61,8 +61,13 @@ ANCHORS_MIN, BORROWED_MAX = 3, 20
 # Error added to the team's estimate for a borrowed position, in m. It is large enough that the
 # robot's own detections soon outweigh it.
 BORROWED_M = 0.15
+# A detection rate covers about this many independent views.
+VIEWS_KEPT = 20.0
 # The arrays of a map that have one row for each landmark.
-ROWS = ('labels', 'odds', 'first_s', 'seen_s', 'looked', 'solids', 'borrowed')
+ROWS = (
+    *('labels', 'odds', 'first_s', 'seen_s', 'looked', 'solids', 'borrowed'),
+    *('views', 'hits', 'reach_m'),
+)
 
 
 class LandmarkMap:
@@ -74,6 +79,9 @@ class LandmarkMap:
     :ivar odds: log-odds of the persistence.
     :ivar looked: time, distance travelled and total rotation when each landmark was last checked.
     :ivar borrowed: whether each landmark has been seen only by other robots.
+    :ivar views: recent independent views in which each landmark was detectable.
+    :ivar hits: those of the views in which it was detected.
+    :ivar reach_m: the greatest distance from which each landmark was detected.
     :ivar taken_for: landmark number by sighting number.
     :ivar weight: log-likelihood relative to the other hypotheses.
     """
@@ -88,6 +96,9 @@ class LandmarkMap:
         self.looked = np.zeros((0, 3))
         self.solids = np.zeros((0, 3))
         self.borrowed = np.zeros(0, np.bool_)
+        self.views = np.zeros(0)
+        self.hits = np.zeros(0)
+        self.reach_m = np.zeros(0)
         self.taken_for: dict[int, int] = {}
         self.weight = 0.0
         self._viewpoints = evidence.Viewpoints()
@@ -151,6 +162,9 @@ class LandmarkMap:
         self.looked = np.concatenate((self.looked, np.tile(now, (count, 1))))
         self.solids = np.concatenate((self.solids, np.zeros((count, 3))))
         self.borrowed = np.append(self.borrowed, np.ones(count, np.bool_))
+        self.views = np.append(self.views, np.zeros(count))
+        self.hits = np.append(self.hits, np.zeros(count))
+        self.reach_m = np.append(self.reach_m, np.zeros(count))
         self._viewpoints.append(np.zeros((count, 3)), np.zeros(labels.shape))
         self._together = np.pad(self._together, (0, count))
 
@@ -190,6 +204,37 @@ class LandmarkMap:
             self._viewpoints.add(rows, self._offsets(list(seen.values())), scores)
             self._together[rows[:, None], rows] += 1
 
+    def count_view(self, in_view: Flags, detected: Flags, far_m: Floats, share: float) -> None:
+        """
+        Update the detection rates with one moment.
+
+        :param far_m: distance of each landmark from the robot.
+        :param share: fraction of the moment that is new information.
+        """
+        self.reach_m = np.where(detected, np.maximum(self.reach_m, far_m), self.reach_m)
+        # A landmark should also be detectable from as far as the others with its label.
+        labels = self.labels.argmax(axis=1)
+        counts = np.maximum(np.bincount(labels, ~self.borrowed), 1.0)
+        usual_m = (np.bincount(labels, self.reach_m) / counts)[labels]
+        detectable = in_view & ~self.borrowed & (far_m <= np.maximum(self.reach_m, usual_m))
+        weights = share * (detected | detectable)
+        kept = 1.0 - weights / VIEWS_KEPT
+        self.views = kept * self.views + weights
+        self.hits = kept * self.hits + weights * detected
+
+    @property
+    def distinct(self) -> Flags:
+        """Return which landmarks were repeatedly detected together, [landmarks, landmarks]."""
+        return (self._together >= TOGETHER_MIN) & ~np.eye(len(self.numbers), dtype=np.bool_)
+
+    def part(self, rows: NDArray[np.intp]) -> Landmarks:
+        """Return some landmarks, without the position error that they have in common."""
+        part = self.filter.copy()
+        part.keep(rows)
+        beliefs = evidence.label_shares(np.exp(self.labels[rows]))
+        spread = deviations(part.covariances + FLOOR_M**2 * np.eye(2))
+        return Landmarks(part.places, beliefs, spread)
+
     def _offsets(self, glimpses: Sequence[Glimpse]) -> Floats:
         """Return the robot's position relative to each observed object, [glimpses, 3]."""
         offsets = np.zeros((len(glimpses), 3))
@@ -209,7 +254,7 @@ class LandmarkMap:
         distance, worths = fit(gaps.reshape(-1, 2), spread.reshape(-1, 2, 2))
         worths = np.where(distance <= APART, worths - math.log(density), -math.inf)
         worths = worths.reshape(count, count) + same(self.labels, self.labels)
-        worths[self._together >= TOGETHER_MIN] = -math.inf
+        worths[self.distinct] = -math.inf
         np.fill_diagonal(worths, -math.inf)
         return np.asarray(worths)
 

@@ -8,8 +8,8 @@ map, and later observations select the right one (multiple hypotheses, as in Hsi
 does not distort the map permanently. Wheel slip, which far exceeds the usual odometry error, is
 another hypothesis when objects are not where expected.
 
-If all maps are wrong, the peers' maps reveal it (`Frames.is_stray`), and `restart` starts a new
-one.
+If all maps are wrong, the peers' maps reveal it. `remove_ghosts` repairs a map that still fits them
+in part. Otherwise (`Frames.is_stray`), `restart` starts a new one.
 """
 
 from __future__ import annotations
@@ -23,6 +23,7 @@ import math
 import numpy as np
 
 from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.features.objects.landmarks import ghosts
 from swarm_consensus.features.objects.landmarks.filter import OdometryError, OdometryStep, rotation
 from swarm_consensus.features.objects.landmarks.map import ODDS_SEEN, LandmarkMap, news
 from swarm_consensus.features.objects.landmarks.sightings import (
@@ -34,7 +35,7 @@ from swarm_consensus.features.objects.landmarks.sightings import (
     same,
     widened,
 )
-from swarm_consensus.features.objects.map.alignment import Landmarks
+from swarm_consensus.features.objects.map.alignment import AlignmentSettings, Landmarks
 from swarm_consensus.features.objects.perception.labels import LabelTable
 from swarm_consensus.features.objects.perception.tracker import Tracks
 
@@ -58,6 +59,8 @@ NEAR_M = 0.6
 # Observations are combined by odometry alone, so a moment ends before the robot has turned this
 # far. Each metre driven also counts as some rotation.
 BLUR_RAD, BLUR_RAD_M = 0.2, 0.5
+# Number of moments whose poses are kept, to find the place of a slip.
+PATH_MAX = 600
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,6 +134,8 @@ class LandmarkSlam:
         self._joined_s = -math.inf
         # Time, total distance and total rotation at the last evaluated moment.
         self._now = np.zeros(3)
+        # Time, x and y at the evaluated moments.
+        self._path: deque[tuple[float, float, float]] = deque(maxlen=PATH_MAX)
         self._views: set[Sector] = set()
         self._preview: LandmarkMap | None = None
 
@@ -194,7 +199,10 @@ class LandmarkSlam:
         if time_s - self._begun_s >= self._settings.glimpse_s:
             self._end_moment()
         while self._waiting and self._waiting[0].time_s <= time_s - self._settings.judged_s:
-            self._judge(self._waiting.popleft())
+            moment = self._waiting.popleft()
+            self._judge(moment)
+            x, y, _ = self._maps[0].filter.pose.tolist()
+            self._path.append((moment.time_s, x, y))
 
     def _end_moment(self) -> None:
         """Combine the observations since the last moment, relative to the current pose."""
@@ -211,6 +219,7 @@ class LandmarkSlam:
         """Apply a moment's observations to all maps."""
         _, way_m, turned = self._now.tolist()
         now = np.array([moment.time_s, way_m + moment.step.way, turned + moment.step.turned])
+        share = float(news(self._now, now))
         self._now = now
         width = 1 + len(self._labels.names)
         for each in self._maps:
@@ -236,7 +245,7 @@ class LandmarkSlam:
                 self._keep([each for maps in found for each in maps])
         for each in self._maps:
             each.score(moment.glimpses)
-            self._miss(each, now, seen, moment.views)
+            self._miss(each, now, seen, moment.views, share)
         if moment.time_s - self._joined_s >= JOIN_PERIOD_S:
             self._joined_s = moment.time_s
             for each in self._maps:
@@ -344,23 +353,28 @@ class LandmarkSlam:
         return known
 
     def _miss(
-        self, known: LandmarkMap, now: Floats, seen: set[int], views: Sequence[Sector]
+        self, known: LandmarkMap, now: Floats, seen: set[int], views: Sequence[Sector], share: float
     ) -> None:
-        """Penalize a map for visible landmarks that were missed, and drop unlikely ones."""
+        """
+        Penalize a map for visible landmarks that were missed, and drop unlikely ones.
+
+        :param share: fraction of the moment that is new information.
+        """
         settings = self._settings
         if not known.numbers:
             return
         places, _ = known.filter.expected()
         far = np.hypot(places[:, 0], places[:, 1])
         angles = np.arctan2(places[:, 1], places[:, 0])
-        missed = np.zeros(len(places), np.bool_)
+        in_view = np.zeros(len(places), np.bool_)
         for view in views:
             aside = np.abs(np.remainder(angles - view.middle + math.pi, 2.0 * math.pi) - math.pi)
-            missed |= aside <= view.width / 2.0
-        missed &= (far <= settings.range_m) & (far >= NEAR_M)
+            in_view |= aside <= view.width / 2.0
+        in_view &= far >= NEAR_M
         others = {known.taken_for.get(number) for number in seen}
-        missed &= [number not in others for number in known.numbers]
-        rows = np.flatnonzero(missed)
+        detected = np.array([number in others for number in known.numbers])
+        known.count_view(in_view, detected, far, share)
+        rows = np.flatnonzero(in_view & ~detected & (far <= settings.range_m))
         against = news(known.looked[rows], now) * math.log1p(-settings.detection_probability)
         # An object seen only briefly may have been passing or waiting.
         rested_s = np.maximum(known.seen_s[rows] - known.first_s[rows], 0.0) + RESTS_S
@@ -397,15 +411,40 @@ class LandmarkSlam:
         :param team: the peers' landmarks, in this map's frame.
         :param names: labels of their belief columns; the last column is for all other labels.
         """
+        team = self._with_own_labels(team, names)
+        numbers = [self._sightings.number() for _ in range(len(team))]
+        for each in self._maps:
+            each.borrow(team, numbers, self._now)
+
+    def remove_ghosts(
+        self, settings: AlignmentSettings, peers: ghosts.PeerLandmarks, names: Sequence[str]
+    ) -> None:
+        """Drop copies of the peers' landmarks and correct a slip; `names` is as for `borrow`."""
+        best = self._maps[0]
+        if best.borrowed.all():
+            return
+        peers = replace(peers, known=self._with_own_labels(peers.known, names))
+        false = ghosts.rarely_detected(best, peers) | ghosts.never_beside_original(best, peers)
+        repair = ghosts.relocalization(settings, best, peers, np.array(self._path))
+        if repair is not None:
+            false |= repair.misplaced
+            # The repair is valid only for this hypothesis.
+            self._maps = [best]
+            if (way := repair.correction) is not None:
+                best.filter.relocate(way.apply(best.filter.pose[:2]), way.heading)
+                best.filter.slip(SLIP_M, SLIP_TURN)
+                best.taken_for.clear()
+        self.forget(np.array(best.numbers)[false].tolist())
+
+    def _with_own_labels(self, team: Landmarks, names: Sequence[str]) -> Landmarks:
+        """Convert beliefs to likelihoods of this robot's labels, and add new labels to its maps."""
         # Matrix that maps the team's label columns to this robot's.
         columns = self._labels.scores([{name: 1.0} for name in names])
         beliefs = team.beliefs[:, :-1] @ columns
         beliefs[:, 0] += team.beliefs[:, -1]
-        team = replace(team, beliefs=self._labels.likelihoods_of(beliefs))
-        numbers = [self._sightings.number() for _ in range(len(team))]
         for each in self._maps:
             each.widen(beliefs.shape[1])
-            each.borrow(team, numbers, self._now)
+        return replace(team, beliefs=self._labels.likelihoods_of(beliefs))
 
     # -- output for other robots -------------------------------------------------------------------
 
