@@ -44,8 +44,8 @@ ELSEWHERE |= {f'swarm.search.{x}' for x in ('start', 'cancel', 'answer')}
 ELSEWHERE |= {f'swarm.controls.{x}' for x in ('out_of_service', 'in_service', 'charge', 'go_to')}
 ELSEWHERE |= {f'swarm.controls.{x}_location' for x in ('add', 'move', 'remove')}
 ELSEWHERE |= {'swarm.controls.park_all', 'swarm.controls.release', 'swarm.tasks.confirm'}
-# test_push.py repeats it.
-ELSEWHERE |= {'swarm.rollout.roll_back'}
+# These share one service and need inference nodes. test_push.py repeats a request id.
+ELSEWHERE |= {f'swarm.rollout.{x}' for x in ('push', 'cancel', 'roll_back')}
 
 
 def changes(swarm, leases=(0, 0), steps=''):
@@ -68,6 +68,7 @@ def changes(swarm, leases=(0, 0), steps=''):
         'swarm.shared.remove': lambda: shared.remove('remove', **WAIT),
         'swarm.tasks.add': lambda: tasks.add('new', 1.0, 2.0, **WAIT),
         'swarm.tasks.cancel': lambda: tasks.cancel('old', **WAIT),
+        'swarm.dispatch.add': lambda: swarm.dispatch.add('order', {'at': {'x': 1, 'y': 2}}, **WAIT),
         'swarm.log.append': lambda: swarm.log.append('notes', 'x', **WAIT),
         'swarm.memory.remember': lambda: swarm.memory.remember('oil', kind='spill', **WAIT),
         'swarm.begin_mission': lambda: swarm.begin_mission('new', 'code', **WAIT),

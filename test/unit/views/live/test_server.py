@@ -339,7 +339,7 @@ def test_invalid_request_gets_an_error_with_the_reason(
 
 def test_oversized_request_and_unreachable_robot_give_http_errors() -> None:
     async def question(client: TestClient, made_up: MadeUp) -> None:
-        large = PROPOSAL | {'choice': 'x' * server.REQUEST_BYTES_MAX}
+        large = PROPOSAL | {'choice': 'x' * server.BODY_BYTES_MAX}
         async with client.post('/api/propose', json=large, headers=WITH_TOKEN) as response:
             assert response.status == 413
         made_up.missing = True
