@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 import math
+from typing import NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
@@ -16,6 +17,7 @@ from numpy.typing import NDArray
 from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.map.pages import DENIED_MAX, ODDS_STEP, Denial
 from swarm_consensus.features.objects.perception.detections import FieldOfView
+from swarm_consensus.features.objects.perception.evidence import NEW_VIEWPOINT
 from swarm_consensus.features.objects.perception.tracker import Tracks
 
 Integers = NDArray[np.int64]
@@ -42,13 +44,21 @@ class Visibility:
     lasting_s: float = 1.0
 
 
+class _Miss(NamedTuple):
+    """The evidence against an object, with the time and sensor position of the last that counts."""
+
+    looked_us: int
+    evidence: float
+    sensor: Floats
+
+
 class Absences:
     """One robot's evidence that objects are absent."""
 
     def __init__(self, sight: Visibility) -> None:
         self._sight = sight
-        # Time of the last observation in us and the evidence, by object ID.
-        self._found: dict[int, tuple[int, float]] = {}
+        # The misses, by object ID.
+        self._found: dict[int, _Miss] = {}
 
     def look(
         self,
@@ -79,18 +89,22 @@ class Absences:
             own_spread = np.sqrt(np.trace(own.covariances[:, :3, :3], axis1=1, axis2=2) / 3.0)
             seen &= (apart > NEAR * np.hypot(spread[:, None], own_spread)).all(axis=1)
         worth = -math.log1p(-self._sight.detection_probability)
-        for each in ids[seen].tolist():
-            before, evidence = self._found.get(each, (0, 0.0))
-            if stamp_us <= before:
+        for each, place in zip(ids[seen].tolist(), places[seen], strict=True):
+            before, evidence, sensor = self._found.get(each, _Miss(0, 0.0, view.position))
+            # A detector repeats its miss. If that renewed the denial, a parked robot would outweigh
+            # any number of tracks, since a track counts less the older it is than the denial.
+            has_moved = math.dist(sensor, view.position) >= NEW_VIEWPOINT * math.dist(sensor, place)
+            if stamp_us <= before or (evidence >= EVIDENCE_MAX and not has_moved):
                 continue
             news = 1.0 - math.exp((before - stamp_us) / 1e6 / self._sight.lasting_s)
-            self._found[each] = (stamp_us, min(evidence + news * worth, EVIDENCE_MAX))
+            evidence = min(evidence + news * worth, EVIDENCE_MAX)
+            self._found[each] = _Miss(stamp_us, evidence, view.position)
 
     def denials(self, stamp_us: int) -> tuple[Denial, ...]:
         """Return the denials to send to the other robots."""
-        found = sorted(self._found.items(), key=lambda each: -each[1][1])[:DENIED_MAX]
+        found = sorted(self._found.items(), key=lambda each: -each[1].evidence)[:DENIED_MAX]
         return tuple(
             Denial(each, max(stamp_us - looked, 0) // 1000, round(evidence / ODDS_STEP))
-            for each, (looked, evidence) in sorted(found)
+            for each, (looked, evidence, _) in sorted(found)
             if evidence >= ODDS_STEP
         )

@@ -23,6 +23,8 @@ ASYMMETRY_MAX = 1e-3
 POSITION_MAX_M = 1e9
 # Minimum distance in m behind an object for a point to count as occluded.
 BEHIND_MIN = 0.05
+# A wall may hide a part of an object if it hides a point this far beside the detected part.
+BESIDE_M = 0.1
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,6 +65,17 @@ class FieldOfView:
         inside &= np.abs(np.arctan2(up, level)) <= self.vertical / 2.0
         away = np.hypot(level, up)
         return np.asarray(inside & (away >= self.near_m) & (away <= self.range_m))
+
+    def cut_by_walls(self, things: Floats, widths: Floats) -> Flags:
+        """Return which detected objects [things, 3] may continue behind the edge of a wall."""
+        if self.walls is None or not len(things):
+            return np.zeros(len(things), np.bool_)
+        eye = self.position[:2]
+        places = things[:, :2]
+        bearings = np.arctan2(places[:, 1] - eye[1], places[:, 0] - eye[0])
+        left = np.column_stack((-np.sin(bearings), np.cos(bearings)))
+        beside = left * (widths[:, None] / 2.0 + BESIDE_M)
+        return self.walls(eye, places + beside) | self.walls(eye, places - beside)
 
     def hidden(self, points: Floats, things: Floats, sizes: Floats) -> Flags:
         """

@@ -55,6 +55,8 @@ CUBATURE = np.concatenate((np.eye(3), -np.eye(3)))
 EXCUSED_MIN = 2
 # Weight of a new detection in an object's size; boxes jitter, and an object's sides differ.
 SIZE_SHARE = 0.2
+# The position of a partly hidden object has this further deviation, in visible widths.
+CUT_DEVIATION = 1.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -193,6 +195,8 @@ class Tracker:
     def _take(self, detections: Detections, good: Indices) -> None:
         time_s = (detections.stamp_ns - self._origin_ns) / SECOND
         positions, covariances = detections.positions[good], detections.covariances[good]
+        if detections.view is not None:
+            covariances += _cut_spread(detections.view, positions, detections.sizes[good])
         scores = self._labels.scores([detections.scores[place] for place in good])
         self._viewpoints.widen(scores.shape[1])
         likely = self._labels.likelihoods_of(scores)
@@ -368,6 +372,17 @@ class Tracker:
 
 def _probability(log_odds: Floats) -> Floats:
     return np.asarray(1.0 / (1.0 + np.exp(-log_odds)))
+
+
+def _cut_spread(view: FieldOfView, positions: Floats, sizes: Floats) -> Floats:
+    """
+    Return the further covariance of detections at the edge of a wall, [detections, 3, 3].
+
+    Their box has only a part of the object, and their depth may be that of the wall.
+    """
+    widths = sizes[:, :2].max(axis=1)
+    deviations = np.where(view.cut_by_walls(positions, widths), CUT_DEVIATION * widths, 0.0)
+    return np.asarray(deviations[:, None, None] ** 2 * np.diag([1.0, 1.0, 0.0]))
 
 
 def _near(expected: Forecast, positions: Floats, covariances: Floats) -> tuple[Indices, Indices]:
