@@ -7,7 +7,7 @@ thus have the same objects and IDs.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass, field, replace
 import math
 
@@ -161,6 +161,7 @@ class ObjectMap:
         # Time of the last association, and whether the tracks have changed since.
         self._associated_ns = 0
         self._is_moved = False
+        self._revise: Callable[[LikelyObjects], LikelyObjects] = lambda objects: objects
         self._version = -1
 
     # -- input -------------------------------------------------------------------------------------
@@ -364,6 +365,11 @@ class ObjectMap:
             self._team.put(self._settings.robot, self._boot, number, page)
         return pages
 
+    def revise_with(self, revise: Callable[[LikelyObjects], LikelyObjects]) -> None:
+        """Pass the fused objects through a function; call this again when its result changes."""
+        self._revise = revise
+        self._version = -1
+
     def objects(self) -> LikelyObjects | None:
         """Return the present objects, or None if no robot has reported."""
         matched = self._match()
@@ -496,6 +502,7 @@ class ObjectMap:
                     lately,
                     drifting,
                 )
+                self._matched = replace(self._matched, objects=self._revise(self._matched.objects))
                 self._is_moved = self._matched.association is lately
                 if not self._is_moved:
                     self._associated_ns = self._now_ns

@@ -104,6 +104,7 @@ class Tracks:
     :param labels: all labels seen so far.
     :param log_beliefs: natural-log probability of each label, given that the object exists,
         [things, labels].
+    :param detections: those of the last update, with their raw scores; None if unknown.
     """
 
     numbers: NDArray[np.int64]
@@ -116,10 +117,11 @@ class Tracks:
     last_seen_ns: NDArray[np.int64]
     labels: tuple[str, ...]
     log_beliefs: Floats
+    detections: Detections | None = None
 
     def take(self, which: NDArray[np.bool_]) -> Tracks:
         """Return the tracks that a mask selects."""
-        arrays = (each.name for each in fields(self) if each.name != 'labels')
+        arrays = (each.name for each in fields(self) if each.name not in ('labels', 'detections'))
         return replace(self, **{name: getattr(self, name)[which] for name in arrays})
 
 
@@ -148,6 +150,7 @@ class Tracker:
         self._sizes = np.zeros((0, 3))
         self._labels = LabelTable(self._settings.label_error)
         self._viewpoints = evidence.Viewpoints()
+        self._detections: Detections | None = None
 
     def forget(self) -> None:
         """Drop all tracks, for example after a frame change; their numbers are not reused."""
@@ -176,6 +179,7 @@ class Tracker:
             self.problems.add(problem, int((~good).sum()))
         self._take(detections, np.flatnonzero(good))
         self._give_up()
+        self._detections = detections if problem is None else None
         return problem
 
     def _stamp_problem(self, stamp_ns: int, now_ns: int) -> PerceptionError | None:
@@ -367,6 +371,7 @@ class Tracker:
             self._last_ns[which],
             tuple(self._labels.names),
             np.log(evidence.label_shares(odds)[:, 1:]),
+            self._detections,
         )
 
 

@@ -2,18 +2,19 @@
 Object labels decided by the swarm, with one subject per object in the map.
 
 Robots publish their own classification of an object as beliefs on `<subject>/object_17`. The
-decided label replaces the most likely label in the map.
+decided label replaces the most likely label in the map. A person's answer replaces both.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
+from dataclasses import replace
 
 import numpy as np
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.types import Decision, Level, Status
+from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
 from swarm_consensus.core.subjects.belief_health import age_limit
 from swarm_consensus.core.subjects.messages import BeliefSeen
 from swarm_consensus.features.objects.map.identities import Identity
@@ -76,6 +77,7 @@ class ObjectLabels:
 
     :param policy: policy of the subject named in swarm.yaml; it defines the labels. If None,
         there are no beliefs and no decisions.
+    :ivar answers: the committed labels that people gave, by object ID.
     """
 
     def __init__(self, policy: Policy | None) -> None:
@@ -84,6 +86,7 @@ class ObjectLabels:
         # Stamp of the last reported observation, by object ID.
         self._told_ns: dict[int, int] = {}
         self._decided: dict[str, Decision] = {}
+        self.answers: Mapping[int, str] = {}
 
     def subject(self, number: int) -> str:
         """Return the subject on which an object's label is decided."""
@@ -165,6 +168,10 @@ class ObjectLabels:
 
     def decided(self, identity: Identity) -> Decision | None:
         """Return the decision for an object under any of its IDs, or None."""
+        if label := self.answers.get(identity.id):
+            subject = self.subject(identity.id)
+            answered = no_answer(subject, Level.COMMITTED, Status.DECIDED, 'a person answered')
+            return replace(answered, choice=label, confidence=SCORE_MAX)
         for number in (identity.id, *identity.aliases):
             decision = self._decided.get(self.subject(number))
             if decision is not None:
