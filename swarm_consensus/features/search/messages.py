@@ -7,6 +7,7 @@ from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.search.listing import QuestionState, SearchState
 from swarm_consensus.features.search.protocol import operations, rows
+from swarm_consensus.features.search.protocol.scores import ScorePage
 from swarm_consensus.features.site.blockages import BlockedFloor
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 
@@ -71,7 +72,7 @@ class SearchListResponse(FeatureOutput):
 @value
 class ScoutNotification(FeatureOutput):
     """
-    The state from which this robot's scout works; sent only while it has a quorum.
+    The state from which this robot's scout works.
 
     :param searches: those that are running.
     :param questions: those that are in force.
@@ -80,6 +81,8 @@ class ScoutNotification(FeatureOutput):
     :param spent: the number of looks at questions in the last hour.
     :param leads: whether this robot is the leader.
     :param blocked: the floor through which no route leads.
+    :param scores: the pages of all robots; None until the swarm uses SCORES_FORMAT.
+    :param has_quorum: if False, the scout only applies the answers, and proposes nothing.
     """
 
     time_ms: int
@@ -92,6 +95,8 @@ class ScoutNotification(FeatureOutput):
     spent: int
     leads: bool
     blocked: BlockedFloor | None = None
+    scores: tuple[ScorePage, ...] | None = None
+    has_quorum: bool = True
 
 
 @value
@@ -101,4 +106,11 @@ class ScoutUpdate(FeatureInput):
     operations: tuple[operations.RobotOperation, ...]
 
 
-SearchInput = SearchChangeRequest | SearchListRequest | ScoutUpdate
+@value
+class ScorePagesUpdate(FeatureInput):
+    """The changed pages of this robot's scores."""
+
+    pages: tuple[ScorePage, ...]
+
+
+SearchInput = SearchChangeRequest | SearchListRequest | ScoutUpdate | ScorePagesUpdate

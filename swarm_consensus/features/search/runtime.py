@@ -31,12 +31,14 @@ from swarm_consensus.features.search.protocol.rows import (
     SearchPhase,
     SearchRow,
 )
+from swarm_consensus.features.search.protocol.scores import SCORES_FORMAT
 from swarm_consensus.features.search.protocol.table import (
     QUESTIONS_MAX,
     SEARCHES_MAX,
     SearchTable,
     in_force,
 )
+from swarm_consensus.features.search.score_exchange import ScoreExchange
 from swarm_consensus.features.search.settings import SearchSettings
 from swarm_consensus.features.site.blockages import FloorState, titles_of
 from swarm_consensus.features.site.settings import SiteSettings
@@ -48,7 +50,7 @@ if TYPE_CHECKING:
 
 # The scout is notified at this interval while a search runs or a question is open.
 BUSY_INTERVAL_NS = SECOND // 4
-# The scout is notified at this interval otherwise, if it takes second looks.
+# The scout is notified at this interval otherwise, if it takes second looks or questions exist.
 IDLE_INTERVAL_NS = SECOND
 # The leader ends a look if its robot does not take the task, or report its end, in this time.
 SILENT_MS = 10_000
@@ -91,6 +93,7 @@ class SearchFeature(Feature):
         self._settings = core.config.of(SearchSettings)
         self._site = searchable_site(core.config)
         self._floor = core.shared(FloorState)
+        self._scores = ScoreExchange(core)
         self._due_ns = 0
         # The number of this robot's operations whose proposals have not ended.
         self._proposing = 0
@@ -116,6 +119,8 @@ class SearchFeature(Feature):
         """Propose a change, or list the searches and questions."""
         if isinstance(request, messages.ScoutUpdate):
             self._propose(request.operations, outputs)
+        elif isinstance(request, messages.ScorePagesUpdate):
+            self._scores.send(request.pages)
         elif isinstance(request, messages.SearchListRequest):
             outputs.append(self.listing(request))
         else:
@@ -169,15 +174,16 @@ class SearchFeature(Feature):
         core = self._core
         busy = self.needs_time()
         self._due_ns = now_ns + (BUSY_INTERVAL_NS if busy else IDLE_INTERVAL_NS)
-        if (
-            self._proposing
-            or core.log_held()
-            or core.state.format < FORMAT
-            or not core.raft.has_quorum
-        ):
+        if not core.raft.has_quorum:
+            # People's answers also hold on a robot that restarts while it is cut off.
+            if self._site is not None and self._questions(QuestionPhase.ANSWERED):
+                outputs.append(replace(self._notification(leads=False), has_quorum=False))
+            return
+        if self._proposing or core.log_held() or core.state.format < FORMAT:
             return
         leads = core.raft.leader == core.config.robot
-        if self._site is not None and (busy or self._was_busy or self._settings.second_look):
+        follows_questions = self._settings.second_look or bool(self._table.questions)
+        if self._site is not None and (busy or self._was_busy or follows_questions):
             outputs.append(self._notification(leads))
         self._was_busy = busy
         if leads:
@@ -200,6 +206,7 @@ class SearchFeature(Feature):
             spent=len(table.spent(self._now_ms)),
             leads=leads,
             blocked=self._floor.blocked,
+            scores=self._scores.pages if self._core.state.format >= SCORES_FORMAT else None,
         )
 
     def _free_speed_mps(self, robot: str) -> float:

@@ -119,6 +119,11 @@ class SeenObject:
         if not 0.0 <= self.probability <= 1.0:
             raise ValueError(f'invalid probability {self.probability}')
 
+    @property
+    def position(self) -> tuple[float, float, float]:
+        """The x, y and z."""
+        return self.x, self.y, self.z
+
     def is_same(self, other: SeenObject) -> bool:
         """Return whether both have the same id or nearly the same position."""
         if self.id and self.id == other.id:

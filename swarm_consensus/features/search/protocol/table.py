@@ -30,6 +30,7 @@ from swarm_consensus.features.search.protocol.rows import (
     SeenObject,
     Viewpoint,
 )
+from swarm_consensus.features.search.protocol.scores import SCORES_FORMAT
 from swarm_consensus.features.tasks.protocol.allocation.values import SPARE_TIME, Task
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces
 from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask, TaskResultStatus
@@ -71,6 +72,11 @@ def in_force(questions: Iterable[QuestionRow], now_ms: int) -> tuple[QuestionRow
         for question in questions
         if question.phase not in by_robots or now_ms - question.changed_ms < HOUR_MS
     )
+
+
+def can_reopen(same: Iterable[QuestionRow]) -> bool:
+    """Return whether the questions about one object allow new looks at it."""
+    return all(question.phase is QuestionPhase.DECIDED for question in same)
 
 
 def _with_found(row: SearchRow, found: FoundObjects | None) -> SearchRow:
@@ -171,7 +177,7 @@ class SearchTable(ReplicatedType):
             case op.ReportFloor():
                 status = self._report(asked, now_ms)
             case op.OpenQuestion():
-                status = self._open(asked, now_ms)
+                status = self._open(asked, now_ms, state.format)
             case op.SettleQuestion():
                 status = self._settle(asked, now_ms, perform)
             case op.GiveAnswer():
@@ -250,14 +256,20 @@ class SearchTable(ReplicatedType):
 
     # -- questions ---------------------------------------------------------------------------------
 
-    def _open(self, asked: op.OpenQuestion, now_ms: int) -> SearchStatus:
-        if any(x.about.is_same(asked.about) for x in in_force(self.questions.values(), now_ms)):
+    def _open(self, asked: op.OpenQuestion, now_ms: int, format_: int) -> SearchStatus:
+        questions = in_force(self.questions.values(), now_ms)
+        same = [each for each in questions if each.about.is_same(asked.about)]
+        if same and not (format_ >= SCORES_FORMAT and can_reopen(same)):
             return SearchStatus.EXISTS
         if sum(not each.phase.ended for each in self.questions.values()) >= QUESTIONS_MAX:
             return SearchStatus.FULL
-        self.count += 1
-        self.questions[self.count] = QuestionRow(
-            number=self.count,
+        if same:
+            number = same[0].number
+        else:
+            self.count += 1
+            number = self.count
+        self.questions[number] = QuestionRow(
+            number=number,
             about=asked.about,
             views=(asked.sighting,),
             changed_ms=now_ms,

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 
 import numpy as np
 
@@ -13,14 +14,16 @@ from swarm_consensus.features.objects.runtime.sharing import MapSharing
 from swarm_consensus.features.search.messages import ScoutNotification
 from swarm_consensus.features.search.protocol import operations as op
 from swarm_consensus.features.search.protocol.rows import (
+    LIKELY_ABOVE,
     LookResult,
     QuestionPhase,
     QuestionRow,
     SeenObject,
 )
-from swarm_consensus.features.search.protocol.table import QUESTIONS_MAX
-from swarm_consensus.features.search.scouting.corrections import TrackCorrections
+from swarm_consensus.features.search.protocol.table import QUESTIONS_MAX, can_reopen
+from swarm_consensus.features.search.scouting.corrections import MapCorrections
 from swarm_consensus.features.search.scouting.tracks import (
+    MOVING_PROBABILITY,
     Crop,
     TrackHistories,
     track_probabilities,
@@ -30,12 +33,12 @@ from swarm_consensus.features.search.settings import SearchSettings
 
 # A question is opened after the map has had this long to decide without it.
 UNCERTAIN_NS = 4 * SECOND
+# A decided question opens again after its object has been off the map for this long.
+LOST_NS = 2 * SECOND
 # A track that is not on the map gets a question only if its detections span this time.
 TRACKED_MIN_NS = SECOND
 # A track gets no question if its last detection is this old.
 TRACK_AGE_MAX_NS = 600 * SECOND
-# A track gets no question if it moves with this probability.
-MOVING_PROBABILITY = 0.5
 # The evidence of a look gets this long to reach the map and its subject.
 SETTLE_MS = 5_000
 # An object is not there only if at least this many looks have found nothing.
@@ -79,17 +82,24 @@ class _MappedObjects:
 
 
 class QuestionScout:
-    """Follows the certainty of this robot's tracks and of the map, and corrects the tracks."""
+    """Follows the certainty of this robot's tracks and of the map."""
 
     def __init__(
-        self, robot: str, settings: SearchSettings, sharing: MapSharing, crop: Crop | None
+        self,
+        robot: str,
+        settings: SearchSettings,
+        sharing: MapSharing,
+        corrections: MapCorrections,
+        crop: Crop | None,
     ) -> None:
         self._robot = robot
         self._settings = settings
+        self._limit_ms = round(settings.second_look_timeout * MS_PER_S)
         self._sharing = sharing
         self._histories = TrackHistories(robot, crop)
-        self._corrections = TrackCorrections(settings.second_look_confidence)
-        sharing.amend = self._corrections.corrected
+        self._corrections = corrections
+        # When the object of each decided question left the map, by the number of the question.
+        self._lost_ns: dict[int, int] = {}
 
     def see(self, camera: RobotCamera, tracks: Tracks, stamp_ns: int) -> None:
         """Record from where the tracks in an image were seen."""
@@ -101,29 +111,34 @@ class QuestionScout:
         tracks = None
         if self._sharing.latest is not None:
             tracks, _ = self._sharing.latest
-        self._corrections.update(state.questions, tracks)
         unfinished = [question for question in state.questions if not question.phase.ended]
         if tracks is not None:
             yield from self._histories.images(state.questions, tracks)
             if len(unfinished) < QUESTIONS_MAX:
                 yield from self._new_questions(state, tracks, mapped, now_ns)
+        if state.scores is not None and len(unfinished) < QUESTIONS_MAX:
+            yield from self._reopened(state, mapped, now_ns)
         for question in unfinished:
-            # Two robots judge: the leader may have no camera, and the last to look may be gone.
-            judges = state.leads or question.views[-1].robot == self._robot
-            if judges and (verdict := self._verdict(question, mapped, state)):
+            if self._judges(question, state) and (
+                verdict := self._verdict(question, mapped, state)
+            ):
                 yield verdict
 
     def needs_look(self, question: QuestionRow) -> bool:
         """Return whether robots should look at the object of a question again."""
+        is_likely = self._corrections.pooled_probability(question) > LIKELY_ABOVE
         return (
             question.phase is QuestionPhase.OPEN
             and question.second_looks < self._settings.second_look_views
-            and not _is_missing(question)
+            and (is_likely or not _is_missing(question))
         )
 
     def give_up(self, question: QuestionRow) -> op.SettleQuestion:
-        """Return the operation that leaves a question without a viewpoint to a person."""
-        about = self._mapped().same_as(question.about) or question.about
+        """Return the operation that settles a question without a viewpoint."""
+        on_map = self._mapped().same_as(question.about)
+        if _is_missing(question):
+            return _undecided(question, on_map)
+        about = on_map or question.about
         return op.settlement(question, QuestionPhase.ASKING, about, 'no new viewpoint is left')
 
     def _mapped(self) -> _MappedObjects:
@@ -135,7 +150,6 @@ class QuestionScout:
         """Yield a question for each track that has been uncertain for long enough."""
         object_id_by_track = self._sharing.map.taken_for()
         probabilities = track_probabilities(tracks)
-        limit_ms = round(self._settings.second_look_timeout * MS_PER_S)
         eligible = (
             (tracks.moving < MOVING_PROBABILITY)
             & (now_ns - tracks.last_seen_ns < TRACK_AGE_MAX_NS)
@@ -162,7 +176,30 @@ class QuestionScout:
                 history.uncertain_since_ns = now_ns
                 about = on_map or tracked
                 if not any(question.about.is_same(about) for question in state.questions):
-                    yield op.OpenQuestion(about, history.first_view, limit_ms)
+                    yield op.OpenQuestion(about, history.first_view, self._limit_ms)
+
+    def _judges(self, question: QuestionRow, state: ScoutNotification) -> bool:
+        # Two robots judge: the leader may have no camera, and the last to look may be gone.
+        return state.leads or question.views[-1].robot == self._robot
+
+    def _reopened(
+        self, state: ScoutNotification, mapped: _MappedObjects, now_ns: int
+    ) -> Iterator[op.OpenQuestion]:
+        """Yield the decided questions whose objects have left the map; one miss can cause that."""
+        earlier = self._lost_ns
+        self._lost_ns = {}
+        for question in state.questions:
+            about = question.about
+            if question.phase is not QuestionPhase.DECIDED or not self._judges(question, state):
+                continue
+            if mapped.same_as(about) is not None:
+                continue
+            lost_ns = earlier.get(question.number, now_ns)
+            if now_ns - lost_ns < LOST_NS:
+                self._lost_ns[question.number] = lost_ns
+            elif can_reopen(each for each in state.questions if each.about.is_same(about)):
+                doubted = replace(about, probability=LIKELY_ABOVE)
+                yield op.OpenQuestion(doubted, question.views[0], self._limit_ms)
 
     def _verdict(
         self, question: QuestionRow, mapped: _MappedObjects, state: ScoutNotification
@@ -176,12 +213,17 @@ class QuestionScout:
         has_look = any(look.number == question.number for look in state.looks)
         if has_look or state.time_ms - question.changed_ms < SETTLE_MS:
             return None
-        detected = question.count_views(LookResult.DETECTED)
-        shown = detected + question.count_views(LookResult.EMPTY)
-        reason = f'detected from {detected} of {shown} viewpoints that showed the place'
-        if on_map is None and _is_missing(question):
-            return op.settlement(question, QuestionPhase.NOT_THERE, question.about, reason)
-        return op.settlement(question, QuestionPhase.ASKING, on_map or question.about, reason)
+        return _undecided(question, on_map)
+
+
+def _undecided(question: QuestionRow, on_map: SeenObject | None) -> op.SettleQuestion:
+    """Return the operation that settles a question after its last look."""
+    detected = question.count_views(LookResult.DETECTED)
+    shown = detected + question.count_views(LookResult.EMPTY)
+    reason = f'detected from {detected} of {shown} viewpoints that showed the place'
+    if on_map is None and _is_missing(question):
+        return op.settlement(question, QuestionPhase.NOT_THERE, question.about, reason)
+    return op.settlement(question, QuestionPhase.ASKING, on_map or question.about, reason)
 
 
 def _is_missing(question: QuestionRow) -> bool:

@@ -20,15 +20,21 @@ from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.features.objects.perception.detections import FieldOfView
 from swarm_consensus.features.objects.perception.tracker import Tracks
 from swarm_consensus.features.objects.runtime.sharing import MapSharing
-from swarm_consensus.features.search.messages import ScoutNotification, ScoutUpdate
+from swarm_consensus.features.search.messages import (
+    ScorePagesUpdate,
+    ScoutNotification,
+    ScoutUpdate,
+)
 from swarm_consensus.features.search.protocol import operations as op
 from swarm_consensus.features.search.protocol.rows import LookResult, PendingLook, QuestionPhase
+from swarm_consensus.features.search.scouting.corrections import MapCorrections
 from swarm_consensus.features.search.scouting.coverage import SeenFloor
 from swarm_consensus.features.search.scouting.found import differ_notably, found_objects
 from swarm_consensus.features.search.scouting.looks import LookFailures, LookProgress
 from swarm_consensus.features.search.scouting.obstacles import image_depths
 from swarm_consensus.features.search.scouting.planning import LookPlanner, stay_ms_for
 from swarm_consensus.features.search.scouting.questions import QuestionScout
+from swarm_consensus.features.search.scouting.sides import SideScores
 from swarm_consensus.features.search.scouting.tracks import Crop, tracks_at
 from swarm_consensus.features.search.scouting.visibility import IMAGES_MIN, RobotCamera
 from swarm_consensus.features.search.settings import SearchSettings
@@ -40,7 +46,7 @@ from swarm_consensus.features.tasks.protocol.record import TaskStatus
 IMAGE_INTERVAL_NS = SECOND // 5
 # A camera without an image for this long is dead.
 CAMERA_TIMEOUT_NS = 10 * SECOND
-# Seen floor is reported at this interval, and at the end of each look.
+# Seen floor and scores are reported at this interval, and at the end of each look.
 REPORT_INTERVAL_NS = 2 * SECOND
 # The questions are reviewed, and an idle robot plans, at this interval.
 PLAN_INTERVAL_NS = SECOND
@@ -71,9 +77,11 @@ class Scout:
         self._settings = settings
         self._site = site
         self._model = model
+        self._corrections = MapCorrections(sharing, settings.second_look_confidence)
+        self._scores = SideScores()
         self._questions: QuestionScout | None = None
         if settings.second_look:
-            self._questions = QuestionScout(robot, settings, sharing, crop)
+            self._questions = QuestionScout(robot, settings, sharing, self._corrections, crop)
 
         # The newest notification that `step` has not taken yet.
         self._inbox: deque[ScoutNotification] = deque(maxlen=1)
@@ -126,6 +134,8 @@ class Scout:
         self._camera = camera
         if self._questions is not None:
             self._questions.see(camera, tracks, stamp_ns)
+            if tracks.detections is not None:
+                self._scores.see(tracks.detections)
 
         look = self._look_at(camera.position)
         if look is None and not self._searches:
@@ -172,12 +182,17 @@ class Scout:
         if not self._inbox:
             return []
         state = self._inbox.pop()
+        self._corrections.update(state.questions, state.scores or ())
+        if not state.has_quorum:
+            return []
         self._take_state(state, now_ns)
+        inputs: list[Input] = []
         operations: list[op.RobotOperation] = []
         end_of_look = self._end_look(state, now_ns)
         if end_of_look is not None or now_ns >= self._report_due_ns:
             self._report_due_ns = now_ns + REPORT_INTERVAL_NS
             operations += self._reports(state)
+            inputs += self._score_pages(state)
         if self._questions is not None and now_ns >= self._questions_due_ns:
             self._questions_due_ns = now_ns + PLAN_INTERVAL_NS
             operations += self._questions.step(state, now_ns)
@@ -187,7 +202,16 @@ class Scout:
         elif self._is_free(state, now_ns) and now_ns >= self._plan_due_ns:
             self._plan_due_ns = now_ns + PLAN_INTERVAL_NS
             operations += self._plan(state)
-        return [ScoutUpdate(tuple(operations))] if operations else []
+        if operations:
+            inputs.append(ScoutUpdate(tuple(operations)))
+        return inputs
+
+    def _score_pages(self, state: ScoutNotification) -> Iterator[ScorePagesUpdate]:
+        """Yield this robot's changed scores, if all robots can read them."""
+        if state.scores is not None:
+            self._scores.update(state.questions)
+            if pages := tuple(self._scores.due_pages()):
+                yield ScorePagesUpdate(pages)
 
     def _take_state(self, state: ScoutNotification, now_ns: int) -> None:
         if now_ns < self._stepped_ns:

@@ -24,6 +24,8 @@ from swarm_consensus.features.search.protocol.table import IMAGES_MAX
 from swarm_consensus.features.search.scouting.visibility import RobotCamera
 from swarm_consensus.features.tasks.protocol.itinerary import TaskPlace
 
+# A track gets no question or answer if it moves with this probability.
+MOVING_PROBABILITY = 0.5
 # An image replaces one that was taken from this many times its distance.
 CLOSER_FACTOR = 1.2
 # Returns a JPEG of an object that the camera has just seen, or b''.
@@ -32,7 +34,7 @@ Crop = Callable[[ObjectSighting], bytes]
 
 def tracks_at(tracks: Tracks, about: SeenObject) -> list[int]:
     """Return the indices of the tracks at the place of an object."""
-    distance_m = np.linalg.norm(tracks.states[:, :3] - (about.x, about.y, about.z), axis=1)
+    distance_m = np.linalg.norm(tracks.states[:, :3] - about.position, axis=1)
     return [int(index) for index in np.flatnonzero(distance_m <= SAME_M)]
 
 

@@ -9,9 +9,10 @@ from swarm_testing.seeds import half_in_soak
 from swarm_testing.simulations.search import Searchers, scripted
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.features.search.protocol.operations import GiveAnswer
 from swarm_consensus.features.search.protocol.rows import QuestionPhase
+from swarm_consensus.features.search.protocol.scores import SCORES_FORMAT
 from swarm_consensus.features.tasks.messages import TaskRequest, TaskResponse
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.operations import AddTask
@@ -154,3 +155,92 @@ def test_each_question_has_one_task_through_failovers_and_splits(tmp_path, seed)
     searchers.swarm.run(5)
     assert [each.looks >= 2 for each in searchers.listing().questions] == [True, True]
     assert len({searchers.table(each).to_image() for each in searchers.swarm.robots}) == 1
+
+
+def shown(searchers, robot):
+    """Return the label of each object on a robot's map, and whether it is certain and committed."""
+    searchers.swarm.run(6)
+    sharing = searchers.scouts[robot].sharing
+    decisions = map(sharing.labels.decided, sharing.map.objects().identities)
+    return [
+        (seen.label, seen.confidence > 0.9, bool(decision) and decision.level is Level.COMMITTED)
+        for seen, decision in zip(sharing.sightings(), decisions, strict=True)
+    ]
+
+
+def test_answer_replaces_a_committed_label_and_outlasts_the_tracks(tmp_path):
+    searchers = watching(tmp_path, lambda _: {'crate': 0.95}, 2, 'objects_subject: thing')
+    question = settled(searchers)
+    assert shown(searchers, 'robot_1') == [('crate', True, True)]
+    searchers.change(GiveAnswer(question.name, 'pallet', 'operator'))
+    for robot in searchers.swarm.robots:
+        assert shown(searchers, robot) == [('pallet', True, True)]
+    for robot in searchers.swarm.robots:
+        searchers.fleet.power_off(robot)
+    for robot in searchers.swarm.robots:
+        searchers.fleet.power_on(robot)
+    searchers.simulation.run_until_led()
+    assert shown(searchers, 'robot_2') == [('pallet', True, True)]
+    # A new map also gets the answer without a quorum.
+    searchers.simulation.radio.split([{'robot_1'}, {'robot_2'}])
+    searchers.swarm.run(6)
+    searchers._boot('robot_1')
+    assert shown(searchers, 'robot_1') == [('pallet', True, True)]
+
+
+def test_answer_holds_for_a_new_weak_track_but_not_for_another_object(tmp_path):
+    searchers = watching(tmp_path, lambda _: {'crate': 0.4})
+    searchers.change(GiveAnswer('question_1', 'pallet', 'operator'))
+    for scores, expected in (
+        (None, []),
+        ({'crate': 0.4}, [('pallet', True, True)]),
+        (None, []),
+        ({'ball': 0.95}, [('ball', True, False)]),
+    ):
+        searchers.detector = scripted((4, 4, lambda _, scores=scores: scores))
+        searchers.swarm.run(4)
+        assert shown(searchers, 'robot_1') == expected
+
+
+@pytest.mark.parametrize('is_old_format', [False, True])
+def test_decided_object_that_one_viewpoint_misses_is_found_again(tmp_path, is_old_format):
+    more = f'format_max: {SCORES_FORMAT - 1}' if is_old_format else ''
+    searchers = watching(tmp_path, from_the_start(0.6, {'crate': 0.95}), more=more)
+    assert settled(searchers).phase is QuestionPhase.DECIDED
+    searchers.swarm.run(3)
+    searchers.place('robot_1', 2, 4)
+    searchers.detector = scripted(
+        (4, 4, lambda eye: {'crate': 0.95} if math.dist(eye[:2], (2, 4)) > 0.5 else None)
+    )
+    searchers.until(lambda: not searchers.scouts['robot_1'].sharing.sightings(), 30)
+    searchers.swarm.run(25)
+    assert mapped(searchers) == ([] if is_old_format else [('crate', True)])
+    assert settled(searchers).phase is QuestionPhase.DECIDED
+    assert (searchers.scouts['robot_1']._state.scores is None) == is_old_format
+
+
+def test_scores_of_two_robots_decide_together(tmp_path):
+    """Each robot sees too few sides to pool them, and the map alone stays below 0.9."""
+    searchers = Searchers(tmp_path, None, 2, 'second_look: true', 1, 8.0, ())
+    for scout in searchers.scouts.values():
+        scout._plan = lambda state: ()
+
+    def side_of(eye):
+        return int(math.degrees(math.atan2(eye[1] - 4, eye[0] - 4)) % 360 // 60)
+
+    def reflection(side):
+        return lambda eye: {'ball': 0.5} if side_of(eye) in (side, side + 1) else None
+
+    stains = [(4 + math.cos(x), 4 + math.sin(x), reflection(x % 5)) for x in range(6)]
+    searchers.detector = scripted((4, 4, lambda _: {'crate': 0.5}), *stains)
+    for side in range(3):
+        for robot, degrees in (('robot_1', 15 + 60 * side), ('robot_2', 195 + 60 * side)):
+            angle = math.radians(degrees)
+            searchers.place(
+                robot, 4 + 3 * math.cos(angle), 4 + 3 * math.sin(angle), angle + math.pi
+            )
+        searchers.swarm.run(7)
+    for robot in searchers.swarm.robots:
+        assert [label for label, is_certain in mapped(searchers, robot) if is_certain] == ['crate']
+    decided = [x for x in searchers.listing().questions if x.phase is QuestionPhase.DECIDED]
+    assert [each.about.label for each in decided] == ['crate']
