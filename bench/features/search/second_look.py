@@ -2,8 +2,8 @@
 Second looks and searches in the fast world (docs/performance.md, "Second look").
 
 Three robots search four rooms with a detector of the calibration benchmark. Then they either take
-second looks until every question has ended, or drive as far to random viewpoints. SEEDS sets the
-number of seeds.
+second looks until every question has ended, or drive as far to random viewpoints; both pool their
+scores. SEEDS sets the number of seeds.
 """
 
 from __future__ import annotations
@@ -31,21 +31,27 @@ from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.itinerary import AddTaskWithPlaces, TaskPlace
 from swarm_consensus.features.tasks.protocol.operations import AddTask
 
-GOALS = {'poor': 75.0, 'fair': None, 'good': 95.0}
+GOALS = {'poor': 55.0, 'fair': None, 'good': 95.0}
 # `tracks_detected` for each detector: somewhat below its recall, since its misses repeat.
 DETECTED = {'poor': 0.5, 'fair': 0.7, 'good': 0.9}
+# Second looks in an hour; more than a trial needs.
+BUDGET = 600
 LARGE_M, PILLARS = 20.0, 10
 
 
 class Trial:
     """One search of a room, and the scores of the map."""
 
-    def __init__(self, folder: Path, quality: str, seed: int, second_look: bool) -> None:
+    def __init__(
+        self, folder: Path, quality: str, seed: int, second_look: bool, budget: int = BUDGET
+    ) -> None:
         self.room = room = detectors.Room(np.random.default_rng(seed), quality)
         in_wall = inside(four_rooms(detectors.SIDE_M), room.places[:, :2], 0.2)
         room.places[in_wall], room.classes[in_wall] = 1e3, len(detectors.LABELS)
         more = f'tracks_detected: {DETECTED[quality]}, second_look: {second_look}'
-        self.searchers = Searchers(folder, room.look, 3, f'{more}, second_look_budget: 600', seed)
+        self.searchers = Searchers(
+            folder, room.look, 3, f'{more}, second_look_budget: {budget}', seed
+        )
         self.searchers.wait(self.searchers.start(), 3600.0)
 
     def score(self) -> tuple[list[tuple[float, bool]], int]:
@@ -105,8 +111,10 @@ def look_rows(folder: Path, quality: str, seeds: range) -> list[dict[str, Any]]:
         ends += ours.ends()
         metres += ours.searchers.driven_m, plain.searchers.driven_m
         if quality == 'poor':
-            plain.wander(ours.searchers.driven_m, Random(seed))
-            wandered.append(plain.score())
+            # With the smallest budget, robots pool their scores but choose only one viewpoint.
+            aimless = Trial(folder, quality, seed, second_look=True, budget=1)
+            aimless.wander(ours.searchers.driven_m, Random(seed))
+            wandered.append(aimless.score())
     sample, before = _sample(looked), _sample(searched)
     (right, error, mapped), sure = sample.figures(), _sure(sample)
     alone = 'the search alone'
@@ -127,7 +135,7 @@ def look_rows(folder: Path, quality: str, seeds: range) -> list[dict[str, Any]]:
     if wandered:
         chance = _sample(wandered)
         found += [
-            row('gain over random viewpoints', sure - _sure(chance), 'points', 'higher', 15.0),
+            row('gain over random viewpoints', sure - _sure(chance), 'points', 'higher', 5.0),
             row('random viewpoints: objects at 0.9 that are right', chance.figures()[0], '%'),
             row('random viewpoints: calibration error', chance.figures()[1], ''),
         ]

@@ -22,7 +22,7 @@ from swarm_consensus.features.search.scouting.coverage import SeenFloor
 from swarm_consensus.features.search.scouting.found import found_objects, is_wanted
 from swarm_consensus.features.search.scouting.obstacles import known_discs
 from swarm_consensus.features.search.scouting.questions import QuestionScout
-from swarm_consensus.features.search.scouting.viewpoints import best_viewpoint, preference
+from swarm_consensus.features.search.scouting.viewpoints import nearest_viewpoint, repeat_delay_ms
 from swarm_consensus.features.search.scouting.visibility import (
     IMAGES_MIN,
     RobotCamera,
@@ -157,27 +157,27 @@ class LookPlanner:
         return not coverage.exhausted
 
     def _second_look(self, questions: QuestionScout) -> Iterator[op.RobotOperation]:
-        """Yield the end of each question without a viewpoint, and then the best look."""
+        """Yield the end of each question without a viewpoint, and then the nearest look."""
         state = self._state
         taken = {look.number for look in state.looks}
         best = None
-        best_gain_per_s = -math.inf
+        shortest_s = math.inf
         for question in state.questions:
             if question.number in taken or not questions.needs_look(question):
                 continue
             waited_ms = state.time_ms - question.changed_ms
             if waited_ms < self._delay_ms(question):
                 continue
-            rated = best_viewpoint(question, self._choices, self._site.floor)
-            if rated is None:
+            nearest = nearest_viewpoint(question, self._choices, self._site.floor)
+            if nearest is None:
                 # A robot that is on its way to a viewpoint may only block the view for a while.
                 if waited_ms >= GIVE_UP_MS and not state.looks:
                     yield questions.give_up(question)
-            elif rated.gain_per_s > best_gain_per_s:
-                best_gain_per_s = rated.gain_per_s
+            elif nearest.duration_s < shortest_s:
+                shortest_s = nearest.duration_s
                 best = op.AddLook(
                     number=question.number,
-                    viewpoint=rated.viewpoint,
+                    viewpoint=nearest.viewpoint,
                     stay_ms=self._stay_ms,
                     views=len(question.views),
                     budget=self._budget,
@@ -190,4 +190,4 @@ class LookPlanner:
         camera = self._choices.camera
         distance_m = math.dist(camera.position, (question.about.x, question.about.y))
         for_distance_ms = min(DELAY_MS_PER_M * distance_m, DISTANCE_DELAY_MAX_MS)
-        return preference(question, camera).delay_ms + for_distance_ms
+        return repeat_delay_ms(question, camera) + for_distance_ms

@@ -8,6 +8,7 @@ import numpy as np
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.features.objects.perception.detections import Flags
 from swarm_consensus.features.search.protocol.rows import SAME_M, QuestionRow, Viewpoint
 from swarm_consensus.features.search.scouting import visibility
 from swarm_consensus.features.search.scouting.visibility import RobotCamera, ViewpointChoices
@@ -15,56 +16,35 @@ from swarm_consensus.features.site.graph.grid import FloorGrid
 
 # The map counts a smaller change of angle as the same viewpoint (objects/perception/evidence.py).
 NEW_RAD = math.radians(45)
-# A larger change of angle gains nothing more.
-BEST_RAD = math.radians(90)
 # An object needs this much more distance than a point to fit into the image.
 WHOLE_OBJECT_M = 0.3
-# A detector does better up close. A look from the end of its range loses this share of its gain.
-FAR_LOSS = 0.5
-# Even a look at a nearly certain object keeps this share of its gain.
-UNCERTAINTY_MIN = 0.5
+# The errors of another model or camera are less likely to repeat those of the earlier views, so a
+# robot leaves a question to others for this long if its model, or it itself, has already looked.
+SAME_MODEL_DELAY_MS = 1500
+SAME_ROBOT_DELAY_MS = 4000
 
 
 @value
-class LookPreference:
-    """
-    How suitable a robot is for the next look at a question.
-
-    :param weight: the factor for the gain of its look.
-    :param delay_ms: how long it leaves the question to more suitable robots.
-    """
-
-    weight: float
-    delay_ms: int
-
-
-# The errors of another model or camera are less likely to repeat those of the earlier views.
-NEW_MODEL = LookPreference(weight=1.5, delay_ms=0)
-NEW_ROBOT = LookPreference(weight=1.0, delay_ms=1500)
-SAME_ROBOT = LookPreference(weight=0.5, delay_ms=4000)
-
-
-@value
-class RatedViewpoint:
-    """A viewpoint, with its expected gain for each second that the look takes."""
+class TimedViewpoint:
+    """A viewpoint, with the time for the drive there and the look."""
 
     viewpoint: Viewpoint
-    gain_per_s: float
+    duration_s: float
 
 
-def preference(question: QuestionRow, camera: RobotCamera) -> LookPreference:
-    """Return how suitable a robot is, given the views that a question already has."""
+def repeat_delay_ms(question: QuestionRow, camera: RobotCamera) -> int:
+    """Return how long a robot leaves a question to more suitable robots."""
     if any(view.robot == camera.robot for view in question.views):
-        return SAME_ROBOT
+        return SAME_ROBOT_DELAY_MS
     if any(view.model == camera.model for view in question.views):
-        return NEW_ROBOT
-    return NEW_MODEL
+        return SAME_MODEL_DELAY_MS
+    return 0
 
 
-def best_viewpoint(
+def nearest_viewpoint(
     question: QuestionRow, choices: ViewpointChoices, floor: FloorGrid
-) -> RatedViewpoint | None:
-    """Return the best viewpoint for a question; None if no new one is free."""
+) -> TimedViewpoint | None:
+    """Return the nearest viewpoint with a new angle on an object; None if none is free."""
     camera = choices.camera
     about = question.about
     target = np.array([about.x, about.y])
@@ -76,33 +56,27 @@ def best_viewpoint(
     distance_m = distance_m[candidates]
     bearing = bearing[candidates]
 
-    novelty_rad = _novelty_rad(question, camera, bearing)
     usable = visibility.are_visible(_depths_from(target, choices.discs), distance_m, bearing)
-    usable &= (novelty_rad >= NEW_RAD) & ~floor.hides(points, target)
+    usable &= _are_new(question, camera, bearing) & ~floor.hides(points, target)
     if not usable.any():
         return None
 
-    closeness = 1.0 - FAR_LOSS * distance_m / far_m
-    # This is 1 at a probability of one half, where a look has most to gain.
-    uncertainty = 4.0 * about.probability * (1.0 - about.probability)
-    gains = novelty_rad / BEST_RAD * closeness * preference(question, camera).weight
-    gains *= max(uncertainty, UNCERTAINTY_MIN)
-    gains_per_s = np.where(usable, gains / choices.durations_s[candidates], 0.0)
-    best = gains_per_s.argmax()
+    durations_s = np.where(usable, choices.durations_s[candidates], np.inf)
+    best = durations_s.argmin()
     towards_target = float(bearing[best]) + math.pi
-    return RatedViewpoint(camera.viewpoint(points[best], towards_target), float(gains_per_s[best]))
+    return TimedViewpoint(camera.viewpoint(points[best], towards_target), float(durations_s[best]))
 
 
-def _novelty_rad(question: QuestionRow, camera: RobotCamera, bearing: Floats) -> Floats:
-    """Return the angle from each bearing to the nearest earlier view, at most BEST_RAD."""
+def _are_new(question: QuestionRow, camera: RobotCamera, bearing: Floats) -> Flags:
+    """Return which bearings differ enough from those of all earlier views."""
     about = question.about
-    novelty_rad = np.full(len(bearing), BEST_RAD)
+    are_new = np.ones(len(bearing), np.bool_)
     for view in question.views:
         # Another model may repeat a view, unless the place was hidden or unreachable from there.
         if view.model == camera.model or not view.result.saw_place:
             earlier = math.atan2(view.place.y - about.y, view.place.x - about.x)
-            novelty_rad = np.minimum(novelty_rad, visibility.absolute_angle(bearing - earlier))
-    return novelty_rad
+            are_new &= visibility.absolute_angle(bearing - earlier) >= NEW_RAD
+    return are_new
 
 
 def _depths_from(target: Floats, discs: Floats) -> Floats:
