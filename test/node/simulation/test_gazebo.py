@@ -216,7 +216,7 @@ def test_the_search_finds_the_objects_although_the_leader_is_killed(processes, t
         map(int, re.findall(r'\d+', re.search(f'{row}(.*%.*)', run.output)[1]))
         for row in ('swarm of 3', 'one robot')
     )
-    assert seen >= 80 and right >= 5 and false <= 2
+    assert seen >= 80 and right >= 7 and false <= 1
     # One robot stops early only if it has finished.
     assert seen_alone >= (20 if alone_s >= time_s else 80)
     assert '3 of 3 robots have the same map' in run.output
