@@ -272,6 +272,7 @@ def test_imports_of_tests_and_figures_are_declared_requirements(
     # pytest-xdist provides xdist.
     local |= {'launch', 'launch_ros', 'launch_testing', 'launch_testing_ros', 'packaging'}
     local.add('rosidl_parser')  # comes with the generated messages
+    local.add('orders_client')  # test_http_failover.py generates it
     # export_hub_models.py and export_gguf.py run in environments that their tests create.
     local |= {'gguf', 'huggingface_hub', 'safetensors', 'skimage', 'timm', 'torch', 'transformers'}
     if 'pytest-xdist' in declared:
