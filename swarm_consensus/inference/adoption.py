@@ -9,13 +9,13 @@ from __future__ import annotations
 
 from pathlib import Path
 
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.loading import Network, load
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.parameter_file import read_arrays
 from swarm_consensus.inference.parameters.architecture import Vector, digest
-from swarm_consensus.inference.parameters.errors import ParametersError
 from swarm_consensus.inference.spec import Spec
 from swarm_consensus.inference.trial import HeldOut, Score, load_held_out, objection, score
 

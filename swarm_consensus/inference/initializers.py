@@ -13,9 +13,9 @@ import numpy as np
 import onnx
 from onnx import numpy_helper
 
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.inference.errors import ModelError, describe_error
 from swarm_consensus.inference.parameters.architecture import DTYPES, Architecture, Tensor, Vector
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 _TYPES = {onnx.helper.np_dtype_to_tensor_dtype(np.dtype(name)): name for name in DTYPES}
 

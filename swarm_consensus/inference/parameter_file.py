@@ -15,7 +15,7 @@ from zipfile import ZIP_STORED, BadZipFile, ZipFile
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
-from swarm_consensus.inference.parameters.errors import ParametersError
+from swarm_consensus.core.base.problems import ParametersError
 
 
 def write_arrays(file: IO[bytes], arrays: Mapping[str, ArrayLike]) -> None:

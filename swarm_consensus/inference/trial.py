@@ -12,6 +12,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.errors import (
     InvalidOutputError,
@@ -22,7 +23,6 @@ from swarm_consensus.inference.errors import (
 from swarm_consensus.inference.likelihood import as_logits, log_softmax
 from swarm_consensus.inference.model import LoadedModel
 from swarm_consensus.inference.parameter_file import read_arrays
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 INPUTS = 'inputs'
 LABELS = 'labels'

@@ -1,4 +1,4 @@
-"""Recoverable sensor and transform errors, which are counted and reported."""
+"""Recoverable errors about sensors, transforms and models, which are counted and reported."""
 
 from __future__ import annotations
 
@@ -33,3 +33,7 @@ class Problems:
         """Count rejected input."""
         self.counts[error.counter] += count
         self.reasons[error.counter] = str(error)
+
+
+class ParametersError(ValueError):
+    """Model parameters, their description or a blob are invalid; the message says why."""

@@ -14,7 +14,7 @@ import threading
 import time
 from typing import Protocol
 
-from swarm_consensus.inference.parameters.blobs import CHUNK_BYTES, HASH_BYTES, chunk_hash
+from swarm_consensus.core.base.blobs import CHUNK_BYTES, HASH_BYTES, chunk_hash
 
 # Younger chunks are never collected, because their model may not be known yet.
 YOUNG_S = 120.0

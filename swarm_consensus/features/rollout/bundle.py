@@ -9,13 +9,13 @@ import re
 
 import onnx
 
+from swarm_consensus.core.base.blobs import BLOB_BYTES_MAX, CHUNK_BYTES, chunk_hash, cut
 from swarm_consensus.features.rollout.messages import UPLOAD_CHUNKS_MAX
 from swarm_consensus.features.rollout.protocol.values import SIDE_FILES, PushedFile
 from swarm_consensus.inference.errors import ModelError
 from swarm_consensus.inference.exported import find_metadata
 from swarm_consensus.inference.hub_files import hub_directory
 from swarm_consensus.inference.labels import distinct
-from swarm_consensus.inference.parameters.blobs import BLOB_BYTES_MAX, CHUNK_BYTES, chunk_hash, cut
 from swarm_consensus.inference.pushed.offers import file_settings
 from swarm_consensus.inference.spec import ModelTask
 

@@ -21,6 +21,8 @@ from swarm_consensus.core.transport.frame import TrafficClass
 # The first format that has pushed files.
 FORMAT = 28
 COMMAND = 24
+# Holds the pushed files, in the robot's directory.
+DIRECTORY = 'rollout'
 
 _PUSH = Right('push_models', Use.CHANGE, 'Replace the file of a model, or roll it back.', 'model')
 
@@ -53,7 +55,7 @@ MANIFEST = Manifest(
         ),
     ),
     commands=(LogCommandKind(COMMAND, 'protocol.table:RolloutTable', format=FORMAT),),
-    part=Part('node:RolloutServices'),
+    part=Part('node.interface:RolloutInterface'),
     schema='checks:SCHEMA',
     client=ClientAttribute('rollout', 'client:RolloutMethods', 'client:AsyncioRolloutMethods'),
     verbs=(Verb('models', 'cli'),),

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.blobs import Blob
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.rollout.protocol.values import ModelChange, ModelRow, ModelRunner
-from swarm_consensus.inference.parameters.blobs import Blob
 from swarm_consensus.inference.pushed.offers import RunnerStatus
 
 UPLOAD_CHUNKS_MAX = 8

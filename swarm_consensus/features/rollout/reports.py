@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from itertools import islice
 
+from swarm_consensus.core.base.blobs import CHUNK_BYTES
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import replace
@@ -22,7 +23,6 @@ from swarm_consensus.features.rollout.protocol.values import (
     RunnersReport,
 )
 from swarm_consensus.features.rollout.settings import RolloutSettings
-from swarm_consensus.inference.parameters.blobs import CHUNK_BYTES
 from swarm_consensus.inference.pushed.offers import RunnerStatus
 
 # A node reports every second. After SILENT_NS its file is unknown, and after DOWN_NS it refuses.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
+from swarm_consensus.core.base.blobs import CHUNK_BYTES, chunks_of
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import replace
@@ -34,7 +35,6 @@ from swarm_consensus.features.rollout.protocol.values import (
 )
 from swarm_consensus.features.rollout.reports import OwnRunners, takes_new_labels
 from swarm_consensus.features.rollout.settings import RolloutSettings
-from swarm_consensus.inference.parameters.blobs import CHUNK_BYTES, chunks_of
 
 CHECK_NS = SECOND // 2
 # A trial lasts at least this long, so that a new leader knows which robots are alive.

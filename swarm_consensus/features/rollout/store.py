@@ -15,12 +15,12 @@ import shutil
 
 import msgspec
 
+from swarm_consensus.core.base.blobs import Blob, chunks_of, cut, join
 from swarm_consensus.core.storage.files import sync_file
 from swarm_consensus.core.storage.folder import sync_folder
 from swarm_consensus.features.models.chunks import FolderChunks
 from swarm_consensus.features.rollout.messages import ChosenFiles
 from swarm_consensus.features.rollout.protocol.values import SIDE_FILES, ModelRow, PushedFile
-from swarm_consensus.inference.parameters.blobs import Blob, chunks_of, cut, join
 from swarm_consensus.inference.pushed.offers import FileOffer, ModelAssignment
 
 CHUNKS_BYTES_MAX = 2 << 30

@@ -1,1 +1,1 @@
-"""The parameters of a model as values: their layout and their hash tree; no I/O."""
+"""The parameters of a model as values: their layout and their hash; no I/O."""

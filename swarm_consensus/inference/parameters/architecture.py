@@ -17,9 +17,9 @@ from typing import Any
 import numpy as np
 from numpy.typing import ArrayLike, NDArray
 
+from swarm_consensus.core.base.blobs import cut
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.values import value
-from swarm_consensus.inference.parameters.blobs import cut
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 Vector = NDArray[np.float32]
 

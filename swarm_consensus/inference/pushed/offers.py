@@ -75,7 +75,7 @@ def model_name(values: Mapping[str, Any]) -> str:
 
 def file_settings(text: str) -> dict[str, Any]:
     """Parse and validate `FileOffer.settings`; raise ValueError if they are invalid."""
-    # Imported late: every consensus_node imports this module.
+    # Imported late: consensus_node needs only the values of this module.
     from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 
     try:

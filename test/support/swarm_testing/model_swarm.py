@@ -13,6 +13,8 @@ from random import Random
 
 import numpy as np
 
+from swarm_consensus.core.base.blobs import Blob, cut, join
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.features.models.protocol.contributions import ContributionManifest
 from swarm_consensus.features.models.protocol.effects import Arrived
 from swarm_consensus.features.models.protocol.exchange import (
@@ -37,8 +39,6 @@ from swarm_consensus.features.models.protocol.quantise import Encoding, ErrorFee
 from swarm_consensus.features.models.protocol.transfer import BlobTransfer, TransferConfig
 from swarm_consensus.features.models.protocol.version import ModelVersion
 from swarm_consensus.inference.parameters.architecture import Architecture, Vector, to_bytes
-from swarm_consensus.inference.parameters.blobs import Blob, cut, join
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 ANNOUNCE_TICKS = 20
 

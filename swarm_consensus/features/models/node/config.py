@@ -8,6 +8,8 @@ from pathlib import Path
 import re
 from typing import Any
 
+from swarm_consensus.core.base.blobs import CHUNK_BYTES
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.settings.problems import MachineError
 from swarm_consensus.features.models.node.worker import SharedModel
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
@@ -17,8 +19,6 @@ from swarm_consensus.features.models.protocol.messages import (
 )
 from swarm_consensus.features.models.protocol.quantise import Encoding
 from swarm_consensus.features.models.settings import ModelSettings
-from swarm_consensus.inference.parameters.blobs import CHUNK_BYTES
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 MODEL_NAME = re.compile(rf'[A-Za-z0-9][A-Za-z0-9_.-]{{0,{NAME_CHARACTERS_MAX - 1}}}')
 

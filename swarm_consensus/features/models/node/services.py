@@ -17,6 +17,7 @@ from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 from rclpy.task import Future
 
 from swarm_consensus.core.base.calls import duration_ns
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
@@ -45,7 +46,6 @@ from swarm_consensus.features.models.node.config import models_from, trials_from
 from swarm_consensus.features.models.node.worker import Candidate, ModelWorker, SharedModel
 from swarm_consensus.features.models.protocol.contributions import ContributionManifest
 from swarm_consensus.features.models.runtime.feature import SUBJECT_PREFIX
-from swarm_consensus.inference.parameters.errors import ParametersError
 from swarm_consensus.msg import ModelTrial, ModelVersion
 from swarm_consensus.srv import ContributeModel, MergeModel, ReadModel
 

@@ -13,6 +13,8 @@ from pathlib import Path
 from queue import SimpleQueue
 import threading
 
+from swarm_consensus.core.base.blobs import HASH_BYTES, Blob, cut, join
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.core.storage.folder import sync_folder
@@ -40,8 +42,6 @@ from swarm_consensus.features.models.protocol.version import ModelVersion
 from swarm_consensus.features.models.runtime.setup import ModelSetup
 from swarm_consensus.inference.parameter_file import arrays_from_bytes, read_arrays, write_arrays
 from swarm_consensus.inference.parameters.architecture import Architecture, Vector, to_bytes
-from swarm_consensus.inference.parameters.blobs import HASH_BYTES, Blob, cut, join
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 CHUNKS_BYTES_MAX = 2 << 30
 # Each boot has its own range of contribution versions, so no counter needs to be persisted.

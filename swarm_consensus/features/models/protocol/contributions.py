@@ -13,11 +13,11 @@ from collections.abc import Iterator
 import math
 import struct
 
+from swarm_consensus.core.base.blobs import HASH_BYTES, Blob
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.quantise import Encoding
 from swarm_consensus.inference.parameters.architecture import Architecture
-from swarm_consensus.inference.parameters.blobs import HASH_BYTES, Blob
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 ROBOTS_MAX = 256
 ROBOT_BYTES_MAX = 256

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 
+from swarm_consensus.core.base.blobs import Blob
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.messages import ChunksNotHeld, ChunksWanted
-from swarm_consensus.inference.parameters.blobs import Blob
 
 
 @value

@@ -15,6 +15,8 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Sequence
 
+from swarm_consensus.core.base.blobs import Blob
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.contributions import (
     ContributionManifest,
@@ -23,8 +25,6 @@ from swarm_consensus.features.models.protocol.contributions import (
 from swarm_consensus.features.models.protocol.merge import Rule
 from swarm_consensus.features.models.protocol.version import ModelVersion, version_from
 from swarm_consensus.inference.parameters.architecture import Architecture
-from swarm_consensus.inference.parameters.blobs import Blob
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 
 @value

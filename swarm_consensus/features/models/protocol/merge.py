@@ -26,9 +26,9 @@ from enum import Enum
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.parameters.architecture import Vector
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 # Number of coordinates sorted at a time; bounds the temporary memory.
 SLICE = 1 << 16

@@ -7,6 +7,8 @@ thread. It needs only the chunks.
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.blobs import Blob, Read, cut, join
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.contributions import ContributionManifest
 from swarm_consensus.features.models.protocol.exchange import Make
@@ -18,8 +20,6 @@ from swarm_consensus.inference.parameters.architecture import (
     from_bytes,
     to_bytes,
 )
-from swarm_consensus.inference.parameters.blobs import Blob, Read, cut, join
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 
 class ContributionError(ParametersError):

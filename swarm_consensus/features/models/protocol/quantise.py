@@ -14,8 +14,8 @@ from enum import Enum
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.inference.parameters.architecture import Vector
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 # Number of INT8 values that share a scale, so an outlier coarsens only its own block.
 BLOCK = 256

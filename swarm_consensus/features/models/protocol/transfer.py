@@ -18,6 +18,7 @@ from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 from random import Random
 
+from swarm_consensus.core.base.blobs import Blob, BlobPart, Read
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.effects import (
     Arrived,
@@ -35,7 +36,6 @@ from swarm_consensus.features.models.protocol.messages import (
     ChunksWanted,
     Message,
 )
-from swarm_consensus.inference.parameters.blobs import Blob, BlobPart, Read
 
 WINDOW_FIRST = 4.0
 # Maximum backoff factor; a chunk's timeout doubles with each retry.

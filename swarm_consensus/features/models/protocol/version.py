@@ -9,12 +9,12 @@ from __future__ import annotations
 
 import struct
 
+from swarm_consensus.core.base.blobs import Blob
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.contributions import ROBOTS_MAX, ContributionManifest
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
 from swarm_consensus.features.models.protocol.quantise import Encoding
-from swarm_consensus.inference.parameters.blobs import Blob
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 # Format, rule, trim, architecture, base, result size and root, contribution count; big-endian.
 _HEAD = struct.Struct('>BBH32s32sI32sH')

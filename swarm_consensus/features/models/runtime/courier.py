@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 from random import Random
 
+from swarm_consensus.core.base.blobs import CHUNK_BYTES
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.transport.budget import TokenBucket
@@ -13,7 +14,6 @@ from swarm_consensus.features.models.chunks import Chunks
 from swarm_consensus.features.models.protocol.effects import Arrived, MalformedBlob
 from swarm_consensus.features.models.protocol.messages import Chunk, Message
 from swarm_consensus.features.models.protocol.transfer import BlobTransfer, TransferConfig
-from swarm_consensus.inference.parameters.blobs import CHUNK_BYTES
 
 # Timeout of a chunk request.
 ANSWER_NS = SECOND // 2

@@ -11,6 +11,8 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
+from swarm_consensus.core.base.blobs import Blob, chunks_of
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.raft.raft import Raft
@@ -50,8 +52,6 @@ from swarm_consensus.features.models.protocol.exchange import (
 from swarm_consensus.features.models.protocol.messages import ContributionNotification, ModelMessage
 from swarm_consensus.features.models.runtime.courier import ChunkCourier
 from swarm_consensus.features.models.runtime.setup import ModelSetup
-from swarm_consensus.inference.parameters.blobs import Blob, chunks_of
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 # Delay between cleanups and after boot. It lets peers re-announce their contributions, whose chunks
 # may already be stored here.

@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
+from swarm_consensus.core.base.blobs import Blob
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.models.protocol.merge import Rule
 from swarm_consensus.inference.parameters.architecture import Architecture
-from swarm_consensus.inference.parameters.blobs import Blob
 
 
 @value

@@ -6,10 +6,10 @@ from enum import IntEnum
 import re
 from typing import Annotated
 
+from swarm_consensus.core.base.blobs import Blob
 from swarm_consensus.core.base.bounds import Bounds, Kinds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.state.replicated_type import OperationCommand, OperationOutcome
-from swarm_consensus.inference.parameters.blobs import Blob
 
 # The files that travel with a model if they lie beside it.
 SIDE_FILES = ('config.json', 'preprocessor_config.json')

@@ -2,6 +2,7 @@
 
 from swarm_testing.depot import MAP, TIMEOUT_NS, Depot
 
+from swarm_consensus.core.base.blobs import cut
 from swarm_consensus.core.subjects.messages import BeliefSeen
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.features.rollout.manifest import FORMAT
@@ -16,7 +17,6 @@ from swarm_consensus.features.rollout.protocol.values import (
     PushFile,
     RollBack,
 )
-from swarm_consensus.inference.parameters.blobs import cut
 from swarm_consensus.inference.pushed.offers import RunnerStatus
 
 OLD = ('stop', 'go')

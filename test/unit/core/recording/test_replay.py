@@ -25,6 +25,7 @@ from swarm_testing.virtual_swarm import VirtualSwarm, names, policy
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.composition.swarm_file import parse_swarm
+from swarm_consensus.core.base.blobs import HASH_BYTES, Blob
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.loop.robot import RobotRuntime
@@ -74,7 +75,6 @@ from swarm_consensus.features.shared_state.protocol.operations import Action, Sh
 from swarm_consensus.features.tasks.messages import TaskRequest, WorkerUpdate
 from swarm_consensus.features.tasks.protocol.allocation.values import Task, Worker
 from swarm_consensus.features.tasks.protocol.operations import AddTask
-from swarm_consensus.inference.parameters.blobs import HASH_BYTES, Blob
 from swarm_consensus.missions import Mission, Registry
 from swarm_consensus.runtime import events
 from swarm_consensus.simulation import world as world_module

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from swarm_consensus.core.base.blobs import cut, join
 from swarm_consensus.features.models import chunks as module
 from swarm_consensus.features.models.chunks import FolderChunks, MemoryChunks
-from swarm_consensus.inference.parameters.blobs import cut, join
 
 DATA = bytes(range(256)) * 1000
 BLOB, CHUNKS = cut(DATA)

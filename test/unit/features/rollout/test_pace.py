@@ -2,9 +2,9 @@
 
 from random import Random
 
+from swarm_consensus.core.base.blobs import CHUNK_BYTES, cut
 from swarm_consensus.features.models.protocol.messages import Chunk, ChunksNotHeld
 from swarm_consensus.features.models.protocol.transfer import BlobTransfer, TransferConfig
-from swarm_consensus.inference.parameters.blobs import CHUNK_BYTES, cut
 
 
 def test_one_chunk_at_a_time_arrives_from_one_lossy_robot_of_a_hundred():

@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
+from swarm_consensus.core.base.blobs import cut, join
 from swarm_consensus.features.rollout.messages import ChosenFiles
 from swarm_consensus.features.rollout.protocol.values import FileRevision, ModelRow, PushedFile
 from swarm_consensus.features.rollout.store import FileStore
-from swarm_consensus.inference.parameters.blobs import cut, join
 
 
 def stored(directory, content=b'model{}', index=5):

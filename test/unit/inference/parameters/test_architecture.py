@@ -7,6 +7,7 @@ from hypothesis import strategies as st
 import numpy as np
 import pytest
 
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.inference.parameters.architecture import (
     PARAMETERS_MAX,
     Architecture,
@@ -15,7 +16,6 @@ from swarm_consensus.inference.parameters.architecture import (
     from_bytes,
     to_bytes,
 )
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 TENSORS = (Tensor('w', (2, 3)), Tensor('b', (3,), 'float16'), Tensor('s', (), 'float64'))
 ARCHITECTURE = Architecture(TENSORS)

@@ -11,7 +11,9 @@ import pytest
 from swarm_testing.onnx_models import linear_model
 from swarm_testing.patience import WAIT_S
 
+from swarm_consensus.core.base.blobs import Blob, chunks_of, cut, join
 from swarm_consensus.core.base.parameter import Value
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.core.settings.consensus_parameters import CONSENSUS_PARAMETERS
 from swarm_consensus.features.models.messages import (
@@ -27,8 +29,6 @@ from swarm_consensus.features.models.protocol.exchange import Make, Ready
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
 from swarm_consensus.features.models.protocol.quantise import Encoding
 from swarm_consensus.inference.parameter_file import arrays_from_bytes, arrays_to_bytes, read_arrays
-from swarm_consensus.inference.parameters.blobs import Blob, chunks_of, cut, join
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 WEIGHTS = np.random.default_rng(0).normal(size=(100, 4)).astype(np.float32)
 INCARNATION = 7

@@ -8,6 +8,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 import pytest
 
+from swarm_consensus.core.base.blobs import Blob
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.features.models.protocol.contributions import (
     ROBOTS_MAX,
     ContributionManifest,
@@ -18,8 +20,6 @@ from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
 from swarm_consensus.features.models.protocol.quantise import Encoding
 from swarm_consensus.features.models.protocol.version import ModelVersion, version_from
 from swarm_consensus.inference.parameters.architecture import Architecture, Tensor
-from swarm_consensus.inference.parameters.blobs import Blob
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 ARCHITECTURE = Architecture([Tensor('w', (10, 30))])
 HASH = bytes.fromhex(ARCHITECTURE.hash)

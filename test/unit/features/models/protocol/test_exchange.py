@@ -10,11 +10,11 @@ import numpy as np
 import pytest
 from swarm_testing.model_swarm import ModelSwarm
 
+from swarm_consensus.core.base.blobs import Blob, cut
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind
 from swarm_consensus.features.models.protocol.quantise import Encoding
 from swarm_consensus.inference.parameters.architecture import Architecture, Tensor
-from swarm_consensus.inference.parameters.blobs import Blob, cut
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 # Three chunks of parameters as float32.
 ARCHITECTURE = Architecture([Tensor('w', (100, 200)), Tensor('b', (300,))])
@@ -148,7 +148,7 @@ def test_late_contributions_do_not_block_new_version():
 
 
 def cut_of(robot, blob: Blob) -> list[bytes]:
-    from swarm_consensus.inference.parameters.blobs import chunks_of
+    from swarm_consensus.core.base.blobs import chunks_of
 
     return list(chunks_of(blob, robot.kept.get))
 

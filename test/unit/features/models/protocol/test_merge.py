@@ -9,9 +9,9 @@ from hypothesis import strategies as st
 import numpy as np
 import pytest
 
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.features.models.protocol import merge as merging
 from swarm_consensus.features.models.protocol.merge import Rule, RuleKind, Update, merge
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 MEAN = Rule()
 

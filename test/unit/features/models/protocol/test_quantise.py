@@ -7,6 +7,7 @@ from hypothesis import strategies as st
 import numpy as np
 import pytest
 
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.features.models.protocol.quantise import (
     BLOCK,
     LEVELS,
@@ -15,7 +16,6 @@ from swarm_consensus.features.models.protocol.quantise import (
     decode,
     encode,
 )
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 LOSSY = [Encoding.FLOAT16, Encoding.INT8]
 FLOATS = st.floats(width=32, allow_nan=False, allow_infinity=False)

@@ -15,6 +15,7 @@ from hypothesis import strategies as st
 import numpy as np
 import pytest
 
+from swarm_consensus.core.base.blobs import CHUNK_BYTES, HASH_BYTES, Blob, chunk_hash, cut, join
 from swarm_consensus.features.models.protocol.effects import Arrived, MalformedBlob
 from swarm_consensus.features.models.protocol.messages import (
     HASHES_MAX,
@@ -24,14 +25,6 @@ from swarm_consensus.features.models.protocol.messages import (
     Message,
 )
 from swarm_consensus.features.models.protocol.transfer import BlobTransfer, TransferConfig
-from swarm_consensus.inference.parameters.blobs import (
-    CHUNK_BYTES,
-    HASH_BYTES,
-    Blob,
-    chunk_hash,
-    cut,
-    join,
-)
 
 CONFIG = TransferConfig(answer_ticks=8, lacking_ticks=16)
 

@@ -6,6 +6,8 @@ import numpy as np
 import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
+from swarm_consensus.core.base.blobs import Blob, cut, join
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.runtime_types.events import Notice
 from swarm_consensus.features.models.messages import (
@@ -34,8 +36,6 @@ from swarm_consensus.inference.parameters.architecture import (
     from_bytes,
     to_bytes,
 )
-from swarm_consensus.inference.parameters.blobs import Blob, cut, join
-from swarm_consensus.inference.parameters.errors import ParametersError
 from swarm_consensus.simulation.network import Faults
 
 # Three chunks of parameters.

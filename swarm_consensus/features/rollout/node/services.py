@@ -6,23 +6,23 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
 import threading
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 import msgspec
 from std_msgs.msg import String
 
 from swarm_consensus import msg
+from swarm_consensus.core.base.blobs import CHUNK_BYTES, chunk_hash, chunks_of
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.audit import audit_change
 from swarm_consensus.core.node.node_part import NodePart, PartContext
-from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.core.ros.same_fields import to_message
 from swarm_consensus.features.rollout import messages
+from swarm_consensus.features.rollout.manifest import DIRECTORY
 from swarm_consensus.features.rollout.protocol.values import (
-    RUNNERS_MAX,
     EndTrial,
     ModelChange,
     PushedFile,
@@ -30,22 +30,19 @@ from swarm_consensus.features.rollout.protocol.values import (
     RollBack,
 )
 from swarm_consensus.features.rollout.settings import RolloutSettings
-from swarm_consensus.inference.parameters.blobs import CHUNK_BYTES, chunk_hash, chunks_of
+from swarm_consensus.features.rollout.store import FileStore
 from swarm_consensus.inference.pushed.offers import RunnerStatus
 from swarm_consensus.srv import ChangeModel, ListModels
-
-if TYPE_CHECKING:
-    from swarm_consensus.features.rollout.store import FileStore
 
 DEADLINE_S_MAX = 86_400.0
 
 
 class RolloutServices(NodePart):
-    """Node part for the rollout."""
+    """Serves `RolloutInterface`, whose publisher is `assignments`."""
 
     outputs = (messages.ChosenFiles,)
 
-    def __init__(self, context: PartContext) -> None:
+    def __init__(self, context: PartContext, assignments: Any) -> None:
         super().__init__(context)
         self._context = context
         self._models = context.config.of(RolloutSettings).models_by_node()
@@ -54,10 +51,7 @@ class RolloutServices(NodePart):
         self._directory: Path | None = None
         self._store: FileStore | None = None
         self._lock = threading.Lock()
-        self._serve(ChangeModel, 'change_model', self._on_change)
-        self._serve(ListModels, 'list_models', self._on_list)
-        self._assignments = self._advertise(String, 'model_assignments', latched_qos(1))
-        self._subscribe(String, 'model_status', self._on_status, reliable_qos(RUNNERS_MAX))
+        self._assignments = assignments
 
     def begin(self, driver: Driver) -> None:
         """Prepare the thread, which starts with its first job."""
@@ -65,11 +59,11 @@ class RolloutServices(NodePart):
         self._thread = ThreadPoolExecutor(1, 'rollout')
 
     def runtime_arguments(self, folder: Path, incarnation: int) -> dict[str, Any]:
-        """Assign the files of the last boot, and give the runtime access to the chunks."""
-        self._directory = folder / 'rollout'
+        """Assign the files of the last boot."""
+        self._directory = folder / DIRECTORY
         if self._directory.exists():
             self._in_thread(None)
-        return {'file_chunks': lambda: self._opened().chunks}
+        return {}
 
     def end(self) -> None:
         """Join the thread."""
@@ -83,10 +77,8 @@ class RolloutServices(NodePart):
         """Pass the choice to the thread."""
         self._in_thread(output)
 
-    def _opened(self) -> FileStore:
-        # Most swarms never push a file.
-        from swarm_consensus.features.rollout.store import FileStore
-
+    def open_store(self) -> FileStore:
+        """Return the store; raise ValueError while the node is inactive."""
         with self._lock:
             if self._directory is None:
                 raise ValueError(INACTIVE)
@@ -105,7 +97,7 @@ class RolloutServices(NodePart):
 
     def _assign(self, chosen: messages.ChosenFiles | None) -> None:
         """Provide the files of a choice, or with None of the saved one, and tell the nodes."""
-        store = self._opened()
+        store = self.open_store()
         try:
             if chosen is None:
                 store.load()
@@ -119,7 +111,8 @@ class RolloutServices(NodePart):
         if (driver := self._driver) is not None:
             driver.put(missing)
 
-    def _on_status(self, message: String) -> None:
+    def on_status(self, message: String) -> None:
+        """Take a message of `model_status`."""
         try:
             status = msgspec.json.decode(message.data, type=RunnerStatus)
         except (msgspec.DecodeError, RecursionError) as error:
@@ -131,9 +124,10 @@ class RolloutServices(NodePart):
             self._context.pushed_models[:] = sorted(filter(None, self._pushed.values()))
             driver.put(messages.RunnerUpdate(status))
 
-    async def _on_list(
+    async def on_list(
         self, request: ListModels.Request, response: ListModels.Response
     ) -> ListModels.Response:
+        """Serve `list_models`."""
         answer = await self._ask(messages.ModelListRequest)
         found = answer.listing if answer else messages.ModelListing(Status.REFUSED, INACTIVE)
         return to_message(
@@ -143,9 +137,10 @@ class RolloutServices(NodePart):
             runners=[to_message(msg.ModelRunner(), each) for each in found.runners],
         )
 
-    async def _on_change(
+    async def on_change(
         self, request: ChangeModel.Request, response: ChangeModel.Response
     ) -> ChangeModel.Response:
+        """Serve `change_model`."""
         own_answer = partial(messages.ModelChangeResponse, 0)
         try:
             if request.operation == request.UPLOAD:
@@ -170,7 +165,7 @@ class RolloutServices(NodePart):
     def _keep(self, data: bytes, leaves: bool) -> None:
         if len(data) > messages.UPLOAD_CHUNKS_MAX * CHUNK_BYTES:
             raise ValueError(f'an upload has at most {messages.UPLOAD_CHUNKS_MAX} chunks')
-        chunks = self._opened().chunks
+        chunks = self.open_store().chunks
         for start in range(0, len(data), CHUNK_BYTES):
             chunk = data[start : start + CHUNK_BYTES]
             if not chunks.keep(chunk_hash(chunk, leaf=leaves), chunk):
@@ -186,7 +181,7 @@ class RolloutServices(NodePart):
         if not (0 <= request.time_max <= DEADLINE_S_MAX and 0 < request.deadline <= DEADLINE_S_MAX):
             raise ValueError(f'time_max and deadline must be from 0 to {DEADLINE_S_MAX:g} s')
         file = msgspec.json.decode(request.description, type=PushedFile)
-        chunks = self._opened().chunks
+        chunks = self.open_store().chunks
         if not all(map(chunks.held, chunks_of(file.blob, chunks.read))):
             raise ValueError('the upload is incomplete; push the file again')
         return PushFile(request.model, file, request.time_max, request.deadline)

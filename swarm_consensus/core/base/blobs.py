@@ -14,8 +14,8 @@ import hashlib
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.values import value
-from swarm_consensus.inference.parameters.errors import ParametersError
 
 CHUNK_BYTES = 32_768
 HASH_BYTES = 32

@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 import numpy as np
 import pytest
 
-from swarm_consensus.inference.parameters import blobs
-from swarm_consensus.inference.parameters.blobs import (
+from swarm_consensus.core.base import blobs
+from swarm_consensus.core.base.blobs import (
     BLOB_BYTES_MAX,
     CHUNK_BYTES,
     FANOUT,
@@ -19,7 +19,7 @@ from swarm_consensus.inference.parameters.blobs import (
     cut,
     join,
 )
-from swarm_consensus.inference.parameters.errors import ParametersError
+from swarm_consensus.core.base.problems import ParametersError
 
 
 def pattern(size: int) -> bytes:

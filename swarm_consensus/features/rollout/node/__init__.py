@@ -1,0 +1,1 @@
+"""The rollout in consensus_node."""
