@@ -175,6 +175,7 @@ class BlobTransfer:
         self._read = read
         self.counters = TransferCounters()
         self._now = 0
+        self._in_flight_max: int | None = None
         self._fetches: OrderedDict[Blob, _Fetch] = OrderedDict()
         self._wants: dict[bytes, _Want] = {}
         self._under_way: dict[bytes, _Want] = {}
@@ -323,8 +324,9 @@ class BlobTransfer:
     def _lacks(self, chunk: bytes, want: _Want, robot: str) -> None:
         want.lacking[robot] = self._now + self._config.lacking_ticks
         if want.holder == robot:
-            # Otherwise robots without the blob would be preferred to a source after its timeouts.
-            self._peers[robot].halve_window()
+            if self._in_flight_max is not None:
+                # The few requests must not all go to robots that lack the blob.
+                self._peers[robot].halve_window()
             self._release(chunk, want)
 
     def _release(self, chunk: bytes, want: _Want) -> None:
@@ -353,6 +355,7 @@ class BlobTransfer:
         :param in_flight_max: limit on the requested chunks, over all robots.
         """
         self._now += ticks
+        self._in_flight_max = in_flight_max
         if self._serving and may_serve:
             served = self._serving.take(self._config.serve_per_tick * ticks)
             self.counters.served += len(served)
@@ -363,7 +366,7 @@ class BlobTransfer:
             if name not in alive and not self._peers[name].under_way:
                 del self._peers[name]
         self._expire()
-        self._ask(alive, in_flight_max)
+        self._ask(alive)
 
     def _expire(self) -> None:
         for chunk, want in tuple(self._under_way.items()):
@@ -373,7 +376,7 @@ class BlobTransfer:
                 want.attempts += 1
                 self._release(chunk, want)
 
-    def _ask(self, alive: Collection[str], in_flight_max: int | None) -> None:
+    def _ask(self, alive: Collection[str]) -> None:
         others = sorted(alive)
         room = {
             name: int(self._peers.setdefault(name, _Peer()).window) - self._peers[name].under_way
@@ -381,8 +384,8 @@ class BlobTransfer:
         }
         asked: dict[str, list[bytes]] = {}
         free = sum(max(0, each) for each in room.values())
-        if in_flight_max is not None:
-            free = min(free, max(0, in_flight_max - len(self._under_way)))
+        if self._in_flight_max is not None:
+            free = min(free, max(0, self._in_flight_max - len(self._under_way)))
         passed_over = 0
         for chunk, want in self._wants.items():
             if not free:
