@@ -31,7 +31,7 @@ EDGE_MIN = 5.0
 OUTLIERS = 4
 # Drivers repeat an image for a moment when they run faster than the sensor.
 FROZEN_S = 1.5
-# A fault is reported once it has lasted this long, so not while the exposure adapts.
+# Delay before a fault is reported, so that auto-exposure has time to settle.
 LASTING_S = 1.5
 
 _LUMA = {

@@ -109,7 +109,7 @@ class PlaceDocument(Struct):
 
 
 class TaskDocument(Struct):
-    """A task, with the fields of NewTask. Its times count from now, and may be negative."""
+    """A task, with the fields of NewTask. Times are seconds from now; negative ones are past."""
 
     name: str
     status: _TaskStatus

@@ -97,7 +97,7 @@ class DispatchFeature(Feature):
         return self._state.of(DispatchTable)
 
     def handle(self, request: DispatchInput, now_ns: int, outputs: list[Output]) -> None:
-        """Take a request."""
+        """Handle a request to add or read work."""
         if reason := self._refusal(request):
             outputs.append(_failure(request, Status.REFUSED, reason))
         elif isinstance(request, DispatchRequest):

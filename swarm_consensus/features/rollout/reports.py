@@ -47,7 +47,7 @@ class OwnRunners:
         self._heard_ns = dict.fromkeys(self._models, now_ns)
 
     def note(self, status: RunnerStatus, now_ns: int) -> None:
-        """Take the status of a node."""
+        """Store the status of a node."""
         is_valid = all(0 <= each < 2**63 for each in (status.revision, status.tried))
         if status.node in self._models and is_valid:
             self._statuses[status.node] = status

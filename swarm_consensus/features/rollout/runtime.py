@@ -43,7 +43,7 @@ TRIAL_MIN_NS = 3 * SECOND
 FETCHED_STEP = 10
 BURST_S = 0.1
 DISK_RETRY_NS = 60 * SECOND
-# A node that has not caught up after this time is a finding.
+# Delay before `model-behind` is reported for a node that still runs another file.
 BEHIND_NS = 30 * SECOND
 
 
@@ -99,7 +99,7 @@ class RolloutFeature(Feature):
         return self._core.state.of(RolloutTable)
 
     def handle(self, request: messages.RolloutInput, now_ns: int, outputs: list[Output]) -> None:
-        """Take a request or an update."""
+        """Handle a service request, the status of an inference node, or missing files."""
         if isinstance(request, messages.ModelChangeRequest):
             self._core.proposals.request(ROLLOUT, request, now_ns, outputs, self._refusal())
         elif isinstance(request, messages.ModelListRequest):

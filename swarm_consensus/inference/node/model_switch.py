@@ -63,7 +63,7 @@ class ModelSwitch:
         self._thread = started('model switch', self._work, failed)
 
     def assign(self, assignment: ModelAssignment) -> None:
-        """Take the newest assignment."""
+        """Set the files to run and to try, and wake the thread if they have changed."""
         if assignment != self._assignment:
             self._assignment = assignment
             self._changed.set()

@@ -112,7 +112,7 @@ class RolloutServices(NodePart):
             driver.put(missing)
 
     def on_status(self, message: String) -> None:
-        """Take a message of `model_status`."""
+        """Handle a message on `model_status`."""
         try:
             status = msgspec.json.decode(message.data, type=RunnerStatus)
         except (msgspec.DecodeError, RecursionError) as error:

@@ -102,7 +102,7 @@ class ScoutSensors:
             self._scout.see(tracking.view, tracking.base, partial(self._scan_at, stamp_ns))
 
     def on_blind(self, header: Header) -> None:
-        """Take a message of `blind_images`."""
+        """Handle a message on `blind_images`."""
         if len(self._blind_ns) >= CAMERAS_MAX:
             self._blind_ns.clear()
         self._blind_ns[header.frame_id.lstrip('/')] = stamp_to_ns(header.stamp)

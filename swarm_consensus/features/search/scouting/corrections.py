@@ -63,7 +63,7 @@ class MapCorrections:
         self._object_by_question: dict[int, int] = {}
 
     def update(self, questions: Sequence[QuestionRow], pages: Sequence[ScorePage]) -> None:
-        """Take the questions in force and all robots' scores, and bind new answers to tracks."""
+        """Store the current questions and all robots' scores, and bind new answers to tracks."""
         earlier = self._questions
         self._questions = {question.number: question for question in questions}
         if self._questions == earlier and pages == self._pages:
@@ -153,7 +153,7 @@ class MapCorrections:
         by_name = _indices_by_name(objects) if answered else {}
         answers = {}
         followed = {}
-        # The newest answer about an object counts.
+        # A newer answer about the same object overrides an older one.
         for question in sorted(answered, key=lambda each: each.changed_ms):
             index = self._answered_object(question, objects, by_name)
             if index is None:

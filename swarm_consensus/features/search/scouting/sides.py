@@ -75,7 +75,7 @@ class SideScores:
             self._count(image, self._questions)
 
     def update(self, questions: Sequence[QuestionRow]) -> None:
-        """Take the questions in force."""
+        """Store the current questions, and score new ones on the recent images."""
         self._questions = [each for each in questions if not each.operator]
         earlier = self._by_question
         self._by_question = {

@@ -102,7 +102,7 @@ async def propose(call: ApiCall, subject: LongName, body: ProposalInput) -> Deci
 
 async def _document(call: ApiCall, robot: str, decision: Decision, stale: bool) -> DecisionDocument:
     line = line_of(decision, decision.stamp_ns, {robot})
-    # The stamp is that of the read, so the time of the decision is unknown.
+    # `stamp_ns` is the time of the read, not of the decision, so the key has no time.
     key = DecisionId(0, robot, line.level, line.revision, line.subject)
     heard = heard_robots(await call.swarm.view())
     found = await explain_line(event_log_reader(call.swarm.context), heard, key, line)
