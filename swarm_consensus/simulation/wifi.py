@@ -2,7 +2,20 @@
 A radio like Wi-Fi with an access point: loss in bursts, and a delay with a long tail.
 
 Both are processes in time, so frames that are sent back to back share their fate.
-docs/simulation.md lists the sources, and which parameters are measured or chosen.
+A later frame can overtake a delayed frame, which a real queue rarely allows.
+
+Each robot's path to the access point is good or bad (Gilbert-Elliott in continuous time), and a
+bad path loses all frames from and to that robot. Paths are independent, since [1] found them
+weakly correlated. Only the delay's percentiles are measured [2], between campus devices and their
+access points; the model uses them for a frame's way up and down. The other values are chosen.
+Roaming gaps vary widely between handoffs and vendors [3].
+
+[1] Miu, Tan, Balakrishnan and Apostolopoulos, "Divert: Fine-grained Path Selection for Wireless
+    LANs", MobiSys 2004. http://nms.csail.mit.edu/divert/
+[2] Sui et al., "Characterizing and Improving WiFi Latency in Large-Scale Operational Networks",
+    MobiSys 2016. https://doi.org/10.1145/2906388.2906393
+[3] Mishra, Shin and Arbaugh, "An Empirical Analysis of the IEEE 802.11 MAC Layer Handoff
+    Process", ACM SIGCOMM CCR 33(2), 2003.
 """
 
 from __future__ import annotations

@@ -1,5 +1,7 @@
 """
-Five robots share two docks in the fast world, with each kind of battery (docs/charging.md).
+Five robots share two docks in the fast world, with each kind of battery.
+
+The results are in bench/results/fleet.md.
 
 One attempt to dock in five misses, and each part of a robot restarts while that is at a dock.
 HOURS sets the length of a run, and BATTERY selects one kind.

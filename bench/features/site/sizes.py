@@ -1,5 +1,7 @@
 """
-Robots with the footprint of a MiR100 in the fast world, alone and among small ones (docs/site.md).
+Robots with the footprint of a MiR100 in the fast world, alone and among small ones.
+
+The results are in bench/results/fleet.md.
 
 SHIFTS sets the number of seeds. With DATA, a directory that has office_walls.yaml, the doors of
 that map are measured too.

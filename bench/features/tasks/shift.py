@@ -1,5 +1,5 @@
 """
-Shifts in the fast world, with a kill or a split every 20 minutes (docs/shift.md).
+Shifts in the fast world, with a kill or a split every 20 minutes (bench/results/fleet.md).
 
 SHIFTS sets the number of seeds, and HOURS the length of each shift.
 """
@@ -38,7 +38,7 @@ from swarm_consensus.simulation.node.parameters import SimulationSettings
 FILE = Path(__file__).parents[3] / 'worlds/shift/swarm.yaml'
 FAULT_EVERY_S = 1200
 FAULTS = ShiftFault.LEADER, ShiftFault.SPLIT, ShiftFault.KILL, ShiftFault.SPLIT
-# What may grow, up to the limits in docs/shift.md.
+# What may grow, up to the limits in bench/results/fleet.md.
 RETAINED = {
     'ended tasks': ('TaskBook._ended', 'TaskBook.itineraries'),
     'ended missions': ('Missions._rows', 'Missions._ended_order', 'MissionRow.history'),

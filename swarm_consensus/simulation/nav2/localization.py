@@ -1,8 +1,9 @@
 """
 Models of a robot's localization. No ROS.
 
-`AmclModel` follows what the AMCL of Nav2 1.4.2 was measured to do; docs/simulation.md has the
+`AmclModel` follows what the AMCL of Nav2 1.4.2 was measured to do; bench/results/fleet.md has the
 figures. It does not read the map, so its error does not depend on where the robot is.
+The variance of the heading is chosen, not measured.
 """
 
 from __future__ import annotations
