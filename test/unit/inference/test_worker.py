@@ -6,6 +6,7 @@ import threading
 import time
 
 import pytest
+from swarm_testing.idleness import assert_idle, threads_of
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.inference import worker as module
@@ -184,10 +185,9 @@ def test_rate_change_applies_to_an_already_queued_frame():
     worker.stop()
 
 
-def test_idle_worker_uses_no_cpu():
+def test_idle_worker_sleeps():
+    others = threads_of()
     worker: InferenceWorker[int] = InferenceWorker(lambda _: None, print, rate_max=30.0)
     worker.start()
-    before = time.process_time()
-    time.sleep(0.5)
-    assert time.process_time() - before < 0.05
+    assert_idle(threads_of() - others, wake_ups_per_s_max=10, seconds=0.3)
     worker.stop()

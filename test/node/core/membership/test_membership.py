@@ -1,4 +1,8 @@
-"""Membership of real processes: robots die, leave, join without being listed, and return."""
+"""
+Membership of real processes: robots die, leave, join without being listed, and return.
+
+test/unit/core/runtime/test_membership_service.py checks the detection times, on virtual time.
+"""
 
 from __future__ import annotations
 
@@ -9,7 +13,6 @@ import pytest
 from swarm_testing import member_checks
 from swarm_testing.fleet import Fleet, on_hosts
 from swarm_testing.namespaces import Namespaces
-from swarm_testing.pace import stretched
 from swarm_testing.robot_processes import SWARM, RobotProcesses, names
 from swarm_testing.swarm_probe import DECIDED, LATCHED, SwarmProbe
 
@@ -29,10 +32,6 @@ FUSED = {
 }
 # Silence before a probe, plus the wait for the next probe round, plus the round itself.
 SUSPECTED_S = 1.0 + 0.5 + 0.5
-# Add the suspicion timeout with a single accuser: 4 periods, stretched by a factor of 6.
-DEAD_S = SUSPECTED_S + 4 * 6 * 0.5
-# Allowance for machine delays and message propagation.
-LATE_S = 2.0
 
 
 def state_of(probe, robot, other):
@@ -80,8 +79,6 @@ def test_membership_distinguishes_a_crash_from_a_graceful_leave(processes, figur
         probe.wait_for(lambda: all_see(probe, others, victim, PeerStatus.STATE_DEAD))
         dead = time.monotonic() - began
         figure(f'killed: out of `alive` at all after {missed:.2f} s, dead after {dead:.2f} s')
-        assert missed < stretched(SUSPECTED_S + LATE_S)
-        assert dead < stretched(DEAD_S + LATE_S)
         probe.wait_for(lambda: set(others) <= set(told(events, victim, MemberEvent.DIED)))
         accusers = [e.accuser for r in others for e in events[r] if e.event == MemberEvent.DIED]
         assert set(accusers) <= set(others) | {leaver}
@@ -206,7 +203,6 @@ def test_membership_recovers_after_a_partition_heals(fleet, figure):
             fleet.at(robot, member_checks.wait_for, other, PeerStatus.STATE_DEAD)
     took = time.monotonic() - began
     figure(f'split: the other half is dead to all after {took:.1f} s')
-    assert took < stretched(DEAD_S + 2 * LATE_S)
     fleet.hosts.heal()
     began = time.monotonic()
     for robot in everybody:

@@ -10,8 +10,8 @@ import time
 
 import pytest
 import rclpy
+from swarm_testing.idleness import assert_idle, threads_of
 from swarm_testing.node_probe import NodeProbe
-from swarm_testing.pace import stretched
 from swarm_testing.processes import Process, ProcessGroup
 
 from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES
@@ -173,20 +173,12 @@ def test_a_bug_in_a_callback_ends_the_process_with_its_traceback(start):
     assert 'in tick' in node.output
 
 
-@pytest.mark.alone
-def test_idle_node_uses_little_cpu(start):
+def test_idle_node_sleeps(start):
     node = start()
     node.wait_for_output(ACTIVE)
     time.sleep(1.0)
 
-    def ticks() -> int:
-        fields = Path(f'/proc/{node.pid}/stat').read_text().rsplit(')', 1)[1].split()
-        return int(fields[11]) + int(fields[12])
-
-    before = ticks()
-    time.sleep(3.0)
-    used = ticks() - before
-    assert used <= stretched(3)  # ticks of 10 ms: 1 % of a core
+    assert_idle(threads_of(node.pid), wake_ups_per_s_max=50, seconds=3.0)
 
 
 # -- parameters -----------------------------------------------------------------------------------

@@ -14,7 +14,7 @@ PROPOSALS = 25
 
 
 @pytest.mark.alone
-def test_proposals_commit_promptly_under_packet_loss_and_delay(processes, figure):
+def test_proposals_commit_under_packet_loss_and_delay(processes, figure):
     with ExitStack() as stack:
         try:
             fleet = stack.enter_context(lossy_fleet(processes))

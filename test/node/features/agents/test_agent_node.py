@@ -13,7 +13,6 @@ import math
 from pathlib import Path
 import sys
 import threading
-import time
 
 from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus
 from PIL import Image as Pillow
@@ -236,7 +235,7 @@ def test_invalid_llm_answers_give_no_evidence_and_are_logged_once(
     endpoint.answer = lambda request, marks: f'I cannot say {next(numbers)}'
     beliefs = probe.collect(Belief, 'belief')
     states = probe.collect(DiagnosticStatus, 'inference_status')
-    node = start(processes, endpoint=endpoint.url, asks=2, period=0.1)
+    node = start(processes, endpoint=endpoint.url, asks=2, period=0.1, timeout=3600.0)
     probe.wait_for(lambda: len(endpoint.requests) > 8 and states)
     said = probe.wait_for(lambda: [s for s in states if s.level == DiagnosticStatus.ERROR])[-1]
     assert said.name == 'door'
@@ -248,20 +247,20 @@ def test_invalid_llm_answers_give_no_evidence_and_are_logged_once(
     probe.wait_for(lambda: beliefs)
     node.wait_for_output('gives evidence again')
     assert node.output.count('none of the labels') == 1
-    # A hanging request does not block shutdown.
+    # A hanging request does not block shutdown, although it neither ends nor times out.
     hangs, over = threading.Event(), threading.Event()
 
     def hang(request: dict, marks: dict[str, str]) -> str:
         hangs.set()
-        over.wait(WAIT_S)
+        over.wait()
         return ''
 
     endpoint.answer = hang
-    probe.wait_for(hangs.is_set)
-    begun = time.monotonic()
-    assert node.interrupt() == 0
-    assert time.monotonic() - begun < 25.0
-    over.set()
+    try:
+        probe.wait_for(hangs.is_set)
+        assert node.interrupt() == 0
+    finally:
+        over.set()
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,6 @@ import pytest
 from swarm_testing import shared_checks
 from swarm_testing.fleet import Fleet, on_hosts
 from swarm_testing.namespaces import Namespaces
-from swarm_testing.pace import stretched
 from swarm_testing.patience import WAIT_S
 from swarm_testing.robot_processes import RobotProcesses
 
@@ -19,10 +18,8 @@ from swarm_consensus.client import SharedEvent, SharedItem, SharedKind, Status, 
 from swarm_consensus.srv import SharedChange
 
 CUT_S = 20.0
-# Time limit after the heal, including rediscovery by the bridge, DDS and the swarm.
-AGREE_S = 2.0
 # The robots are not queried for this long; their own stamps show when they learned each change.
-ALONE_S = 2 * AGREE_S
+ALONE_S = 4.0
 
 
 async def until(condition) -> None:
@@ -125,12 +122,13 @@ def fleet(processes) -> Iterator[Fleet]:
 
 
 @pytest.mark.alone
-def test_shared_state_converges_within_two_seconds_after_a_partition_heals(fleet):
+def test_shared_state_converges_after_a_partition_heals(fleet, figure):
     """
     No write from either half is lost during a partition of 20 s.
 
     Each robot timestamps its change events. It has converged at the stamp of the last event that
-    contributes to the final state.
+    contributes to the final state. That time is only reported here; protocol/test_sync.py limits
+    it to 2 s of virtual time.
     """
     fleet.wait_until_ready(fleet.names)
     for robot in fleet.names:
@@ -175,5 +173,4 @@ def test_shared_state_converges_within_two_seconds_after_a_partition_heals(fleet
     took = {
         robot: fleet.at(robot, shared_checks.told_all_at, since) - healed for robot in fleet.names
     }
-    print(f'{total} writes of each kind; agreed after {max(took.values()):.2f} s: {took}')
-    assert max(took.values()) <= stretched(AGREE_S)
+    figure(f'{total} writes of each kind; converged {max(took.values()):.2f} s after the heal')

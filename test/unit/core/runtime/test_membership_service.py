@@ -138,6 +138,21 @@ def test_isolated_robot_detects_isolation_without_declaring_peers_dead() -> None
 
 
 @pytest.mark.slow
+def test_halves_of_a_partition_declare_each_other_dead_within_the_suspicion_timeout() -> None:
+    swarm = VirtualSwarm(6)
+    swarm.elect()
+    swarm.run(2.0)
+    halves = swarm.robots[:3], swarm.robots[3:]
+    swarm.world.network.split(halves)
+    # A suspicion takes 2 s. With a single accuser it times out after 24 periods of 0.5 s.
+    swarm.run(14.0)
+    for half, other in (halves, halves[::-1]):
+        for robot in half:
+            alive = {peer: MemberState.ALIVE for peer in half if peer != robot}
+            assert states(swarm, robot) == alive | dict.fromkeys(other, MemberState.DEAD)
+
+
+@pytest.mark.slow
 def test_indirectly_reachable_robot_stays_alive() -> None:
     swarm = VirtualSwarm(4)
     swarm.elect()

@@ -12,6 +12,7 @@ import threading
 import time
 
 import pytest
+from swarm_testing.idleness import assert_idle, threads_of
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.core.processes.child_process import ProcessCommand
@@ -342,13 +343,12 @@ def test_output_flood_and_endless_line_are_split_and_forwarded(watch: Watch) -> 
     assert max(len(line) for _, line in watch.lines) < 100_000
 
 
-def test_idle_supervisor_uses_no_cpu(watch: Watch) -> None:
+def test_idle_supervisor_sleeps(watch: Watch) -> None:
+    others = threads_of()
     supervisor = watch(command(POLITE))
     supervisor.start()
     assert watch.has_line('a/node', 'ready')
-    before = time.process_time()
-    time.sleep(0.3)
-    assert time.process_time() - before < 0.1
+    assert_idle(threads_of() - others, wake_ups_per_s_max=20, seconds=0.3)
 
 
 def test_unknown_name_and_use_after_close_raise_errors(watch: Watch) -> None:
