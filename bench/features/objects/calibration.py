@@ -1,7 +1,7 @@
 """
 Calibration of the object map's probabilities, in this release and the second release.
 
-    python -m bench.features.objects.calibration [docs/calibration.png]
+    python -m bench.features.objects.calibration [bench/results/calibration.png]
 
 calibration_world.py describes the simulation. The reliability diagram goes to the given file.
 """

@@ -1,5 +1,5 @@
 """
-Second looks and searches in the fast world (docs/performance.md, "Second look").
+Second looks and searches in the fast world (bench/results/perception.md, "Second look").
 
 Three robots search four rooms with a detector of the calibration benchmark. Then they either take
 second looks until every question has ended, or drive as far to random viewpoints; both pool their

@@ -5,6 +5,10 @@ A shared stream is a chain of epochs. Each epoch is a range of its leader's own 
 committed once the range covers it. Each update requires the previous version, so a closed epoch
 cannot grow: its leader is fenced. This follows the virtual log of Delos (Balakrishnan et al.,
 2020), which chains logs in the same way.
+
+The keys under `log/@shared/<stream>/` hold JSON arrays: `head` is the current `Epoch`,
+`epochs/<number>` a former one, and `producers/<name>` a `ProducerProgress`. On disk, a record's key
+is `token/producer/number/key`; records without their epoch's token are ignored.
 """
 
 from __future__ import annotations

@@ -8,6 +8,8 @@ such pattern, but it is rarely detected (`rarely_detected`), or never together w
 
 Only *lone* landmarks, which no other robot reports, can be ghosts. A landmark that is removed by
 mistake returns when it is detected again.
+
+There is no batch optimisation, because GTSAM removed no further ghost from the merged MRCLAM maps.
 """
 
 from __future__ import annotations
