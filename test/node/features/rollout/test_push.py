@@ -15,7 +15,9 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.smoke_swarms import ready_swarm, run_command
 
 from swarm_consensus.client.swarm_client import SwarmClient
-from swarm_consensus.msg import Belief
+from swarm_consensus.core.ros.qos import latched_qos
+from swarm_consensus.core.transport.hashes import labels_hash
+from swarm_consensus.msg import Belief, Decision
 
 SWARM = """
 swarm: push
@@ -73,6 +75,13 @@ def wait_for_choice(choice):
     eventually(lambda: choice in command('decide', 'sign', '--robot', 'robot_1')[1])
 
 
+def switch_off_robot_3(swarm):
+    swarm.kill(['robot_3'])
+    # It may have been the leader. A write succeeds only after the election.
+    eventually(lambda: command('kv', 'put', 'ready', 'yes', '--robot', 'robot_1')[0] == 0)
+    eventually(lambda: 'away' in command('models', '--robot', 'robot_1')[1])
+
+
 def test_bad_files_are_refused_with_their_cause_and_nothing_changes(beliefs, tmp_path):
     good = classifier(tmp_path / 'good.onnx', [[8, 0], [0, 8]])
     (tmp_path / 'cut.onnx').write_bytes(good.read_bytes()[:100])
@@ -98,8 +107,7 @@ def test_new_labels_reach_a_robot_that_was_off_outlast_a_power_cut_and_roll_back
     file = with_ballast(small, tmp_path / 'new one.onnx', size=500_000)
     (tmp_path / 'labels.txt').write_text('\n'.join(labels))
     assert models().count('runs the file of swarm.yaml') == 3
-    swarm.kill(['robot_3'])
-    eventually(lambda: 'away' in command('models', '--robot', 'robot_1')[1])
+    switch_off_robot_3(swarm)
     wait_for_choice('stop')
     output = models(f'push signs "{file}" --set temperature=2')
     assert 'accuracy unknown' in output and 'agrees on 0 of' in output
@@ -125,3 +133,36 @@ def test_new_labels_reach_a_robot_that_was_off_outlast_a_power_cut_and_roll_back
     assert first.revision == repeated.revision > 0
     wait_for_choice('halt')
     assert models('rollback signs --original').count('runs the file of swarm.yaml') == 3
+
+
+def test_no_decision_mixes_labels_whose_order_a_push_has_swapped(swarm, beliefs, tmp_path):
+    """Both files see `stop`. Read with the new labels, one old belief would outweigh the others."""
+    file = classifier(tmp_path / 'swapped.onnx', [[0, 1], [1, 0]])
+    (tmp_path / 'labels.txt').write_text('go\nstop')
+    wait_for_choice('stop')
+    with NodeProbe('/robot_1') as probe:
+        decisions = probe.collect(Decision, 'decision', latched_qos(100))
+        probe.wait_for(lambda: decisions)
+        probe.turn(1.0)
+        del decisions[:-1]
+        publisher = probe.publisher(Belief, '/robot_3/belief')
+        labels = ['stop', 'go']
+
+        def believe_in_first_label():
+            belief = Belief(subject='sign', labels=labels, log_likelihood=[0.0, -9.0])
+            belief.labels_hash = labels_hash(labels)
+            belief.header.stamp = probe.node.get_clock().now().to_msg()
+            publisher.publish(belief)
+
+        # Robot 3 returns with the old labels, and keeps publishing them after it has switched.
+        probe.node.create_timer(0.05, believe_in_first_label)
+        switch_off_robot_3(swarm)
+        models(f'push signs {file}')
+        swarm.start('robot_3')
+        probe.wait_for(lambda: any(x.labels == ['go', 'stop'] for x in beliefs['robot_3']))
+        probe.turn(3.0)
+        assert {each.choice for each in decisions if each.choice} == {'stop'}
+
+        # The same numbers count once they have the new labels.
+        labels.reverse()
+        probe.wait_for(lambda: any(each.choice == 'go' for each in decisions))
