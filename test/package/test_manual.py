@@ -36,8 +36,17 @@ EXAMPLE_PROGRAMS = [
 ]
 PUBLIC = re.compile(
     r'client|missions|(msg|srv|action|simulation|examples)(\.\w+)*'
-    r'|event_log(\.files|\.reading)?|composition\.swarm_file|runtime\.\w+_events'
+    r'|core\.(storage\.files|settings\.swarm_file|subjects\.messages)'
+    r'|features\.(event_log\.store\.reading|\w+\.messages)'
 )
+
+# Packages that exist only to keep the import paths of earlier releases working.
+RELEASED = {path.parent.name for path in ROOT.glob('swarm_consensus/_released/*/__init__.py')}
+# The upgrade guide, the specification and the generated references.
+PAGES_WITH_FORMATS = {'upgrading.md', 'wire.md', 'client.md', 'parameters.md'}
+FORMAT_OR_RELEASE = re.compile(r'\b(?:formats?\s+\d+|format_max: [1-9]\d*|releases?\s+0\.\d)', re.I)
+
+CONTRIBUTOR_PAGES = [ROOT / 'CONTRIBUTING.md', *sorted((ROOT / 'bench').rglob('*.md'))]
 
 LINK = re.compile(r'\[[^\]]*\]\(([^)\s]+)\)')
 
@@ -80,7 +89,9 @@ def resolves(page: Path, target: str) -> bool:
     return not anchor or anchor in anchors(place)
 
 
-@pytest.mark.parametrize('page', [page for page in PAGES if links(page)], ids=name_of)
+@pytest.mark.parametrize(
+    'page', [page for page in PAGES + CONTRIBUTOR_PAGES if links(page)], ids=name_of
+)
 def test_manual_links_resolve(page: Path) -> None:
     assert [target for target in links(page) if not resolves(page, target)] == []
 
@@ -185,12 +196,35 @@ def test_wrong_python_example_is_rejected(text: str, error: type[Exception]) -> 
         check_python(text)
 
 
-def private_names(text: str) -> set[str]:
-    """Return the dotted names in a text that refer to private modules of this package."""
+def module_names(text: str) -> set[str]:
+    """Return the dotted names in a text that refer to modules of this package."""
     named = re.findall(r'\bswarm_consensus\.([a-z]\w*(?:\.\w+)*)', text)
     for imported in re.findall(r'\bfrom swarm_consensus import ([\w, ]+)', text):
         named += [name.split()[0] for name in imported.split(',')]
-    return {name for name in named if not PUBLIC.fullmatch(name)}
+    return set(named)
+
+
+def private_names(text: str) -> set[str]:
+    return {name for name in module_names(text) if not PUBLIC.fullmatch(name)}
+
+
+def test_examples_import_no_compatibility_stub() -> None:
+    assert RELEASED
+    assert [
+        f'{name_of(path)}: {name}'
+        for path in [*PAGES, *EXAMPLES.rglob('*.py')]
+        for name in module_names(path.read_text())
+        if name.partition('.')[0] in RELEASED
+    ] == []
+
+
+def test_only_upgrade_guide_and_references_name_formats_and_releases() -> None:
+    assert [
+        f'{name_of(page)}: {found}'
+        for page in [README, *MANUAL]  # A model card names the release that trained the model.
+        if page.name not in PAGES_WITH_FORMATS
+        for found in FORMAT_OR_RELEASE.findall(prose(page))
+    ] == []
 
 
 def test_examples_import_only_public_modules() -> None:
@@ -203,7 +237,7 @@ def test_examples_import_only_public_modules() -> None:
 @pytest.mark.parametrize(
     'line',
     [
-        'from swarm_consensus.core.settings.swarm_file import load_swarm',
+        'from swarm_consensus.core.settings.schema import sections',
         'from swarm_consensus.client.robot_client import RobotClient',
         'from swarm_consensus import client, features',
         "activities: ['swarm_consensus.features.missions.node:drive']",
