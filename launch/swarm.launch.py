@@ -31,7 +31,7 @@ def generate_launch_description() -> LaunchDescription:
             DeclareLaunchArgument(
                 'swarm_file',
                 default_value=EXAMPLE,
-                description='The swarm.yaml that says which robots there are, and all of them.',
+                description='Path of the swarm.yaml, which lists the robots and their settings.',
             ),
             DeclareLaunchArgument(
                 'robots',
@@ -46,8 +46,8 @@ def generate_launch_description() -> LaunchDescription:
             DeclareLaunchArgument(
                 'guests',
                 default_value='',
-                description='Names of robots to run here that the swarm.yaml does not name, joined '
-                'by commas, where it says `membership: open`; without `robots` these alone.',
+                description='Comma-separated robots to run here that are not in the swarm.yaml. '
+                'Needs `membership: open`. If `robots` is empty, only the guests run.',
             ),
             DeclareLaunchArgument(
                 'use_sim_time', default_value='false', description='Take the time from /clock.'
@@ -55,7 +55,7 @@ def generate_launch_description() -> LaunchDescription:
             DeclareLaunchArgument(
                 'simulation',
                 default_value='false',
-                description='Start the embedded world as well, and take time and radio from it.',
+                description='Also start sim_node, and use its clock and simulated radio links.',
             ),
             DeclareLaunchArgument(
                 'log_level',
