@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import os
 from pathlib import Path
+import select
 import signal
 import subprocess
 import sys
@@ -29,6 +30,8 @@ CPU_GOAL_PERCENT = 4.0
 MEMORY_GOAL = 1.25
 STARTS = 3
 START_TIMEOUT_S = 30.0
+# After this time, `ros2 launch` escalates SIGINT to SIGTERM.
+EXIT_GOAL_S = 5.0
 BARE = 'a bare rclpy node'
 
 
@@ -66,6 +69,7 @@ def _idle_rows() -> list[dict[str, Any]]:
             after = [[cpu_seconds(pid) for pid in pids] for pids in robots]
             memory = [[memory_mb(pid) for pid in pids] for pids in robots]
             bare_mb, _ = memory_mb(bare)
+            exit_s = _seconds_to_exit(seers[0])
     shares = [
         [(b - a) / span * 100 for a, b in zip(first, last, strict=True)]
         for first, last in zip(before, after, strict=True)
@@ -76,6 +80,7 @@ def _idle_rows() -> list[dict[str, Any]]:
         row(f'{name}, CPU of both nodes, median', percentile(both, 50), '% of a core',
             goal=CPU_GOAL_PERCENT),
         row(f'{name}, CPU of both nodes, worst', max(both), '% of a core', goal=CPU_GOAL_PERCENT),
+        row(f'{name}, exit of inference_node after SIGINT', exit_s, 's', goal=EXIT_GOAL_S),
     ]  # fmt: skip
     for index, node in enumerate(('consensus_node', 'inference_node')):
         cpu = percentile([pair[index] for pair in shares], 50)
@@ -89,6 +94,18 @@ def _idle_rows() -> list[dict[str, Any]]:
             row(f'{name}, private memory of {node}', private, 'MB'),
         ]  # fmt: skip
     return result
+
+
+def _seconds_to_exit(pid: int) -> float:
+    """Interrupt a child process, and return the time until it exits or the wait times out."""
+    exited = os.pidfd_open(pid)
+    try:
+        began = time.monotonic()
+        os.kill(pid, signal.SIGINT)
+        select.select([exited], [], [], START_TIMEOUT_S)
+        return time.monotonic() - began
+    finally:
+        os.close(exited)
 
 
 def _start_rows() -> list[dict[str, Any]]:
