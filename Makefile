@@ -103,7 +103,7 @@ test test-all test-downloads check soak: export OPENBLAS_NUM_THREADS := 1
 
 ifeq ($(TESTS),)
 # Style and types do not depend on the distribution.
-test: $(if $(filter kilted,$(ROS)),lint)  ## lint, types, unit tests and real robots; or TESTS=path (PYTEST_ARGS='-k name')
+test: $(if $(filter kilted,$(ROS)),lint)  ## lint, types, unit tests and robot processes; or TESTS=path (PYTEST_ARGS='-k name')
 	@$(SET_UP) demo sim view test
 	@$(call run_tests,$(QUICK_RUNS)); status=$$?; \
 	echo; \
@@ -186,7 +186,7 @@ bench:  ## figures as a table and in build/bench.json (ONLY=name for one of them
 	@$(SET_UP) demo sim view bench $(if $(DATA),scores)
 	@$(BIN)/python -m bench
 
-evaluation:  ## measure, and write docs/performance.md (ONLY=name, SHORT=1, MEASURE=0)
+evaluation:  ## measure, and write the tables of docs/performance.md (ONLY=name, SHORT=1, MEASURE=0)
 	@$(SET_UP) demo sim view bench
 	@$(BIN)/python -m bench.evaluation $(if $(filter-out 0,$(SHORT)),--short) \
 		$(if $(filter 0,$(MEASURE)),--page-only)

@@ -1,7 +1,7 @@
 """
 The dashboard in headless Chromium: its speed with a large fleet, and its traffic with a quiet one.
 
-docs/dashboard.md describes the method. The traffic needs root, `ip` and `nft`.
+bench/results/network.md describes the method. The traffic needs root, `ip` and `nft`.
 """
 
 from __future__ import annotations
