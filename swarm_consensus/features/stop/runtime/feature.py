@@ -64,6 +64,9 @@ PING_AFTER_NS = SECOND // 4
 PING_NS = SECOND // 10
 # Number of request ids kept for deduplication.
 REQUESTS_MAX = 256
+# A robot that knows this format persists a stop even before all robots of a new swarm have started.
+# With a lower `format_max` it does not, so that old recordings replay and a rollback is possible.
+ALWAYS_PERSIST_FORMAT = 25
 
 _MAJORITY_HEARD = (
     'this robot hears a majority of the swarm, which can release the stop for all: release it '
@@ -255,6 +258,11 @@ class StopFeature(Feature):
         """Return whether all robots support stops."""
         return self._state.format >= KINDS[StopNews].format
 
+    @property
+    def _persists(self) -> bool:
+        """Return whether this robot writes its stops to disk."""
+        return self._shared or known_format(self._config) >= ALWAYS_PERSIST_FORMAT
+
     # -- peers -------------------------------------------------------------------------------------
 
     def receive(
@@ -339,9 +347,9 @@ class StopFeature(Feature):
             # Guests never answer, so do not wait for them.
             if all(each.motion in wanted or each.reason == _GUEST for each in robots):
                 self._answer(key, robots, outputs)
+        if ticked and fleet.unkept and not new_stop and self._persists:
+            self._keep(outputs)
         if (fleet.talks or ticked) and self._shared:
-            if ticked and fleet.unkept and not new_stop:
-                self._keep(outputs)
             news = fleet.take_news(ticked)
             if news is not None:
                 self._send(news)

@@ -28,8 +28,12 @@ from swarm_consensus.simulation.network import Faults
 class Fleet:
     """Robots whose gates report rest as soon as they are ordered to hold."""
 
-    def __init__(self, robots: int = 3, loss: float = 0.0, **changes: object) -> None:
+    def __init__(
+        self, robots: int = 3, loss: float = 0.0, absent: tuple[str, ...] = (), **changes: object
+    ) -> None:
         self.swarm = VirtualSwarm(robots, faults=Faults(loss=loss), **changes)
+        for robot in absent:
+            self.swarm.world.crash(robot)
         self.swarm.elect()
         self.run(10.0)
 
@@ -113,6 +117,24 @@ def test_stop_survives_restart_of_all_robots() -> None:
     fleet.run(8.0)
     assert fleet.held() == [True] * 3
     assert fleet.stops('r3') == stops
+
+
+@pytest.mark.slow
+def test_stop_survives_restart_while_a_robot_has_never_started() -> None:
+    fleet = Fleet(absent=('r3',))
+    fleet.ask('r1')
+    fleet.run(1.0)
+    stops = fleet.stops('r1')
+    fleet.swarm.world.crash('r1')
+    fleet.swarm.world.start('r1')
+    fleet.run(5.0)
+    assert fleet.stops('r1') == stops != ()
+    fleet.swarm.world.start('r3')
+    fleet.run(10.0)
+    assert fleet.held() == [True] * 3
+    assert fleet.release('r3').status is Status.DECIDED
+    fleet.run(2.0)
+    assert fleet.held() == [False] * 3
 
 
 @pytest.mark.slow
