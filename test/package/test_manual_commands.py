@@ -160,7 +160,7 @@ def check_launch(launch: str) -> None:
         for name in re.findall(r"DeclareLaunchArgument\(\s*'(\w+)'", each.read_text())
     }
     if file == 'nav2_gated.launch.py':
-        declared.add('map')  # declared by Nav2's bringup
+        declared |= {'map', 'params_file'}  # declared by Nav2's bringup
     assert set(re.findall(r'(\w+):=', launch)) <= declared
 
 
