@@ -101,7 +101,7 @@ RECORDED = {
     'agreed_before_what_was_caught_up': Recorded(28, agreed=True),
     'first_answer_of_any_attempt': Recorded(822, ('FullDisks', 'SlowDisks'), focus=6),
     'attempt_lost_in_a_crash_has_no_effect': Recorded(49, ('Crashes',)),
-    'repeated_id_refused_after_unknown': Recorded(65, ('Crashes',)),
+    'repeated_id_refused_after_unknown': Recorded(271, ('Crashes',)),
 }
 
 

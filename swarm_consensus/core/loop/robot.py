@@ -246,6 +246,7 @@ class RobotRuntime:
             link_outages=not replays_older,
         )
         self._sender.links.probes = probes = release_format >= PROBES_FORMAT
+        self._sender.links.early_repair = not replays_older
         self._restored = self._state.ledger.newest_in_force() if probes else ()
         self._touched: set[str] = set()
         self._requests = Requests()

@@ -4,6 +4,10 @@ The leader's side of log replication (thesis 3.5, 3.6, 10.2).
 The leader sends nothing while processing input. `flush_appends` and `flush_heartbeats` then batch
 all changes into as few messages as possible; followers that need the same entries share one append.
 A new commit index is sent with the entries, or immediately in a heartbeat that needs no response.
+
+A follower waits for that index even among three voters, where its copy and the leader's are a
+majority. To save the message, the leader would have to sync before it sends, and on a slow disk two
+syncs in sequence cost more. Reads would also have to wait for commits that only a follower knows.
 """
 
 from __future__ import annotations

@@ -14,7 +14,12 @@ DECAY = 0.95
 # Minimum number of datagrams for a loss measurement.
 SAMPLES_MIN = 5
 # Loss rates at which fast repair starts and ends. The hysteresis keeps it on between bursts.
-LOSSY, CLEAN = 0.02, 0.005
+LOSSY = 0.02
+CLEAN = 0.005
+# The same between two voters. Without repair, a lost frame of a write waits for the next heartbeat
+# round, and a write needs several frames.
+VOTERS_LOSSY = 0.005
+VOTERS_CLEAN = 0.001
 # Lower limit of `outage_ns`.
 OUTAGE_NS_MIN = 5_000_000_000
 

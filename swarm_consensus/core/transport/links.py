@@ -4,6 +4,9 @@ The direct links of one robot, which turn a batch into datagrams for each receiv
 A small batch is one frame, sent once. A large one goes through a lane (pieces.py), and so does an
 urgent one on a lossy link, unless the channel is congested (repair.py). Acknowledgements and link
 reports are piggybacked on other frames when possible.
+
+Sending every frame twice would be faster against independent losses, but a burst loses both copies.
+Repeating before a full round trip mostly resends frames that have arrived, and delays the others.
 """
 
 from __future__ import annotations
@@ -17,7 +20,14 @@ from swarm_consensus.core.transport.budget import TokenBucket, wire_bytes
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.frame import DIRECT_MARK, Frame, TrafficClass, batch_bytes_max
 from swarm_consensus.core.transport.framer import Framer
-from swarm_consensus.core.transport.link_meter import CLEAN, LOSSY, LinkMeter, LinkReport
+from swarm_consensus.core.transport.link_meter import (
+    CLEAN,
+    LOSSY,
+    VOTERS_CLEAN,
+    VOTERS_LOSSY,
+    LinkMeter,
+    LinkReport,
+)
 from swarm_consensus.core.transport.pieces import (
     PIECE_BYTES_MIN,
     PIECE_OVERHEAD_BYTES,
@@ -77,6 +87,7 @@ class Links:
     :ivar probes: whether lanes send extra probes to a peer that is heard on a lossy link.
     :ivar probe_allowance: limits the bytes of those probes; None sets no limit.
     :ivar repair: whether urgent batches may be repeated on lossy links.
+    :ivar early_repair: whether fast repair between voters starts at a lower loss rate.
     :ivar credit_max: maximum number of frames of fast repair that a link sends without a response.
     :ivar lossy: peers whose link loses datagrams.
     :ivar voters: peers for which, on a lossy link, small log batches are also acknowledged and
@@ -106,6 +117,7 @@ class Links:
         self._piece_bytes = max(PIECE_BYTES_MIN, room)
         self.batch_bytes = self._piece_bytes + PIECE_OVERHEAD_BYTES
         self.probes = True
+        self.early_repair = True
         self.probe_allowance: TokenBucket | None = None
         self.repair = RepairGate(tick_ns)
         self.credit_max = CREDIT_FRAMES
@@ -281,8 +293,10 @@ class Links:
         for message in messages:
             if type(message) is LinkReport:
                 self._measured(robot, link.meter.receive(message, self._applied(), now_ns), now_ns)
-                limit = CLEAN if self._repairs(robot, _LOG, now_ns) else LOSSY
-                (self.lossy.add if link.meter.loss >= limit else self.lossy.discard)(robot)
+                if link.meter.loss >= self._loss_limit(robot, now_ns):
+                    self.lossy.add(robot)
+                else:
+                    self.lossy.discard(robot)
             elif type(message) is PieceAck:
                 if message.traffic_class in link.outgoing:
                     lane = link.outgoing[message.traffic_class]
@@ -304,6 +318,14 @@ class Links:
             for lane in link.outgoing.values():
                 lane.heard(now_ns, link.meter.round_trip_ns)
         return wholes
+
+    def _loss_limit(self, robot: str, now_ns: int) -> float:
+        """Return the loss rate from which a link counts as lossy."""
+        repairing = self._repairs(robot, _LOG, now_ns)
+        between_voters = robot in self.voters and self._framer.robot in self.voters
+        if self.early_repair and between_voters and self.repair.allowed(now_ns):
+            return VOTERS_CLEAN if repairing else VOTERS_LOSSY
+        return CLEAN if repairing else LOSSY
 
     def _measured(self, robot: str, round_trip_ns: int | None, now_ns: int) -> None:
         if round_trip_ns is not None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from functools import partial
 from random import Random
 
 import pytest
@@ -65,6 +66,28 @@ def test_repair_at_least_halves_the_time_to_a_decision_at_30_percent_loss(level)
     swarms = [started(level, loss=0.3, loss_repair=repair) for repair in (False, True)]
     slow, fast = ([decide(swarm) for _ in range(6)] for swarm in swarms)
     assert max(fast) < 150 and 2 * sum(fast) < sum(slow)
+
+
+@pytest.mark.slow
+def test_far_fewer_writes_of_a_follower_wait_for_a_heartbeat_at_one_percent_loss():
+    def late_writes(early_repair, seed):
+        swarm = started(robots=3, seed=seed)
+        for robot in swarm.robots:
+            swarm.runtime(robot)._sender.links.early_repair = early_repair
+        # Among the first few frames, a single loss would exceed any limit.
+        swarm.run(20)
+        set_radio(swarm, loss=0.01)
+        swarm.run(5)
+        follower = next(robot for robot in swarm.robots if robot != swarm.leader)
+        late = 0
+        for _ in range(150):
+            key = swarm.change(follower, Put('key', b'value'))
+            late += swarm.run_until(partial(swarm.response, key, KeyValueResponse)) > 0.03
+            swarm.run(0.11)
+        return late
+
+    before, after = (sum(late_writes(early, seed) for seed in range(4)) for early in (False, True))
+    assert 3 * after < before
 
 
 @pytest.mark.slow
