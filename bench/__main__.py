@@ -47,6 +47,7 @@ MODULES = {
     'fusion_rounds': 'bench.fusion_rounds',
     'radio': 'bench.radio',
     'loss': 'bench.loss',
+    'lossy_write': 'bench.lossy_write.comparison',
     'congestion': 'bench.congestion',
     'link': 'bench.link',
     'stations': 'bench.features.stations.stations',
@@ -105,8 +106,9 @@ def commit() -> str:
 
     try:
         head = git('rev-parse', '--short=12', 'HEAD').strip()
-        # The evaluation changes its own page and data.
-        changed = git('status', '--porcelain', '--untracked-files=no', ':!docs/performance*')
+        # The evaluation changes its own pages and data.
+        own = (':!docs/performance*', ':!bench/results')
+        changed = git('status', '--porcelain', '--untracked-files=no', *own)
     except (OSError, subprocess.CalledProcessError):
         return ''  # Not a git checkout, or git is missing.
     return head + ('+' if changed else '')

@@ -27,6 +27,17 @@ def missing() -> str:
     return '' if shutil.which('etcd') else 'no etcd on this machine (Debian: etcd-server)'
 
 
+def is_leader(port: int) -> bool:
+    """Return whether the member with a client port on this host leads."""
+    url = f'http://127.0.0.1:{port}/v3/maintenance/status'
+    try:
+        with request.urlopen(request.Request(url, b'{}'), timeout=2) as answer:
+            status = json.load(answer)
+    except (URLError, OSError):
+        return False  # The member has not started yet.
+    return status['header']['member_id'] == status.get('leader')
+
+
 class EtcdCluster:
     """
     An etcd cluster with default settings.
@@ -92,13 +103,7 @@ class EtcdCluster:
         deadline = time.monotonic() + LEADER_DEADLINE_S
         while time.monotonic() < deadline:
             for port in self._ports:
-                url = f'http://127.0.0.1:{port}/v3/maintenance/status'
-                try:
-                    with request.urlopen(request.Request(url, b'{}'), timeout=2) as answer:
-                        status = json.load(answer)
-                except (URLError, OSError):
-                    continue  # the member has not started yet
-                if status['header']['member_id'] == status.get('leader'):
+                if is_leader(port):
                     return port
             time.sleep(0.2)
         raise RuntimeError(f'etcd has no leader after {LEADER_DEADLINE_S:g} s')

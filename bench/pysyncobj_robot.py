@@ -24,8 +24,8 @@ class Store(SyncObj):
     :param others: addresses of the others.
     """
 
-    def __init__(self, own: str, others: Sequence[str], use_batch: bool) -> None:
-        super().__init__(own, list(others), SyncObjConf(appendEntriesUseBatch=use_batch))
+    def __init__(self, own: str, others: Sequence[str], settings: SyncObjConf) -> None:
+        super().__init__(own, list(others), settings)
         self._values: dict[str, bytes] = {}
 
     @replicated
@@ -38,7 +38,8 @@ class Store(SyncObj):
 def main(arguments: Sequence[str]) -> None:
     """Run a node: `batch` or `no_batch`, its own address, then those of the others."""
     mode, own, *others = arguments
-    store = Store(own, others, {'batch': True, 'no_batch': False}[mode])
+    use_batch = {'batch': True, 'no_batch': False}[mode]
+    store = Store(own, others, SyncObjConf(appendEntriesUseBatch=use_batch))
     load = Load(lambda number: begin(number))
 
     def begin(number: int) -> None:

@@ -57,6 +57,16 @@ def swarm_up(
 
 
 @contextmanager
+def process_on(hosts: Hosts, host: int) -> Iterator[ProcessPoolExecutor]:
+    """Yield an executor with one process on a host."""
+    with ProcessPoolExecutor(1, multiprocessing.get_context('spawn')) as pool:
+        with hosts.entered(host):
+            # The first call starts the process.
+            pool.submit(os.getpid).result()
+        yield pool
+
+
+@contextmanager
 def client_on(hosts: Hosts, host: int, robot: str) -> Iterator[Callable[..., Any]]:
     """
     Connect a client in a separate process, because DDS reads the interfaces once per process.
@@ -64,9 +74,8 @@ def client_on(hosts: Hosts, host: int, robot: str) -> Iterator[Callable[..., Any
     :returns: `call(work, *arguments)`, which returns `await work(client, *arguments)`.
     """
     with ExitStack() as stack:
-        pool = stack.enter_context(ProcessPoolExecutor(1, multiprocessing.get_context('spawn')))
-        with hosts.entered(host):
-            pool.submit(_connect, robot).result()
+        pool = stack.enter_context(process_on(hosts, host))
+        pool.submit(_connect, robot).result()
 
         def call(work: Callable[..., Awaitable[Any]], *arguments: object) -> Any:
             return pool.submit(_run, work, *arguments).result()
