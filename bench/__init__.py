@@ -1,8 +1,8 @@
 """
 Performance and resource benchmarks: `make bench`, `make bench ONLY=name`.
 
-Each module has `rows()`, which measures and returns its rows (docs/development.md). Everything runs
-on loopback. Ratios compare figures of the same run, because machines are noisy.
+Each module has `rows()`, which measures and returns its rows (README.md). Everything runs
+on one machine. Ratios compare figures of the same run, because machines are noisy.
 """
 
 from pathlib import Path

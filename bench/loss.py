@@ -1,5 +1,5 @@
 """
-The three levels under packet loss: five real robots beside the simulation's prediction.
+The three levels under packet loss: five robot processes beside the simulation's prediction.
 
 Each robot and its probe have a network namespace, whose kernel drops incoming packets at random.
 The probes publish beliefs on one schedule, by the monotonic clock that all namespaces share.
@@ -50,7 +50,7 @@ def rows() -> list[dict[str, Any]]:
         for level in LEVELS:
             own = [name for name in names if name.startswith(level)]
             times = ([took[x] for x in own if x in took] for took in (real, simulated))
-            result += _compared(f'{level} on real robots at {loss} % loss', count, *times)
+            result += _compared(f'{level} on robot processes at {loss} % loss', count, *times)
     return result
 
 

@@ -1,5 +1,5 @@
 """
-Traffic of real robots that share the loopback device of one network namespace.
+Traffic of robot processes that share the loopback device of one network namespace.
 
 On the shared link, the counts include the packets between a program and its robot: two for a `put`,
 one for a belief. On the other links they omit the ROS graph, which would not leave a robot.

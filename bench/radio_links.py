@@ -1,4 +1,4 @@
-"""Three real robots, each in its own network namespace, with packet loss or mismatched MTUs."""
+"""Three robot processes, each in a network namespace, with packet loss or mismatched MTUs."""
 
 from __future__ import annotations
 

@@ -6,6 +6,8 @@ root_doc = 'docs/index'
 include_patterns = [
     '*.md',
     'CHANGELOG.rst',
+    'bench/README.md',
+    'bench/results/*.md',
     'docs/*',
     'models/*.md',
     'swarm_consensus/features/*/README.md',

@@ -1,5 +1,5 @@
 """
-Run the parts in the ONLY variable (comma-separated) or all, and write docs/performance.md.
+Run the parts in the ONLY variable (comma-separated) or all, and write the result pages.
 
 Each part runs in its own process and is saved as it ends, so a failure loses no other part.
 """
@@ -20,10 +20,10 @@ import time
 
 from bench.__main__ import MODULES, commit, machine, table
 from bench.evaluation import page, plots
-from bench.evaluation.results import PAGE, PARTS, Results
+from bench.evaluation.results import PARTS, Results
 
 # More than twice the time of the longest part on two quiet cores.
-PART_S = 700
+PART_S = 2_000
 CLEAN_UP_S = 30
 PACKAGES = {
     'etcd': 'etcd-server',
@@ -124,9 +124,10 @@ def main() -> int:
         if not given.page_only:
             run_parts(results, parts, given.short)
     finally:
-        PAGE.write_text(page.rewritten(PAGE.read_text(), results))
+        for file in page.PAGES:
+            file.write_text(page.rewritten(file.read_text(), results))
+            print(f'written: {file}')
         plots.draw_all(results)
-        print(f'\nwritten: {PAGE}')
     problems = results.problems()
     for part, problem in problems.items():
         print(f'{part} {problem}', file=sys.stderr)

@@ -1,8 +1,9 @@
 """
 Accuracy of single robots, the swarm and a central computer in the scenario of `make demo`.
 
-Five real robots read handwritten digits through poor cameras. The leader is killed half-way, and
-started again after three quarters. The central computer fuses the beliefs of the running robots.
+Five robot processes read handwritten digits through poor cameras. The leader is killed half-way,
+and started again after three quarters. The central computer fuses the beliefs of the running
+robots.
 """
 
 from __future__ import annotations

@@ -1,41 +1,52 @@
-"""Writes the text of docs/performance.md from the stored results."""
+"""
+Writes the tables of the result pages from the stored results.
+
+The text of a page is written by hand. Each table stands between `<!--table:NAME-->` and
+`<!--end-->`, and has a warning below it if its measurement is unreliable.
+"""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
-import textwrap
+from collections.abc import Callable, Iterable, Iterator, Sequence
+from functools import partial
+import re
 
-from bench.evaluation.results import ABSOLUTE, BESIDE_PEERS, PARTS, RELATIVE, Results, Row
-
-# The page is written by hand between these headings.
-BY_HAND, GOALS = '## Longer benchmarks\n', '## Goals\n'
-MISSING = '**not measured**'
-WIFI = '[like Wi-Fi](simulation.md#a-radio-like-wi-fi)'
-WIDTH = 120
-# How the figures of ABSOLUTE are measured.
-METHODS = (
-    """**Decision.** Each robot gets a belief, and all publish the `committed` decision.""",
-    """**Demo.** Each seed has 200 signs. An unclear sign misses the policy's confidence, and always
-    waits for the 0.5 s deadline.""",
-    """**Object.** The time runs from the confirming image, without inference, until all robots have
-    the object. A round has 147 objects, detected at 10 Hz.""",
-    """**Memory.** The proportional set size that `swarm up` with a small classifier would have
-    alone on its computer.""",
-    """**Disk.** The pages dirtied in 90 s of decisions, puts and tasks, without the file system's
-    journal and the device's write amplification.""",
+from bench.evaluation.results import (
+    ABSOLUTE,
+    CONTACTS,
+    COSTS,
+    DECISIONS,
+    FLEETS,
+    LATENCIES,
+    PARTS,
+    PERCEPTION,
+    RATES,
+    RELATIVE,
+    REQUESTS,
+    ROOT,
+    SYSTEMS,
+    TASKS,
+    Figure,
+    Results,
+    Row,
 )
+
+PAGES = (ROOT / 'docs' / 'performance.md', ROOT / 'bench' / 'results' / 'consensus.md')
+MISSING = '**not measured**'
+_PLACE = re.compile(r'<!--table:(\w+)-->.*?<!--end-->', re.DOTALL)
 
 
 def rewritten(page: str, results: Results) -> str:
-    """Return the page with its generated parts replaced."""
-    for heading in (BY_HAND, GOALS):
-        if heading not in page:
-            raise ValueError(f'the page lacks the heading {heading.strip()!r}')
-    sections = (_head, _peers, _cost, _fleet, _levels, _recovery, _accuracy)
-    blocks = [block for section in sections for block in section(results)]
-    blocks += [page[page.index(BY_HAND) : page.index(GOALS)].rstrip(), *_goals(results)]
-    return '\n\n'.join(block for block in blocks if block) + '\n'
+    """Return the text of a page with its tables replaced."""
+
+    def replacement(place: re.Match[str]) -> str:
+        name = place[1]
+        if name not in _TABLES:
+            raise ValueError(f'no table named {name}; there are {", ".join(_TABLES)}')
+        return '\n\n'.join((f'<!--table:{name}-->', *_TABLES[name](results), '<!--end-->'))
+
+    return _PLACE.sub(replacement, page)
 
 
 def number(value: float) -> str:
@@ -47,157 +58,102 @@ def _amount(value: float, unit: str) -> str:
     return f'{number(value)} {unit}'.replace(' 1/s', '/s').strip()
 
 
-def _text(text: str, indent: str = '') -> str:
-    """Return a paragraph, wrapped."""
-    words = ' '.join(text.split())
-    return textwrap.fill(
-        words, WIDTH, subsequent_indent=indent, break_long_words=False, break_on_hyphens=False
-    )
+def _value(row: Row | None) -> str:
+    return MISSING if row is None else _amount(row['value'], row['unit'])
 
 
-def _list(items: Iterable[str]) -> str:
-    return '\n'.join(_text(f'- {each}', indent='  ') for each in items)
+def _bare(row: Row | None, field: str = 'value') -> str:
+    """Return a number of a row without its unit."""
+    return MISSING if row is None else number(row[field])
 
 
 def _table(head: Sequence[str], lines: Iterable[Sequence[str]]) -> str:
     return '\n'.join(f'| {" | ".join(line)} |' for line in (head, ['---'] * len(head), *lines))
 
 
-def _sources(results: Results) -> str:
-    """Return when and where the parts were measured, with links to their data."""
-    groups = defaultdict(list)
-    for part in PARTS:
-        if circumstances := results.circumstances(part):
-            groups[circumstances].append(f'[{part}](performance/{part}.json)')
-    return _text(' '.join(f'Data of {", ".join(links)}: {text}.' for text, links in groups.items()))
+def _caveats(results: Results, *parts: str) -> Iterator[str]:
+    """Yield a warning for each part whose times are unreliable."""
+    for part in dict.fromkeys(parts):
+        if caveats := results.caveats(part):
+            yield f'**The times of `{part}` are unreliable: {", ".join(caveats)}.**'
 
 
-def _caveats(results: Results, parts: Iterable[str]) -> str:
-    """Return a warning for each part whose times are unreliable."""
-    return '\n'.join(
-        f'**The times of `{part}` are unreliable: {", ".join(caveats)}.**'
-        for part in dict.fromkeys(parts)
-        if (caveats := results.caveats(part))
-    )
-
-
-def _head(results: Results) -> Iterator[str]:
-    yield '# Performance'
-    yield _text("""
-        [`make evaluation`](development.md#benchmarks) measures these figures. All robots and
-        compared programs share one machine, and use loopback or a simulated radio. Nothing was
-        measured on Wi-Fi or on a robot's own computer.""")
+def _problems(results: Results) -> Iterator[str]:
     if problems := results.problems():
         yield '**This evaluation is incomplete:**'
         yield '\n'.join(f'- `{part}` {problem}.' for part, problem in problems.items())
 
 
-def _value(row: Row | None) -> str:
-    return MISSING if row is None else _amount(row['value'], row['unit'])
-
-
-def _peer(row: Row | None) -> str:
-    if row is None or 'peer' not in row:
-        return ''
-    return f'{row["peer"]}: {_amount(row["peer_value"], row["unit"])}'
-
-
-def _peers(results: Results) -> Iterator[str]:
-    rows = {each.text: results.row(each) for each in BESIDE_PEERS}
-    yield '## Beside etcd and PySyncObj'
-    yield _table(
-        ('figure', 'this package', 'peer'),
-        ((text, _value(row), _peer(row)) for text, row in rows.items()),
-    )
-    yield '![Latency and throughput beside etcd and PySyncObj](performance/peers.png)'
-    yield _text("""
-        Values have 100 bytes, and latencies are p50. Each figure is the median of three rounds,
-        with the peer in the same run. Program and log use three real processes.""")
-    methods = (
-        """A **program** asks the leader from asyncio, with `SwarmClient` or the library aetcd.
-        etcd is [faster](#goals) with a hand-built gRPC client, which costs almost nothing.""",
-        """The **log** rows favour this package over etcd: its load starts inside the leader, while
-        etcd is called by the hand-built client. PySyncObj is also loaded inside its leader, in its
-        better batching mode.""",
-        """An **append** is on two robots' disks. Redis has a replica, syncs each write, and is
-        asked with `WAIT`.""",
-    )
-    yield _list(methods)
-    yield _caveats(results, (each.part for each in BESIDE_PEERS))
-
-
-def _cost(results: Results) -> Iterator[str]:
+def _figures(figures: Sequence[Figure], results: Results) -> Iterator[str]:
     def cell(row: Row | None) -> str:
-        return f'{_value(row)} ({peer})' if (peer := _peer(row)) else _value(row)
+        if row is None or 'peer' not in row:
+            return _value(row)
+        return f'{_value(row)} ({row["peer"]}: {_amount(row["peer_value"], row["unit"])})'
 
-    yield '## Latency and cost'
-    yield _table(('figure', 'measured'), ((x.text, cell(results.row(x))) for x in ABSOLUTE))
-    yield 'Robots are real processes, and figures are medians of three rounds or seeds.'
-    yield _list(METHODS)
-    yield _caveats(results, (each.part for each in ABSOLUTE))
-
-
-def _verdict(row: Row | None) -> tuple[str, str]:
-    """Return the goal of a row, and whether it holds."""
-    if row is None:
-        return '', MISSING
-    bound = 'at most' if row['better'] == 'lower' else 'at least'
-    return f'{bound} {_amount(row["goal"], row["unit"])}', 'yes' if row['holds'] else '**no**'
+    yield _table(('figure', 'measured'), ((x.text, cell(results.row(x))) for x in figures))
+    yield from _caveats(results, *(each.part for each in figures))
 
 
-def _goals(results: Results) -> Iterator[str]:
-    above = {each.text: results.row(each) for each in (*BESIDE_PEERS, *ABSOLUTE)}
-    ratios = {each.text: results.row(each) for each in RELATIVE}
-    yield GOALS.strip()
-    yield _text("""
-        These are the project's own targets for the figures above. Those of the "log" rows are
-        multiples of the peer's value, and that of `consensus_node` is 1.25 times a bare node.""")
+def _loss(results: Results) -> Iterator[str]:
+    curves = results.curves('lossy_write')
+
+    def cell(system: str, loss: float) -> str:
+        ranks = '; '.join(_bare(curves[f'{system}, p{rank}'][loss]) for rank in (50, 95, 99))
+        failed = curves[f'{system}, failed'][loss]
+        return f'{ranks} ({_value(failed)} failed)' if failed['value'] else ranks
+
+    losses = curves[f'{SYSTEMS[0]}, failed']
     yield _table(
-        ('figure', 'goal', 'holds'),
-        ((text, *_verdict(x)) for text, x in above.items() if x is None or x['goal'] is not None),
+        ('loss', *SYSTEMS), ([f'{loss} %', *(cell(x, loss) for x in SYSTEMS)] for loss in losses)
     )
-    yield _text("""
-        Ratios to etcd are medians of per-round ratios. The ping-pong is a round trip between two
-        rclpy processes.""")
-    yield _table(
-        ('ratio', 'measured', 'goal', 'holds'),
-        ((text, _value(row), *_verdict(row)) for text, row in ratios.items()),
-    )
-    yield _caveats(results, (each.part for each in RELATIVE))
-    if lossy := [x for x in results.rows('levels') if x['goal'] is not None]:
-        yield _table(
-            ('five simulated robots', 'measured', 'goal', 'holds'),
-            ((x['name'], _value(x), *_verdict(x)) for x in lossy),
-        )
-    yield _sources(results)
-
-
-def _curve_lines(results: Results, part: str, series: Sequence[str]) -> dict[float, list[str]]:
-    """Return the cells of the series, by x."""
-    curves = results.curves(part)
-    xs = sorted({x for curve in curves.values() for x in curve})
-    return {x: [_value(curves[name].get(x)) for name in series] for x in xs}
+    yield from _caveats(results, 'lossy_write')
 
 
 def _fleet(results: Results) -> Iterator[str]:
-    series = ('put, p50', 'put, p95', 'traffic of the swarm', 'CPU of a robot')
-    yield '## Fleet size'
-    yield '![Latency, traffic and CPU time against the number of robots](performance/fleet.png)'
+    series = ('put, p95', 'traffic of the swarm', 'CPU of a robot')
+    lines: dict[float, list[str]] = {}
+    # The plot has the simulation of the small fleets too.
+    for part, kind in (('fleet', 'processes'), ('fleet_simulated', 'simulated')):
+        curves = results.curves(part)
+        for robots in curves[series[0]]:
+            cells = [_bare(curves[name].get(robots)) for name in series]
+            lines.setdefault(robots, [f'{robots} {kind}', *cells])
+    head = ('robots', 'put, p95 in ms', 'all traffic in kB/s', 'CPU per robot in % of a core')
+    yield _table(head, lines.values())
+    yield from _caveats(results, 'fleet', 'fleet_simulated')
+
+
+def _recovery(results: Results) -> Iterator[str]:
     yield _table(
-        ('robots', *series),
+        ('event', 'median in s', 'longest in s'),
         (
-            [f'{robots} {kind}', *cells]
-            for part, kind in (('fleet', 'real'), ('fleet_simulated', 'simulated'))
-            for robots, cells in _curve_lines(results, part, series).items()
+            (f'{row["name"]}{kind}', _bare(row), number(max(row['samples'])))
+            for part, kind in (('recovery', ''), ('recovery_simulated', ' (simulated)'))
+            for row in results.rows(part)
         ),
     )
-    yield _text("""
-        A program puts 100 bytes at the leader at 10 Hz for 12 s. At most five robots vote. **Real**
-        robots are `swarm up` processes; the kernel counts their traffic with headers, DDS discovery
-        and the program's packets. **Simulated** robots run the same protocols in one process, on a
-        shared 20 Mbit/s radio with 0.25 to 1 ms delay. Their figures omit DDS, and their latency
-        omits computing and the disk.""")
-    yield _caveats(results, ('fleet', 'fleet_simulated'))
+    yield from _caveats(results, 'recovery', 'recovery_simulated')
+
+
+def _accuracy(results: Results) -> Iterator[str]:
+    yield _table(
+        ('reader', 'correct in %', '95 % interval'),
+        (
+            (row['name'], _bare(row), '{:.0f} to {:.0f}'.format(*row['interval']))
+            for row in results.rows('accuracy')
+        ),
+    )
+    yield from _caveats(results, 'accuracy')
+
+
+def _throughput(results: Results) -> Iterator[str]:
+    def cell(figure: Figure) -> str:
+        row = results.row(figure)
+        return f'{_bare(row)} ({_bare(row, "peer_value")})'
+
+    lines = zip(FLEETS, map(cell, TASKS), map(cell, CONTACTS), strict=True)
+    yield _table(('fleet', 'tasks done', 'contacts'), lines)
+    yield from _caveats(results, 'throughput')
 
 
 def _levels(results: Results) -> Iterator[str]:
@@ -209,55 +165,65 @@ def _levels(results: Results) -> Iterator[str]:
             _value(curves[f'{name}, {each}'].get(loss)) for each in ('p50', 'p95', 'answered')
         )
 
-    yield '## The three levels against loss'
-    yield '![Time to a decision and share of answers against packet loss](performance/levels.png)'
     yield _table(
         ('loss', *(f'`{level}`: p50, p95, answered' for level in levels)),
         (
-            [f'{loss} %{label}', *(cell(level + radio, loss) for level in levels)]
-            for radio, label in (('', ''), (' like Wi-Fi', f', {WIFI}, without roaming'))
+            [f'{loss} %{radio}', *(cell(level + radio, loss) for level in levels)]
+            for radio in ('', ' like Wi-Fi')
             for loss in curves[f'fused{radio}, answered']
         ),
     )
-    yield _text("""
-        Five **simulated** robots on that radio each get a belief about a new subject at 4 Hz, for
-        60 subjects and three seeds, with the default policy and no keys. A subject is answered, and
-        timed, when all five have an answer within 5 s. The levels
-        [promise different things](choosing.md#levels).""")
-    yield _caveats(results, ('levels',))
+    yield from _caveats(results, 'levels')
 
 
-def _recovery(results: Results) -> Iterator[str]:
-    yield '## Recovery'
-    yield '![Time until a write succeeds after each fault](performance/recovery.png)'
+def _verdict(row: Row | None) -> tuple[str, str]:
+    """Return the goal of a row, and whether it holds."""
+    if row is None:
+        return '', MISSING
+    bound = 'at most' if row['better'] == 'lower' else 'at least'
+    return f'{bound} {_amount(row["goal"], row["unit"])}', 'yes' if row['holds'] else '**no**'
+
+
+def _goals(results: Results) -> Iterator[str]:
+    rows = {each.text: results.row(each) for each in ABSOLUTE}
+    rows |= {each['name']: each for each in results.rows('levels') if each['unit'] != 'times'}
     yield _table(
-        ('event', 'robots', 'median', 'longest', 'trials'),
-        (
-            (x['name'], kind, _value(x), _amount(max(x['samples']), 's'), str(len(x['samples'])))
-            for part, kind in (('recovery', 'real'), ('recovery_simulated', 'simulated'))
-            for x in results.rows(part)
-        ),
+        ('figure', 'goal', 'holds'),
+        ((text, *_verdict(x)) for text, x in rows.items() if x is None or x['goal'] is not None),
     )
-    yield _text("""
-        After the event, a follower among five default robots gets a write every 50 ms until one
-        succeeds. Real robots also handle up to 50 proposals a second, and must lose no acknowledged
-        one. Their starts include Python's imports and DDS discovery. Simulated splits and outages
-        last 10 s.""")
-    yield _caveats(results, ('recovery', 'recovery_simulated'))
 
 
-def _accuracy(results: Results) -> Iterator[str]:
-    yield '## Accuracy'
-    yield '![Accuracy of single robots, a central computer and the swarm](performance/accuracy.png)'
+def _ratios(results: Results) -> Iterator[str]:
+    rows = {each.text: results.row(each) for each in RELATIVE}
+    rows |= {x['name']: x for x in results.rows('levels') if x['unit'] == 'times' and x['goal']}
     yield _table(
-        ('reader', 'right', '95 % confidence', 'signs'),
-        (
-            (x['name'], _value(x), '{:.0f} to {:.0f} %'.format(*x['interval']), str(x['signs']))
-            for x in results.rows('accuracy')
-        ),
+        ('ratio', 'measured', 'goal', 'holds'),
+        ((text, _value(row), *_verdict(row)) for text, row in rows.items()),
     )
-    yield _text("""
-        The scenario of `make demo`: five real robots read held-out handwritten digits, each
-        through a different simulated poor camera. The leader is killed half-way, and misses the
-        signs until it is back. The central computer fuses the beliefs of all running robots.""")
-    yield _caveats(results, ('accuracy',))
+    yield from _caveats(results, *(each.part for each in RELATIVE))
+
+
+def _sources(results: Results) -> Iterator[str]:
+    links = defaultdict(list)
+    for part in PARTS:
+        if circumstances := results.circumstances(part):
+            links[circumstances].append(f'[{part}](data/{part}.json)')
+    yield _table(('measured', 'parts'), ((text, ', '.join(x)) for text, x in links.items()))
+
+
+_TABLES: dict[str, Callable[[Results], Iterator[str]]] = {
+    'problems': _problems,
+    'latency': partial(_figures, (*DECISIONS, *REQUESTS)),
+    'loss': _loss,
+    'fleet': _fleet,
+    'recovery': _recovery,
+    'cost': partial(_figures, COSTS),
+    'accuracy': _accuracy,
+    'throughput': _throughput,
+    'log': partial(_figures, (*LATENCIES, *RATES)),
+    'perception': partial(_figures, PERCEPTION),
+    'levels': _levels,
+    'goals': _goals,
+    'ratios': _ratios,
+    'sources': _sources,
+}

@@ -1,4 +1,4 @@
-"""Draws the plots of docs/performance.md from the stored results."""
+"""Draws the plots of the result pages from the stored results."""
 
 from __future__ import annotations
 
@@ -9,22 +9,23 @@ from matplotlib.figure import Figure
 from matplotlib.ticker import FuncFormatter, LogLocator, NullFormatter
 
 from bench.evaluation.page import number
-from bench.evaluation.results import LATENCIES, RATES, Results
+from bench.evaluation.results import LATENCIES, RATES, ROOT, SYSTEMS, Results
+from bench.lossy_write.writes import TIMEOUT_S
 
 # Okabe and Ito's colours, which colour-blind readers can tell apart.
 BLUE, ORANGE, GREEN, GREY = '#0072b2', '#e69f00', '#009e73', '#999999'
-KINDS = (('real processes', BLUE), ('simulated', ORANGE))
+KINDS = (('processes', BLUE), ('simulated', ORANGE))
 
 
 def draw_all(results: Results) -> None:
-    """Write each plot beside the data, with the caveats of its parts."""
-    results.directory.mkdir(exist_ok=True)
+    """Write each plot, with the caveats of its parts."""
     for name, draw, size, parts in (
-        ('peers', _peers, (11, 3.8), ('client', 'raft_disk', 'raft_dds')),
-        ('fleet', _fleet, (11, 3.5), ('fleet', 'fleet_simulated')),
-        ('levels', _levels, (11, 3.5), ('levels',)),
-        ('recovery', _recovery, (9, 4.4), ('recovery', 'recovery_simulated')),
-        ('accuracy', _accuracy, (8, 3.2), ('accuracy',)),
+        ('docs/performance/loss', _loss, (11, 4), ('lossy_write',)),
+        ('docs/performance/fleet', _fleet, (11, 3.5), ('fleet', 'fleet_simulated')),
+        ('docs/performance/recovery', _recovery, (9, 4.4), ('recovery', 'recovery_simulated')),
+        ('docs/performance/accuracy', _accuracy, (8, 3.2), ('accuracy',)),
+        ('bench/results/peers', _peers, (11, 3.8), ('appends', 'raft_disk', 'raft_dds')),
+        ('bench/results/levels', _levels, (11, 3.5), ('levels',)),
     ):
         figure = Figure(figsize=size, layout='constrained')
         if all(results.rows(part) for part in parts):
@@ -36,7 +37,7 @@ def draw_all(results: Results) -> None:
             figure.suptitle(', '.join(notes), color='firebrick')
         for axes in figure.axes:
             axes.spines[['top', 'right']].set_visible(False)
-        figure.savefig(results.directory / f'{name}.png', dpi=90)
+        figure.savefig(ROOT / f'{name}.png', dpi=90)
 
 
 def _plain_ticks(axis: Any, subs: Sequence[int] = (1, 2, 5)) -> None:
@@ -68,6 +69,24 @@ def _peers(figure: Figure, results: Results) -> None:
 
 def _plot(axes: Any, curve: dict[float, Any], *style: str, **options: Any) -> None:
     axes.plot(list(curve), [each['value'] for each in curve.values()], *style, **options)
+
+
+def _loss(figure: Figure, results: Results) -> None:
+    curves = results.curves('lossy_write')
+    styles = (('o-', BLUE), ('s-', ORANGE), ('s--', GREEN), ('^:', GREY))
+    for axes, rank in zip(figure.subplots(1, 3, sharey=True), (50, 95, 99), strict=True):
+        for system, (style, color) in zip(SYSTEMS, styles, strict=True):
+            curve = curves[f'{system}, p{rank}']
+            losses = [f'{loss} %' for loss in curve]
+            axes.plot(
+                losses, [x['value'] for x in curve.values()], style, color=color, label=system
+            )
+        axes.axhline(1e3 * TIMEOUT_S, color='firebrick', linewidth=0.8, label='timeout')
+        axes.set(yscale='log', xlabel='packet loss', title=f'write on a follower, p{rank}')
+        _plain_ticks(axes.yaxis, subs=(1, 3))
+        axes.grid(alpha=0.3)
+    figure.axes[0].set_ylabel('ms (lower is better)')
+    figure.axes[0].legend(loc=(0.03, 0.55))
 
 
 def _fleet(figure: Figure, results: Results) -> None:

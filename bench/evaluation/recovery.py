@@ -1,5 +1,5 @@
 """
-Recovery of five real robots with default settings from faults of their processes, under load.
+Recovery of five robot processes with default settings from kills and hangs, under load.
 
 The time runs from the event until a proposal that was made after it is committed. One robot gets a
 new proposal every 50 ms. At the end, every log must have all acknowledged proposals of the load.
@@ -55,14 +55,14 @@ class _Faults:
         swarm = self._swarm
         leader, asked, other = self._restore()
         yield 'a follower is killed', self._time(asked, swarm[other].kill)
-        yield 'it is started again; asked there', self._time(other, swarm.start_all)
+        yield 'that follower restarts, and gets the write', self._time(other, swarm.start_all)
         leader, asked, _ = self._restore()
         yield 'the leader is killed', self._time(asked, swarm[leader].kill)
         leader, asked, _ = self._restore()
         yield 'the leader hangs', self._time(asked, swarm[leader].suspend)
         swarm[leader].resume()
         leader, asked, _ = self._restore()
-        yield 'the leader shuts down; includes its exit', self._time(asked, swarm[leader].interrupt)
+        yield 'the leader shuts down cleanly', self._time(asked, swarm[leader].interrupt)
         leader, asked, _ = self._restore()
         swarm.kill(swarm.names)
         yield 'all are killed, and started again', self._time(asked, swarm.start_all)

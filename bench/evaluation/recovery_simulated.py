@@ -67,11 +67,11 @@ def _disk_is_replaced(swarm: SimulatedSwarm) -> str:
 # Each function causes its event, and returns the robot to ask.
 FAULTS: dict[str, Callable[[SimulatedSwarm], str]] = {
     'a split leaves the leader in the minority': _split,
-    'that split ends; asked in the minority': _split_ends,
+    'the split ends, and the minority gets the write': _split_ends,
     'the leader sends, but receives nothing': _leader_receives_nothing,
     'an outage of the whole radio ends': _outage_ends,
     "the leader's disk stalls": _disk_stalls,
-    'a robot boots with an empty disk; asked there': _disk_is_replaced,
+    'a robot boots with an empty disk, and gets the write': _disk_is_replaced,
 }
 
 

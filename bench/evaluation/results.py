@@ -7,11 +7,12 @@ import json
 from pathlib import Path
 from typing import Any, NamedTuple
 
-PAGE = Path(__file__).resolve().parents[2] / 'docs' / 'performance.md'
-DATA = PAGE.with_suffix('')
-# In the order of execution, with what each needs. The goals come first.
+ROOT = Path(__file__).resolve().parents[2]
+DATA = ROOT / 'bench' / 'results' / 'data'
+# In the order of execution, with what each needs.
 PARTS = {
     'client': ('etcd',),
+    'lossy_write': ('root', 'ip', 'nft', 'etcd'),
     'appends': ('redis-server',),
     'decision': (),
     'demo': (),
@@ -27,11 +28,12 @@ PARTS = {
     'levels': (),
     'recovery_simulated': (),
     'recovery': (),
+    'throughput': (),
 }
 # The share of all cores that other programs may use before a part, on a quiet machine.
 BUSY_SHARE = 0.25
 # These parts measure only virtual time, which the machine's load does not change.
-VIRTUAL = ('levels', 'recovery_simulated')
+VIRTUAL = ('levels', 'recovery_simulated', 'throughput')
 
 Row = dict[str, Any]
 
@@ -60,6 +62,11 @@ RELATIVE = (
         )
         for peer in (_AETCD, _HAND_BUILT)
     ),
+    *(
+        Figure(name, 'lossy_write', name)
+        for name in ('write on a follower, p50, against etcd',
+                     'write on a follower, p95 at 2 % loss, against no loss')
+    ),
     Figure('one append, against Redis Streams', 'appends',
            'one append with 2 copies, p50, against Redis with fsync'),
     *(
@@ -73,13 +80,15 @@ RELATIVE = (
         for mode in ('one process', 'separate processes')
     ),
 )  # fmt: skip
-ABSOLUTE = (
+DECISIONS = (
     *(
         Figure(f'decision on {robots} robots, {rank}', 'decision',
                f'belief to committed decision on all of {robots} robots, {rank}')
         for robots in (3, 5)
         for rank in ('p50', 'p99')
     ),
+)  # fmt: skip
+PERCEPTION = (
     Figure('`make demo`: decisions over 100 ms after the leader is killed', 'demo',
            'make demo: decisions over 100 ms after the leader is killed'),
     Figure('the same without unclear signs', 'demo', 'make demo: the same without unclear signs'),
@@ -88,41 +97,50 @@ ABSOLUTE = (
                f'confirming image to the object on all 5 robots, {rank}')
         for rank in ('p50', 'p99')
     ),
-    Figure('idle `consensus_node`, resident', 'robot_cost',
+)  # fmt: skip
+COSTS = (
+    Figure('resident memory of an idle `consensus_node`', 'robot_cost',
            'idle robot of 5, resident size of consensus_node'),
-    Figure('CPU of both nodes of an idle robot, among 5', 'robot_cost',
+    Figure('CPU of an idle robot', 'robot_cost',
            'idle robot of 5, CPU of both nodes, median'),
     *(
         Figure(f'memory of a whole robot, {mode}', 'robot_memory',
                f'whole robot under swarm up, proportional set size, {mode}')
         for mode in ('one process', 'separate processes')
     ),
-    Figure('disk writes per robot at 7 entries/s', 'disk_writes', _DISK),
-    Figure('disk writes with memories', 'disk_writes', f'{_DISK}, with memories'),
+    Figure('disk writes at 7 log entries/s', 'disk_writes', _DISK),
+    Figure('disk writes with `recall` too', 'disk_writes', f'{_DISK}, with memories'),
 )  # fmt: skip
 _ON_DISK, _IN_MEMORY = 'commit on 3 robots on disk', 'commit on 3 robots over DDS'
-# Rows that have the value of a peer.
+# The following rows have the value of a peer.
+REQUESTS = (
+    Figure('put on the leader, p50', 'client', 'client, put one at a time, p50'),
+    Figure('linearizable get on the leader, p50', 'client', 'client, linearizable get, p50'),
+    Figure('500 concurrent puts', 'client', 'client, 500 puts at once'),
+)
 LATENCIES = (
-    Figure('program: one put', 'client', 'client, put one at a time, p50'),
-    Figure('program: one linearizable get', 'client', 'client, linearizable get, p50'),
     Figure('log on disk: one commit', 'raft_disk', f'{_ON_DISK}, sequential, p50'),
     Figure('log in memory: one commit', 'raft_dds', f'{_IN_MEMORY}, sequential, p50'),
-)
-APPEND = Figure(
-    'stream: one append', 'appends', '100 B records on 2 robots over DDS, one at a time, p50'
-)
-RATES = (
-    Figure('program: 500 puts at once', 'client', 'client, 500 puts at once'),
-    *(
-        Figure(f'log {where}: {count:,} in flight', part, f'{name}, {count} outstanding')
-        for where, part, name in (
-            ('on disk', 'raft_disk', _ON_DISK),
-            ('in memory', 'raft_dds', _IN_MEMORY),
-        )
-        for count in (64, 4_000)
+    Figure(
+        'stream: one append', 'appends', '100 B records on 2 robots over DDS, one at a time, p50'
     ),
 )
-BESIDE_PEERS = (*LATENCIES, APPEND, *RATES)
+RATES = tuple(
+    Figure(f'log {where}: {count:,} in flight', part, f'{name}, {count} outstanding')
+    for where, part, name in (
+        ('on disk', 'raft_disk', _ON_DISK),
+        ('in memory', 'raft_dds', _IN_MEMORY),
+    )
+    for count in (64, 4_000)
+)
+FLEETS = ('one robot', 'ten robots', 'ten robots, 1 cm of error')
+TASKS, CONTACTS = (
+    tuple(Figure(f'{fleet}: {what}', 'throughput', f'{fleet}: {what}') for fleet in FLEETS)
+    for what in ('tasks done', 'contacts')
+)
+ABSOLUTE = (*DECISIONS, *REQUESTS, *LATENCIES, *RATES, *PERCEPTION, *COSTS, *TASKS, *CONTACTS)
+# The systems of the part `lossy_write`.
+SYSTEMS = ('this package', 'etcd', 'etcd, tuned', 'PySyncObj, tuned')
 
 
 class Results:
@@ -159,7 +177,8 @@ class Results:
         """Return the points of a part, by series and x."""
         found: dict[str, dict[float, Row]] = defaultdict(dict)
         for each in self.rows(part):
-            found[each['series']][each['x']] = each
+            if 'series' in each:
+                found[each['series']][each['x']] = each
         return found
 
     def problems(self) -> dict[str, str]:
@@ -167,7 +186,7 @@ class Results:
         found = {}
         for part in PARTS:
             result = self.of(part)
-            figures = (*RELATIVE, *ABSOLUTE, *BESIDE_PEERS)
+            figures = (*RELATIVE, *ABSOLUTE)
             absent = [each.name for each in figures if each.part == part and not self.row(each)]
             if 'failed' in result:
                 earlier = '; its figures are from an earlier run' if 'rows' in result else ''

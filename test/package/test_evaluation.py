@@ -1,5 +1,6 @@
-"""docs/performance.md matches its stored data, and shows what is missed, missing or unreliable."""
+"""The result pages match their stored data, and show what is missed, missing or unreliable."""
 
+import asyncio
 import importlib
 from pathlib import Path
 import shutil
@@ -10,6 +11,7 @@ import pytest
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGE = (ROOT / 'docs' / 'performance.md').read_text()
+PAGES = PAGE + (ROOT / 'bench' / 'results' / 'consensus.md').read_text()
 
 
 @pytest.fixture(name='bench')
@@ -17,16 +19,16 @@ def evaluation_modules(monkeypatch, tmp_path):
     """Yield the modules of the evaluation, and a copy of its stored results."""
     monkeypatch.syspath_prepend(ROOT)
     main = importlib.import_module('bench.evaluation.__main__')
-    results = main.Results(shutil.copytree(ROOT / 'docs' / 'performance', tmp_path / 'data'))
+    results = main.Results(shutil.copytree(main.Results().directory, tmp_path / 'data'))
     yield SimpleNamespace(
-        main=main, results=results, page=lambda: main.page.rewritten(PAGE, results)
+        main=main, results=results, page=lambda: main.page.rewritten(PAGES, results)
     )
     for name in [name for name in sys.modules if name.partition('.')[0] == 'bench']:
         del sys.modules[name]
 
 
 def test_performance_page_matches_its_data(bench):
-    assert bench.page() == PAGE, 'run: make evaluation MEASURE=0'
+    assert bench.page() == PAGES, 'run: make evaluation MEASURE=0'
 
 
 def test_every_evaluation_part_has_a_benchmark_module(bench):
@@ -54,18 +56,37 @@ def test_levels_report_wifi_and_bytes_and_count_missing_answers_against_goals(be
     monkeypatch.setattr(levels, 'simulate', simulate)
     bench.results.save('levels', bench.results.of('levels') | {'rows': levels.rows()})
     page = bench.page()
-    assert 'without roaming | 7 ms, 7 ms, 50 % |' in page
-    assert '| fused, p95 at 10 % loss | 7 ms | at most 25 ms | yes |' in page
-    assert '| agreed like Wi-Fi, p95 at 10 % loss | 7 ms | at most 150 ms | **no** |' in page
+    assert 'like Wi-Fi | 7 ms, 7 ms, 50 % |' in page
+    assert '| fused, p95 at 10 % loss | at most 25 ms | yes |' in page
+    assert '| agreed like Wi-Fi, p95 at 10 % loss | at most 150 ms | **no** |' in page
     assert 'bytes against no loss at 30 % loss | 4 times | at most 2.5 times | **no** |' in page
 
 
-def test_the_peers_come_first_and_the_goals_last(bench):
-    page = bench.page()
-    headings = [line for line in page.splitlines() if line.startswith('## ')]
-    assert (headings[0], headings[-1]) == ('## Beside etcd and PySyncObj', '## Goals')
-    assert '**no**' not in page.partition('## Goals')[0]
-    assert bench.results.of('client')['commit'] not in page
+def test_page_for_users_has_no_internal_goals_or_commits(bench):
+    assert '| goal |' not in PAGE
+    assert bench.results.of('client')['commit'] not in PAGE
+
+
+def test_unknown_table_is_rejected(bench):
+    with pytest.raises(ValueError, match='no table named speed; there are problems, latency'):
+        bench.main.page.rewritten('<!--table:speed--><!--end-->', bench.results)
+
+
+def test_stalled_write_delays_no_later_one_and_a_failure_counts_as_the_timeout(bench, monkeypatch):
+    writes = importlib.import_module('bench.lossy_write.writes')
+    monkeypatch.setattr(writes, 'TIMEOUT_S', 0.5)
+    monkeypatch.setattr(writes, 'PERIOD_S', 0)
+    events = []
+
+    async def write(key):
+        try:
+            return await asyncio.Future() if key == 'load/0' else key == 'load/1'
+        finally:
+            events.append(key)
+
+    took_s = asyncio.run(writes.time_writes(write, 3))
+    assert events == ['load/1', 'load/2', 'load/0']
+    assert [each == writes.TIMEOUT_S for each in took_s] == [True, False, True]
 
 
 def test_failed_benchmarks_are_reported_and_keep_earlier_data(bench, monkeypatch):

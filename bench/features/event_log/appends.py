@@ -1,5 +1,5 @@
 """
-Appends to the event log of real robots, acknowledged when two of them have the records on disk.
+Appends to the event log of robot processes, acknowledged when two have the records on disk.
 
 The comparison is Redis Streams with a replica, both syncing each write. It is acknowledged with
 WAIT. WAITAOF would favour us: a replica reports its sync only once a second.

@@ -154,7 +154,7 @@ def over_dds() -> list[float]:
 
 def many_over_dds(missions: int) -> tuple[float, float]:
     """
-    Return the wall time and total CPU time of concurrent missions on real robots, in s.
+    Return the wall time and total CPU time of concurrent missions on robot processes, in s.
 
     Timing runs from the first start until every robot sees all missions finished. Each step runs
     once.

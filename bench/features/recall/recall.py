@@ -216,7 +216,7 @@ def _bytes_of(memory: Memory) -> int:
 def _soon(
     embedder: Any, shares: dict[str, list[Memory]], texts: Sequence[str]
 ) -> list[dict[str, Any]]:
-    """Return the query latency on real robots, each filled with repeats of its texts."""
+    """Return the query latency on robot processes, each filled with repeats of its texts."""
     with loopback(robots=len(NAMES)) as folder:
         for name, share in shares.items():
             place = folder / 'state' / 'swarm_consensus' / 'bench' / name

@@ -87,10 +87,10 @@ def case_rows(name: str, ours: list[ShiftResult], peer: list[ShiftResult]) -> li
     return found
 
 
-def rows() -> list[dict[str, Any]]:
+def rows(rounds: int = SEEDS) -> list[dict[str, Any]]:
     """Measure and return the rows."""
     seconds = int(os.environ.get('DURATION') or SECONDS)
-    seeds = range(1, 1 + int(os.environ.get('SHIFTS') or SEEDS))
+    seeds = range(1, 1 + int(os.environ.get('SHIFTS') or rounds))
     if seconds < 60 or not seeds:
         raise ValueError('DURATION must be at least 60, and SHIFTS at least 1')
     with ProcessPoolExecutor() as pool:
