@@ -72,10 +72,10 @@ def _table(head: Sequence[str], lines: Iterable[Sequence[str]]) -> str:
 
 
 def _caveats(results: Results, *parts: str) -> Iterator[str]:
-    """Yield a warning for each part whose times are unreliable."""
+    """Yield a warning for each part whose figures are unreliable."""
     for part in dict.fromkeys(parts):
         if caveats := results.caveats(part):
-            yield f'**The times of `{part}` are unreliable: {", ".join(caveats)}.**'
+            yield f'**The figures of `{part}` are unreliable: {", ".join(caveats)}.**'
 
 
 def _problems(results: Results) -> Iterator[str]:

@@ -43,7 +43,7 @@ def test_performance_page_marks_a_missed_goal_and_a_short_run(bench):
     figures, _, goals = bench.page().partition('## Goals')
     assert '| 777 times | at most 16 times | **no** |' in goals
     assert '| decision on 3 robots, p50 | at most 16 ms | **no** |' in goals
-    warning = '**The times of `decision` are unreliable: short run of one round.**'
+    warning = '**The figures of `decision` are unreliable: short run of one round.**'
     assert warning in figures and warning in goals
 
 
