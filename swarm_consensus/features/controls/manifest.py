@@ -18,7 +18,8 @@ _RELEASE = Right('release_parked', Use.CHANGE, 'Let the parked robots work again
 _LOCATE = Right('change_location', Use.CHANGE, 'Add, move or remove a location.', 'name')
 
 
-def _needed(core: Any) -> bool:
+def is_needed(core: Any) -> bool:
+    """Return whether the replicated state uses this feature."""
     state = core.state
     controls = state.controls
     is_used = state.roster.rows or controls.parked or controls.orders or controls.locations
@@ -29,7 +30,9 @@ MANIFEST = Manifest(
     name='controls',
     requires=('routes', 'schedules', 'site', 'tasks'),
     runtime=(
-        RuntimePart('runtime:ControlFeature', requests=('messages:ControlInput',), needed=_needed),
+        RuntimePart(
+            'runtime:ControlFeature', requests=('messages:ControlInput',), needed=is_needed
+        ),
     ),
     part=Part('node:ControlServices'),
     client=ClientAttribute('controls', 'client:ControlMethods', 'client:AsyncioControlMethods'),

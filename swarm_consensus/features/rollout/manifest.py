@@ -27,7 +27,8 @@ DIRECTORY = 'rollout'
 _PUSH = Right('push_models', Use.CHANGE, 'Replace the file of a model, or roll it back.', 'model')
 
 
-def _needed(core: Any) -> bool:
+def is_needed(core: Any) -> bool:
+    """Return whether the replicated state uses this feature."""
     return bool(core.state.of(core.state.types[COMMAND]).reports)
 
 
@@ -40,7 +41,7 @@ MANIFEST = Manifest(
             'runtime:RolloutFeature',
             requests=('messages:RolloutInput',),
             receives=True,
-            needed=_needed,
+            needed=is_needed,
             arguments=('file_chunks',),
         ),
     ),
