@@ -58,7 +58,7 @@ def swarm_up(
 
 @contextmanager
 def process_on(hosts: Hosts, host: int) -> Iterator[ProcessPoolExecutor]:
-    """Yield an executor with one process on a host."""
+    """Yield an executor whose single process runs in a host's network namespace."""
     with ProcessPoolExecutor(1, multiprocessing.get_context('spawn')) as pool:
         with hosts.entered(host):
             # The first call starts the process.

@@ -139,7 +139,7 @@ TASKS, CONTACTS = (
     for what in ('tasks done', 'contacts')
 )
 ABSOLUTE = (*DECISIONS, *REQUESTS, *LATENCIES, *RATES, *PERCEPTION, *COSTS, *TASKS, *CONTACTS)
-# The systems of the part `lossy_write`.
+# Names of the systems that the benchmark `lossy_write` compares.
 SYSTEMS = ('this package', 'etcd', 'etcd, tuned', 'PySyncObj, tuned')
 
 

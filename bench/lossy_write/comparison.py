@@ -32,7 +32,7 @@ LOSS_PERCENT = (0, 2, 10, 30)
 RANKS = (50, 95, 99)
 ROUNDS = 3
 WRITES = 350
-# These come first at each loss, and do not count.
+# Writes that are discarded after each change of the loss rate.
 WARM_UP_WRITES = 60
 
 

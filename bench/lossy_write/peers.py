@@ -24,7 +24,7 @@ from bench.radio_hosts import process_on
 
 CLIENT_PORT = 2379
 PEER_PORT = 2380
-# Frequent heartbeats reveal a loss sooner, and a long election timeout keeps the leader.
+# Frequent heartbeats reveal a loss sooner, and a long election timeout avoids elections.
 ETCD_TUNED = ('--heartbeat-interval', '20', '--election-timeout', '5000')
 # A follower learns of a commit with the next append, by default up to 100 ms later.
 PYSYNCOBJ_TUNED = {
@@ -35,7 +35,7 @@ PYSYNCOBJ_TUNED = {
     'raftMaxTimeout': 3.0,
 }
 
-# In the process of a PySyncObj member.
+# Set only in the child process that runs a PySyncObj member.
 _store: Store
 
 

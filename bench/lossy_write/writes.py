@@ -21,7 +21,7 @@ Writer = Callable[[int], list[float]]
 
 async def time_writes(write: Callable[[str], Awaitable[bool]], count: int) -> list[float]:
     """
-    Return the result of a `Writer`.
+    Return the seconds of each of `count` writes, with TIMEOUT_S for a failed write.
 
     :param write: writes to a key, and returns whether that succeeded.
     """

@@ -16,8 +16,8 @@ SAMPLES_MIN = 5
 # Loss rates at which fast repair starts and ends. The hysteresis keeps it on between bursts.
 LOSSY = 0.02
 CLEAN = 0.005
-# The same between two voters. Without repair, a lost frame of a write waits for the next heartbeat
-# round, and a write needs several frames.
+# Lower thresholds between two voters. Without repair, a lost frame of a write waits for the next
+# heartbeat round, and a write needs several frames.
 VOTERS_LOSSY = 0.005
 VOTERS_CLEAN = 0.001
 # Lower limit of `outage_ns`.
