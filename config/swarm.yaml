@@ -1201,7 +1201,8 @@ subjects:
     # Time to wait, once there is a quorum, for live robots that have no evidence yet. Between 0 and
     # 60 s.
     #settle: 0.05
-    # Time from the first evidence until `on_deadline` applies. Between 0.01 and 3600 s.
+    # Time from the arrival of the first evidence until `on_deadline` applies. Between 0.01 and 3600
+    # s.
     #deadline: 1.0
     # Action at the deadline if there is a quorum: `decide` takes the best label even if it is below
     # `confidence`, `give_up` decides nothing. One of decide, give_up.
@@ -1211,6 +1212,14 @@ subjects:
     #revise: never
     # Maximum age of evidence; older evidence is ignored. 0: no limit. Between 0 and 86400 s.
     #evidence_age_max: 2.0
+    # A decision becomes UNDECIDED when the evidence that last supported it is this old, until
+    # evidence supports it again. It also limits `evidence_age_max`. Needs `revise: on_change` or
+    # level `fused`. 0: a decision stays in force, as proposed values always do. Between 0 and 86400
+    # s.
+    #expires_after: 0.0
+    # Time for which an instance, such as `sign/object_17`, is kept after its last decision or
+    # evidence. It is then forgotten. 0: no time limit. Between 0 and 31536000 s.
+    #keep: 0.0
     # Age at which the weight of evidence is halved. 0: no decay. Not for level `agreed`. Between 0
     # and 86400 s.
     #half_life: 0.0

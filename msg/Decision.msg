@@ -6,7 +6,8 @@ uint8 LEVEL_COMMITTED=3     # totally ordered and durable
 
 uint8 STATUS_DECIDED=1      # the subject's policy was met and the answer is in effect
 uint8 STATUS_LOW_CONFIDENCE=2  # decided at the deadline with a quorum, below the required confidence
-uint8 STATUS_UNDECIDED=3    # the deadline passed with too little evidence; there is no answer
+uint8 STATUS_UNDECIDED=3    # there is no answer: the deadline passed with too little evidence, or
+                            # the decision with this revision has expired (expires_after)
 uint8 STATUS_NO_QUORUM=4    # too few robots reachable to decide at this level; there is no answer
 uint8 STATUS_REFUSED=5      # rejected, see reason; there is no new answer
 uint8 STATUS_UNKNOWN=6      # the deadline passed before the outcome was known; it may yet be decided
@@ -28,7 +29,7 @@ string[] voters             # robots whose evidence contributed
 float64 latency             # time from the first evidence or proposal until this robot knew the answer, s
 string reason               # explanation if the status is not DECIDED
 uint32 robots               # number of robots whose evidence contributed; 0 for proposed values
-float32 oldest_age          # age of the oldest contributing evidence when the answer was given, s;
-                            # -1: unknown, as for levels other than fused
+float32 oldest_age          # age at `stamp` of the oldest belief in the evidence that last supported
+                            # the decision, s; -1: unknown on this robot, or a proposed value
 float32 spread              # disagreement: root mean square distance of the robots' distributions
-                            # from their mean, 0..1; -1: unknown, as for oldest_age
+                            # from their mean, 0..1; -1: unknown, as for levels other than fused

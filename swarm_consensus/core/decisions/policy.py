@@ -41,6 +41,16 @@ def quorum_of(rule: str, robots: int) -> int:
     return number
 
 
+def expiry_problem(level: Level, revise: str) -> str:
+    """Return why a subject cannot have `expires_after`, or ''. The text follows the key's name."""
+    if revise == 'on_change' or level is Level.FUSED:
+        return ''
+    return (
+        'needs `revise: on_change`, because a final decision takes no more evidence; to forget '
+        'instances, use `keep`'
+    )
+
+
 @value
 class Policy:
     """
@@ -73,6 +83,13 @@ class Policy:
     half_life_ns: int = 0
     gossip: Gossip = Gossip.EXACT
     liars: int = 0
+    expires_after_ns: int = 0
+    keep_ns: int = 0
+
+    @property
+    def follows(self) -> bool:
+        """Return whether the answer follows the sensors, so that no decision is final."""
+        return self.revise or self.level is Level.FUSED
 
 
 class Policies:

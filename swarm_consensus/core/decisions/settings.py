@@ -25,7 +25,7 @@ class SubjectSettings(SettingsGroup):
     settle_ns: Annotated[int, Option(0.0, 60.0, 's')] = 50 * MILLISECOND
     """Time to wait, once there is a quorum, for live robots that have no evidence yet."""
     deadline_ns: Annotated[int, Option(0.01, 3600.0, 's')] = SECOND
-    """Time from the first evidence until `on_deadline` applies."""
+    """Time from the arrival of the first evidence until `on_deadline` applies."""
     on_deadline: Literal['decide', 'give_up'] = 'decide'
     """Action at the deadline if there is a quorum: `decide` takes the best label even if it is
     below `confidence`, `give_up` decides nothing."""
@@ -34,6 +34,13 @@ class SubjectSettings(SettingsGroup):
     final."""
     evidence_age_max_ns: Annotated[int, Option(0.0, 86_400.0, 's')] = 2 * SECOND
     """Maximum age of evidence; older evidence is ignored. 0: no limit."""
+    expires_after_ns: Annotated[int, Option(0.0, 86_400.0, 's')] = 0
+    """A decision becomes UNDECIDED when the evidence that last supported it is this old, until
+    evidence supports it again. It also limits `evidence_age_max`. Needs `revise: on_change` or
+    level `fused`. 0: a decision stays in force, as proposed values always do."""
+    keep_ns: Annotated[int, Option(0.0, 31_536_000.0, 's')] = 0
+    """Time for which an instance, such as `sign/object_17`, is kept after its last decision or
+    evidence. It is then forgotten. 0: no time limit."""
     half_life_ns: Annotated[int, Option(0.0, 86_400.0, 's')] = 0
     """Age at which the weight of evidence is halved. 0: no decay. Not for level `agreed`."""
     gossip: Literal['exact', 'averaging', 'robust'] = 'exact'

@@ -9,6 +9,8 @@ from swarm_consensus.core.base.bounds import SIGNED
 from swarm_consensus.core.base.values import value
 
 ANY_REVISION = -1
+# The format that adds summaries of beliefs, reports of support, and forgetting (`keep`).
+LIVE_FORMAT = 29
 
 
 class Level(IntEnum):
@@ -126,8 +128,8 @@ class Decision:
 
     :param latency_s: time from the first evidence or proposal until this robot knew the answer.
     :param robots: number of contributing robots.
-    :param oldest_age_s: age of the oldest evidence at decision time; -1 (unknown) except at level
-        FUSED.
+    :param oldest_age_s: age of the oldest belief in the evidence that last supported the decision,
+        at the time of this answer; -1 if this robot does not know, and for proposed values.
     :param spread: disagreement between the robots, 0..1 (fusion.spread); -1 (unknown) except at
         level FUSED.
     """
@@ -148,6 +150,12 @@ class Decision:
     robots: int = 0
     oldest_age_s: float = -1.0
     spread: float = -1.0
+
+    @property
+    def expired(self) -> bool:
+        """Return whether this answer withdraws a decision that evidence no longer supports."""
+        is_withdrawn = self.status is Status.UNDECIDED and not self.choice and not self.value
+        return is_withdrawn and self.revision > 0
 
 
 def no_answer(subject: str, level: Level, status: Status, reason: str) -> Decision:

@@ -11,7 +11,7 @@ import msgspec
 
 from swarm_consensus.core.comparison.installed import INSTALLED
 from swarm_consensus.core.decisions.gossip import gossip_problem, liars_problem
-from swarm_consensus.core.decisions.policy import Policy, quorum_of
+from swarm_consensus.core.decisions.policy import Policy, expiry_problem, quorum_of
 from swarm_consensus.core.decisions.rule_names import is_entry_point, rule_problem
 from swarm_consensus.core.decisions.settings import SUBJECT_PREFIX, SubjectSettings
 from swarm_consensus.core.decisions.types import Gossip, Level
@@ -109,6 +109,9 @@ def policy_from(name: str, given: SubjectSettings, robots: int) -> Policy:
     _check_rule(f'{place}.fusion', given.fusion, level)
     if problem := liars_problem(gossip, given.liars, robots):
         raise ValueError(f'{place}.liars {problem}')
+    if given.expires_after_ns and (problem := expiry_problem(level, given.revise)):
+        raise ValueError(f'{place}.expires_after {problem}')
+    age_limits_ns = filter(None, (given.evidence_age_max_ns, given.expires_after_ns))
     return Policy(
         name=name,
         labels=labels,
@@ -120,12 +123,14 @@ def policy_from(name: str, given: SubjectSettings, robots: int) -> Policy:
         deadline_ns=given.deadline_ns,
         decide_at_deadline=given.on_deadline == 'decide',
         revise=given.revise == 'on_change',
-        evidence_age_max_ns=given.evidence_age_max_ns,
+        evidence_age_max_ns=min(age_limits_ns, default=0),
         fusion=given.fusion,
         support=given.support,
         half_life_ns=given.half_life_ns,
         gossip=gossip,
         liars=given.liars or (robots - 1) // 4,
+        expires_after_ns=given.expires_after_ns,
+        keep_ns=given.keep_ns,
     )
 
 

@@ -18,6 +18,7 @@ from typing import Annotated
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import LIVE_FORMAT
 from swarm_consensus.core.manifest import Manifest, manifests
 from swarm_consensus.core.membership.messages import RESYNC_FORMAT, VOTES_FORMAT
 from swarm_consensus.core.membership.peer_tracker import PeerTracker
@@ -41,7 +42,12 @@ _CLOSED = {
     ('message', 16): (82, *range(91, 96)),
 }
 # Owners of the formats that no single feature's manifest declares.
-_SHARED = {22: ('schedules', 'tasks', 'routes'), RESYNC_FORMAT: ('core',), VOTES_FORMAT: ('core',)}
+_SHARED = {
+    22: ('schedules', 'tasks', 'routes'),
+    RESYNC_FORMAT: ('core',),
+    VOTES_FORMAT: ('core',),
+    LIVE_FORMAT: ('core', 'agreed'),
+}
 
 
 def newest_format(features: Iterable[Manifest]) -> int:

@@ -10,7 +10,7 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 
 from swarm_consensus.core.decisions.gossip import gossip_problem, liars_problem
-from swarm_consensus.core.decisions.policy import quorum_of
+from swarm_consensus.core.decisions.policy import expiry_problem, quorum_of
 from swarm_consensus.core.decisions.types import Gossip, Level
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.settings.draft import (
@@ -280,6 +280,16 @@ def _gossip_fits(draft: SwarmDraft) -> Iterator[Problem]:
             yield Problem(setting.line, f'{setting.path} {problem}')
 
 
+def _expiry_fits(draft: SwarmDraft) -> Iterator[Problem]:
+    for subject in draft.subjects:
+        setting = subject.settings.get('expires_after')
+        level, revise = (_word(draft, subject, key) for key in ('level', 'revise'))
+        if setting is None or not setting.value or level is None or revise is None:
+            continue
+        if problem := expiry_problem(Level[level.upper()], revise):
+            yield Problem(setting.line, f'{setting.path} {problem}')
+
+
 def _liars_can_be_outvoted(draft: SwarmDraft) -> Iterator[Problem]:
     for subject in draft.subjects:
         liars, gossip = subject.settings.get('liars'), subject.settings.get('gossip')
@@ -377,6 +387,7 @@ _CHECKS = (
     _quorum_can_be_met,
     _deadlines_leave_time,
     _gossip_fits,
+    _expiry_fits,
     _liars_can_be_outvoted,
     _network_agrees,
     _link_agrees,

@@ -245,6 +245,15 @@ class DecisionCoordinator:
             return self._fused.get(subject)
         return self._state.ledger.current(subject)
 
+    def last_evidence_ns(self, subject: str) -> int | None:
+        """Return when evidence on a subject last arrived; None if not recently, or never."""
+        return self._subjects.first_ns(subject)
+
+    def forget(self, subject: str, now_ns: int) -> None:
+        """Drop all local state of a subject whose decision was forgotten (`keep`)."""
+        self._attempts.pop(subject, None)
+        self._close(subject, now_ns)
+
     def waits(self, subject: str) -> bool:
         """
         Return whether a follower may defer new evidence on a subject to its next tick.

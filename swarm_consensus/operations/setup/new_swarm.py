@@ -146,6 +146,8 @@ def _model(new: NewSwarm) -> list[str]:
         _line('    confidence: 0.9', 'required confidence of the fused result'),
         _line('    quorum: majority', 'number of robots that must contribute evidence'),
         _line('    revise: on_change', 'decide again when they see something else'),
+        _line('    evidence_age_max: 3.0', 's; enough for a model that takes up to 1.3 s'),
+        _line('    expires_after: 5.0', 's; UNDECIDED if no evidence supports it for so long'),
     ]
 
 
