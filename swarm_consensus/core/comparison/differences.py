@@ -45,7 +45,10 @@ def _settings(
     profiles: Mapping[str, Profile], voters: Collection[str]
 ) -> Iterator[tuple[str, Finding]]:
     absent = {k: v for group in feature_groups().values() for k, v in group.content_absent.items()}
-    settings = {robot: absent | each.settings for robot, each in profiles.items()}
+    settings = {
+        robot: {**absent, **each.implied_settings, **each.settings}
+        for robot, each in profiles.items()
+    }
     reference = _reference(settings, voters)
     usual = settings[reference]
     for robot, own in settings.items():

@@ -8,7 +8,7 @@ from typing import Annotated
 import msgspec
 
 from swarm_consensus.core.base.bounds import Bounds
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import fields_of, value
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.rule_names import rule_problem
 
@@ -16,6 +16,10 @@ PROFILE_FORMAT = 17
 PROFILE_BYTES_MAX = 4 << 20
 # Fits into the smallest `frame_bytes_max` that a robot may have.
 PART_BYTES = 8_000
+
+# Keys of a subject that release 0.5.0 lacks. They are left out while they are 0, so that the same
+# swarm.yaml has the same digests in all releases.
+_OPTIONAL_KEYS = ('expires_after', 'keep')
 
 _DIGEST = Bounds(length_max=8)
 
@@ -37,6 +41,12 @@ class Profile:
     )
     models: dict[str, str] = msgspec.field(default_factory=dict)
     policies: tuple[Policy, ...] = ()
+
+    @property
+    def implied_settings(self) -> dict[str, float]:
+        """Return the values that hold for the keys that `settings` may leave out."""
+        names = [policy.name for policy in self.policies]
+        return {f'subjects.{name}.{key}': 0.0 for name in names for key in _OPTIONAL_KEYS}
 
 
 @value
@@ -72,7 +82,21 @@ class ProfilePart:
 
 def encoded(item: Profile | tuple[Policy, ...]) -> bytes:
     """Return the wire form of a profile, or of its policies."""
-    return msgspec.msgpack.encode(item, order='deterministic')
+    if not isinstance(item, Profile):
+        return msgspec.msgpack.encode([_wire_fields(policy) for policy in item])
+    implied = item.implied_settings
+    settings = {key: given for key, given in item.settings.items() if given != implied.get(key)}
+    policies = msgspec.Raw(encoded(item.policies))
+    on_wire = msgspec.structs.replace(item, settings=settings, policies=policies)
+    return msgspec.msgpack.encode(on_wire, order='deterministic')
+
+
+def _wire_fields(policy: Policy) -> dict[str, object]:
+    fields = fields_of(policy)
+    for key in _OPTIONAL_KEYS:
+        if not fields[f'{key}_ns']:
+            del fields[f'{key}_ns']
+    return fields
 
 
 def profile_digest(data: bytes) -> bytes:
@@ -91,6 +115,7 @@ def decoded(data: bytes) -> Profile:
     except (msgspec.MsgspecError, RecursionError) as error:
         raise ValueError(str(error)) from None
     for each in profile.policies:
-        if rule_problem(each.fusion, each.level) or min(each.half_life_ns, each.quorum - 1) < 0:
+        shortest_ns = min(each.half_life_ns, each.expires_after_ns, each.keep_ns)
+        if rule_problem(each.fusion, each.level) or shortest_ns < 0 or each.quorum < 1:
             raise ValueError(f'the policy of {each.name!r} is invalid')
     return profile

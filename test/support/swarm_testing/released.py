@@ -15,6 +15,8 @@ SECOND_RELEASE = '84d5733'
 THIRD_RELEASE = 'fb9f45a'
 # The fourth release, which uses format 24. It brought loss repair, routes, schedules and searches.
 FOURTH_RELEASE = 'e225d49'
+# The fifth release, which uses format 28. It is the last in which a verdict discards the evidence.
+FIFTH_RELEASE = '42e9a1a'
 
 
 def sources_of(release: str, repository: Path, folder: Path) -> dict[str, str]:
