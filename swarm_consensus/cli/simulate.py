@@ -16,7 +16,15 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.simulation import report as storm_report
 from swarm_consensus.simulation.adversary import arena
 from swarm_consensus.simulation.adversary import report as agreed_report
-from swarm_consensus.simulation.soak import SeedOutcome, agreed_outcome_of, outcome_of, soak
+from swarm_consensus.simulation.cameras import report as cameras_report
+from swarm_consensus.simulation.cameras import run as cameras_run
+from swarm_consensus.simulation.soak import (
+    SeedOutcome,
+    agreed_outcome_of,
+    cameras_outcome_of,
+    outcome_of,
+    soak,
+)
 from swarm_consensus.simulation.storm import run_seed
 
 GROUP = 'develop'
@@ -55,12 +63,22 @@ _AGREED = _Kind(
     agreed_report.failure_text,
     agreed_report.command,
 )
+_CAMERAS = _Kind(
+    cameras_run.run_seed,
+    cameras_outcome_of,
+    cameras_report.description,
+    cameras_report.failure_text,
+    cameras_report.command,
+)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
     """Declare the arguments of the verb."""
     parser.add_argument(
         '--agreed', action='store_true', help='test the leaderless agreement instead of the log'
+    )
+    parser.add_argument(
+        '--cameras', action='store_true', help='test decisions on live cameras, at all levels'
     )
     parser.add_argument(
         '--wifi', action='store_true', help='use a radio with loss bursts, long delays and roaming'
@@ -82,6 +100,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 def run(arguments: argparse.Namespace) -> int:
     """Run the verb."""
     kind = _AGREED if arguments.agreed else _STORM
+    if arguments.cameras:
+        if arguments.agreed or arguments.wifi:
+            print('--cameras cannot be combined with --agreed or --wifi', file=sys.stderr)
+            return 2
+        kind = _CAMERAS
     if arguments.wifi:
         kind = kind.on_wifi()
     if arguments.seed is None:

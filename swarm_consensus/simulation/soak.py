@@ -11,6 +11,7 @@ import multiprocessing
 from swarm_consensus.core.base.garbage import tamed_garbage_collector
 from swarm_consensus.core.base.values import value
 from swarm_consensus.simulation.adversary import arena
+from swarm_consensus.simulation.cameras.run import CameraRun
 from swarm_consensus.simulation.plan import draw
 from swarm_consensus.simulation.storm import Storm
 
@@ -59,6 +60,15 @@ def agreed_outcome_of(seed: int, wifi: bool = False) -> SeedOutcome:
         'messages delivered': report.steps,
     }
     return SeedOutcome(seed, '', totals)
+
+
+def cameras_outcome_of(seed: int) -> SeedOutcome:
+    """Run a seed with live cameras."""
+    try:
+        report = CameraRun(seed).run()
+    except Exception as error:  # noqa: BLE001 - any exception is a failure of the seed
+        return SeedOutcome(seed, f'{type(error).__name__}: {error}')
+    return SeedOutcome(seed, '', report.totals)
 
 
 @contextmanager

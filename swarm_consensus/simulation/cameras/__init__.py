@@ -1,0 +1,1 @@
+"""The simulation of live cameras, and the central observer that checks its decisions."""

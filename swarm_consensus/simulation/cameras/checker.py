@@ -1,0 +1,115 @@
+"""Passes the events of a run to the checkers of each subject, and checks writes and findings."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.loop.robot import RobotRuntime
+from swarm_consensus.core.raft.entry import Restored
+from swarm_consensus.core.runtime_types.events import Output, StatusReport
+from swarm_consensus.core.subjects.messages import DecisionMade, DecisionReadResponse
+from swarm_consensus.simulation.cameras.answers import AnswerChecker
+from swarm_consensus.simulation.cameras.plan import CONNECT_NS, CameraPlan, CameraScene
+from swarm_consensus.simulation.cameras.retention import RetentionChecker
+from swarm_consensus.simulation.checks.facts import InvariantBroken
+from swarm_consensus.simulation.observer import Observer
+from swarm_consensus.simulation.probe import Probe
+
+PERIOD_FINDING = 'belief-period-too-long'
+# A robot must report a period that is too long after this many of them.
+PERIODS_TO_REPORT = 4
+
+
+class CameraChecker(Observer):
+    """
+    Checker of a run with cameras. The key of a read must be the index of its subject in the plan.
+
+    :ivar totals: counters of the checks that were made.
+    """
+
+    def __init__(self, plan: CameraPlan) -> None:
+        self.totals: Counter[str] = Counter()
+        self._plan = plan
+        self._scene = plan.scenes[0]
+        self._answers = {name: AnswerChecker(plan, name, self.totals) for name in plan.subjects}
+        self._kept = {name: RetentionChecker(plan, name, self.totals) for name in plan.subjects}
+        self._probes: dict[str, Probe] = {}
+        # By robot and term, the last log index and the sum of the epochs in this steady scene.
+        self._written: dict[tuple[str, int], tuple[int, int]] = {}
+        # By robot, the time since which it has run and seen the first subject without a break.
+        self._sees_since_ns: dict[str, int] = {}
+
+    def begin(self, scene: CameraScene) -> None:
+        """Begin a scene."""
+        self._scene = scene
+        self._written.clear()
+        for answers in self._answers.values():
+            answers.begin(scene)
+
+    def believed(self, now_ns: int, robot: str, subject: str, scene: int, image_ns: int) -> None:
+        """Record a belief from an image of the scene with the given number."""
+        self._answers[subject].history.add(robot, scene, image_ns)
+        self._kept[subject].believed(now_ns, self._scene, robot)
+
+    def booted(self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Restored) -> None:
+        """Attach a probe to the robot."""
+        self._probes[robot] = Probe(runtime)
+
+    def crashed(self, now_ns: int, robot: str, where: str) -> None:
+        """Discard the robot's volatile state."""
+        self._sees_since_ns.pop(robot, None)
+        for subject in self._plan.subjects:
+            self._answers[subject].reset(robot)
+            self._kept[subject].reset(robot)
+
+    def stepped(self, now_ns: int, robot: str, outputs: Sequence[Output]) -> None:
+        """Check the outputs of a robot."""
+        for output in outputs:
+            if isinstance(output, DecisionMade):
+                self._answers[output.decision.subject].published(now_ns, robot, output.decision)
+            elif isinstance(output, DecisionReadResponse):
+                subject = self._plan.subjects[output.key]
+                answer = output.decisions[0] if output.decisions else None
+                self._kept[subject].read(now_ns, self._scene, robot, answer)
+                self._answers[subject].read(now_ns, robot, answer)
+                self._check_writes(now_ns, robot)
+            elif isinstance(output, StatusReport):
+                self._check_findings(now_ns, robot, output.status.findings)
+
+    def _check_writes(self, now_ns: int, robot: str) -> None:
+        """Check that a steady scene costs no epoch, and no log entry except for elections."""
+        if not all(answers.is_steady(now_ns, robot) for answers in self._answers.values()):
+            return
+        if any(kept.may_write(self._scene, robot) for kept in self._kept.values()):
+            return
+        probe = self._probes[robot]
+        term, index = probe.end
+        epochs = sum(epoch for _, epoch, _ in probe.settled())
+        index_before, epochs_before = self._written.setdefault((robot, term), (index, epochs))
+        if (index, epochs) != (index_before, epochs_before):
+            raise InvariantBroken(
+                'no writes',
+                f'{robot} has added {index - index_before} log entries and '
+                f'{epochs - epochs_before} epochs in a steady scene',
+            )
+
+    def _check_findings(self, now_ns: int, robot: str, findings: Sequence[Finding]) -> None:
+        """Check that exactly the robots whose period is too long report it."""
+        camera = self._plan.cameras[robot]
+        is_reported = any(finding.code == PERIOD_FINDING for finding in findings)
+        timing = f'beliefs that get {camera.cycle_ns / SECOND:.2f} s old'
+        if not self._plan.is_too_slow(robot):
+            if is_reported:
+                raise InvariantBroken('finding', f'{robot} reports {PERIOD_FINDING} for {timing}')
+            return
+        if robot not in self._scene.outputs[self._plan.subjects[0]]:
+            self._sees_since_ns.pop(robot, None)
+            return
+        since_ns = self._sees_since_ns.setdefault(robot, max(now_ns, self._scene.begin_ns))
+        if now_ns - since_ns > CONNECT_NS + camera.model_ns + PERIODS_TO_REPORT * camera.period_ns:
+            if not is_reported:
+                raise InvariantBroken('finding', f'{robot} has no {PERIOD_FINDING} for {timing}')
+            self.totals['reports of a long period'] += 1

@@ -1,0 +1,109 @@
+"""
+The reference for fusion: the range of results that some beliefs can give.
+
+Noise and slow cameras leave open which beliefs a robot holds, so the result is an interval. This
+module shares no code with the robots' fusion.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from enum import Enum
+
+import numpy as np
+from numpy.typing import NDArray
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.simulation.cameras.plan import ModelOutputs
+
+# An answer may be this much surer than the fusion of the full, newest beliefs.
+SURER_MAX = 0.01
+# Summaries of many labels may lower the confidence; more than this counts as a defect.
+LESS_SURE_MAX = 0.05
+
+_Numbers = NDArray[np.float64]
+
+
+class EvidenceStrength(Enum):
+    """How the beliefs of a steady scene relate to the policy."""
+
+    MEETS = 'meet the policy'
+    WEAK = 'have a quorum, but miss the confidence'
+    TOO_FEW = 'have no quorum'
+    BORDERLINE = 'allow several answers'
+
+
+@value
+class ExpectedAnswer:
+    """
+    The fusion of a steady scene in one partition.
+
+    :param label: the best label; '' if there is none, or it may vary.
+    """
+
+    strength: EvidenceStrength
+    label: str = ''
+    confidence_min: float = 0.0
+    confidence_max: float = 1.0
+
+    def __str__(self) -> str:
+        text = f'the beliefs {self.strength.value}'
+        if not self.label:
+            return text
+        return f'{text} ({self.label}, {self.confidence_min:.3f} to {self.confidence_max:.3f})'
+
+
+def expect(
+    policy: Policy, held: Sequence[ModelOutputs], optional: Sequence[ModelOutputs]
+) -> ExpectedAnswer:
+    """Return the fusion of a steady scene; the arguments are those of `confidence_range`."""
+    if len(held) + len(optional) < policy.quorum:
+        return ExpectedAnswer(EvidenceStrength.TOO_FEW)
+    if len(held) < policy.quorum:
+        return ExpectedAnswer(EvidenceStrength.BORDERLINE)
+    for label in sorted({int(outputs[0].argmax()) for outputs in held}):
+        low, high = confidence_range(policy, label, held, optional)
+        if low - LESS_SURE_MAX >= policy.confidence:
+            return ExpectedAnswer(EvidenceStrength.MEETS, policy.labels[label], low, high)
+        if low - SURER_MAX > 0.5 and high + SURER_MAX < policy.confidence:
+            return ExpectedAnswer(EvidenceStrength.WEAK, policy.labels[label], low, high)
+    return ExpectedAnswer(EvidenceStrength.BORDERLINE)
+
+
+def confidence_range(
+    policy: Policy, label: int, held: Sequence[ModelOutputs], optional: Sequence[ModelOutputs]
+) -> tuple[float, float]:
+    """
+    Return bounds on a label's fused probability, over all tables that have a quorum.
+
+    :param held: for each robot that is in the table, the beliefs that it may have there.
+    :param optional: the same for robots that may be missing. With `held`, they must be a quorum.
+    """
+    robots = [*held, *optional]
+    if policy.fusion == 'log_linear':
+        log_odds = [outputs - outputs[:, [label]] for outputs in robots]
+        low, high = _pooled_range(np.sum, log_odds, len(held), policy.quorum)
+        return float(1 / np.exp(high).sum()), float(1 / np.exp(low).sum())
+    probabilities = [np.exp(outputs) for outputs in robots]
+    if policy.fusion == 'linear':
+        low, high = _pooled_range(np.mean, probabilities, len(held), policy.quorum)
+        return float(low[label]), float(high[label])
+    low, high = _pooled_range(np.median, probabilities, len(held), policy.quorum)
+    width = high[label] - low[label]
+    return float(low[label] / (high.sum() - width)), float(high[label] / (low.sum() + width))
+
+
+def _pooled_range(
+    pool: Callable[..., _Numbers], robots: Sequence[_Numbers], held: int, quorum: int
+) -> tuple[_Numbers, _Numbers]:
+    """Return each label's least and greatest pooled value; the first `held` robots always count."""
+
+    def least(rows: _Numbers) -> _Numbers:
+        rows[held:].sort(axis=0)
+        sizes = range(max(held, quorum), len(rows) + 1)
+        return np.asarray(np.min([pool(rows[:size], axis=0) for size in sizes], axis=0))
+
+    lowest = np.array([numbers.min(axis=0) for numbers in robots])
+    highest = np.array([numbers.max(axis=0) for numbers in robots])
+    return least(lowest), -least(-highest)

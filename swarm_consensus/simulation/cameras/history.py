@@ -1,0 +1,49 @@
+"""The record of all beliefs on one subject, which bounds what any robot can know."""
+
+from __future__ import annotations
+
+import numpy as np
+
+from swarm_consensus.simulation.cameras.expectation import confidence_range
+from swarm_consensus.simulation.cameras.plan import CameraPlan
+
+
+class BeliefHistory:
+    """The beliefs that the robots have had on a subject."""
+
+    def __init__(self, plan: CameraPlan, subject: str) -> None:
+        self._plan = plan
+        self._subject = subject
+        # By robot and scene number, the time of the newest image that became a belief.
+        self._images_ns: dict[str, dict[int, int]] = {robot: {} for robot in plan.cameras}
+        self._cache: dict[tuple[str, tuple[tuple[int, ...], ...]], float] = {}
+
+    def add(self, robot: str, scene: int, image_ns: int) -> None:
+        """Record a belief."""
+        self._images_ns[robot][scene] = image_ns
+
+    def newest_image_ns(self, robot: str) -> int:
+        """Return the time of the image of a robot's newest belief; it must have had one."""
+        return max(self._images_ns[robot].values())
+
+    def confidence_max(self, label: str, since_ns: int) -> float:
+        """Return a bound on a label's confidence from images since a time; 0 without a quorum."""
+        scenes = tuple(
+            tuple(scene for scene, image_ns in images.items() if image_ns >= since_ns)
+            for images in self._images_ns.values()
+        )
+        if (label, scenes) not in self._cache:
+            self._cache[label, scenes] = self._confidence_max(label, scenes)
+        return self._cache[label, scenes]
+
+    def _confidence_max(self, label: str, scenes: tuple[tuple[int, ...], ...]) -> float:
+        plan = self._plan
+        robots = [
+            np.vstack([plan.scenes[scene].outputs[self._subject][robot] for scene in seen])
+            for robot, seen in zip(plan.cameras, scenes, strict=True)
+            if seen
+        ]
+        if len(robots) < plan.policy.quorum:
+            return 0.0
+        _, high = confidence_range(plan.policy, plan.policy.labels.index(label), (), robots)
+        return high

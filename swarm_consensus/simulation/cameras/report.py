@@ -1,0 +1,40 @@
+"""Text reports of a run with cameras."""
+
+from __future__ import annotations
+
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.simulation import failures
+from swarm_consensus.simulation.cameras.plan import CameraPlan, draw
+from swarm_consensus.simulation.cameras.run import CameraReport, run_seed
+
+
+def command(seed: int) -> str:
+    """Return the command that replays a seed."""
+    return f'swarm simulate --cameras --seed {seed} --trace'
+
+
+def description(report: CameraReport) -> str:
+    """Return a summary of a successful run."""
+    totals = ', '.join(f'{count} {name}' for name, count in sorted(report.totals.items()))
+    return (
+        f'seed {report.seed}: held. {_settings(report.plan)}\n'
+        f'checked: {totals or "only ages and confidences"}\ntrace: {report.digest}'
+    )
+
+
+def failure_text(seed: int, error: Exception) -> str:
+    """Return the failure report for a seed."""
+    failure = failures.failure_text(seed, error, run_seed, command(seed))
+    return f'seed {seed}: {_settings(draw(seed))}\n{failure}'
+
+
+def _settings(plan: CameraPlan) -> str:
+    policy = plan.policy
+    return (
+        f'{len(plan.cameras)} robots, loss {plan.loss:g}, {len(policy.labels)} labels, '
+        f'{policy.level.name.lower()}, {policy.fusion}, quorum {policy.quorum}, '
+        f'confidence {policy.confidence:g}, revise {"on_change" if policy.revise else "never"}, '
+        f'on_deadline {"decide" if policy.decide_at_deadline else "give_up"}, '
+        f'evidence_age_max {policy.evidence_age_max_ns / SECOND:g}, '
+        f'expires_after {policy.expires_after_ns / SECOND:g}, keep {policy.keep_ns / SECOND:g}'
+    )
