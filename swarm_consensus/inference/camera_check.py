@@ -56,10 +56,12 @@ class CameraCheck:
 
     :param may_repeat: whether equal images are normal, as from a simulator without noise.
     :ivar lasting: the fault to report, or None.
+    :ivar is_repeat: whether the last image was a copy of the one before it.
     """
 
     def __init__(self, may_repeat: bool = False) -> None:
         self.lasting: CameraFault | None = None
+        self.is_repeat = False
         self._may_repeat = may_repeat
         self._samples = b''
         self._changed_s = 0.0
@@ -68,12 +70,14 @@ class CameraCheck:
     def check(self, pixels: Pixels, now_s: float) -> CameraFault | None:
         """Return the fault of the next image, or None. One below 48 pixels a side has none."""
         fault = None
+        self.is_repeat = False
         if min(pixels.geometry.height, pixels.geometry.width) >= SAMPLES:
             samples = _samples(pixels)
             # Depth and thermal images have no fixed range of brightness.
             if samples.dtype == np.uint8:
                 fault = _exposure_fault(samples @ _LUMA[pixels.geometry.color])
-            if self._is_frozen(samples, now_s) and fault is None:
+            self.is_repeat = self._repeats(samples, now_s)
+            if self.is_repeat and now_s - self._changed_s >= FROZEN_S and fault is None:
                 fault = CameraFault.FROZEN
         if fault is None:
             self._faulty_since_s = None
@@ -83,14 +87,13 @@ class CameraCheck:
         self.lasting = fault if lasts else None
         return fault
 
-    def _is_frozen(self, samples: NDArray[Any], now_s: float) -> bool:
+    def _repeats(self, samples: NDArray[Any], now_s: float) -> bool:
         if (content := samples.tobytes()) != self._samples:
             self._samples = content
             self._changed_s = now_s
-        if self._may_repeat or now_s - self._changed_s < FROZEN_S:
             return False
         # JPEG removes the noise from a plain wall, whose images are then equal.
-        return bool((samples != samples[0, 0]).any())
+        return not self._may_repeat and bool((samples != samples[0, 0]).any())
 
 
 def _samples(pixels: Pixels) -> NDArray[Any]:

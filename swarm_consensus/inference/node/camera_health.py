@@ -25,6 +25,8 @@ class CameraHealth:
         # The images of a tracker are crops of several objects, and not those of a camera.
         self._checks = values['blind_camera'] != 'ignore' and values['subject_from'] == 'fixed'
         self.drops = values['blind_camera'] == 'drop'
+        # The new stamp of a repeated image would make old evidence look younger than it is.
+        self._drops_repeats = self.drops and values['task'] == 'classification'
         self._check = CameraCheck(may_repeat=node.get_parameter('use_sim_time').value)
         self._publisher = None
         if values['task'] == 'detection':
@@ -32,8 +34,10 @@ class CameraHealth:
 
     def admits(self, arrival: Arrival, pixels: Pixels | None) -> bool:
         """Check a message in the worker's thread; return whether the model may use it."""
-        if pixels is None or not self._checks or not self._check.check(pixels, time.monotonic()):
+        if pixels is None or not self._checks:
             return True
+        if not self._check.check(pixels, time.monotonic()):
+            return not (self._drops_repeats and self._check.is_repeat)
         if self._publisher is not None:
             self._publisher.publish(Header(stamp=arrival.stamp, frame_id=arrival.frame_id))
         return not self.drops

@@ -650,3 +650,16 @@ def test_missing_parameter_file_is_reported_without_a_traceback(processes):
     assert node.wait() == EXIT_CONFIGURATION
     assert '/nowhere/robot.yaml' in node.output
     assert 'Traceback' not in node.output
+
+
+def test_repeated_image_with_a_new_stamp_renews_no_belief(processes, probe, model):
+    start(processes, model=str(model), blind_camera='drop').wait_for_output(READY)
+    sensor = Sensor(probe, Image)
+    sensor.ready(image(solid(255, 0, 0)))
+    first, second = np.random.default_rng(1).integers(0, 256, (2, 48, 48, 3))
+    sensor.send(image(first, stamp=(10, 0)))
+    probe.wait_for(lambda: 10 in [belief.header.stamp.sec for belief in sensor.beliefs])
+    sensor.send(image(first, stamp=(11, 0)))
+    sensor.wait_for_counter('blind')
+    sensor.answer(image(second, stamp=(12, 0)))
+    assert 11 not in [belief.header.stamp.sec for belief in sensor.beliefs]

@@ -62,3 +62,13 @@ def test_simulator_may_repeat_an_image_and_small_or_deep_images_are_not_dark():
     assert not any(faults(PHOTOS[0], 0, may_repeat=True))
     assert not any(faults(np.zeros((8, 8, 3)), 0))
     assert CameraCheck().check(pixels_of(np.ones((60, 80), np.uint16), Color.GRAY), 0.0) is None
+
+
+@pytest.mark.parametrize('may_repeat', [False, True])
+def test_repeat_is_recognized_before_the_camera_counts_as_frozen(may_repeat):
+    check = CameraCheck(may_repeat)
+    repeats = []
+    for number, photo in enumerate((PHOTOS[0], PHOTOS[0], PHOTOS[1])):
+        assert check.check(pixels_of(photo.astype(np.uint8), Color.RGB), number / 10) is None
+        repeats.append(check.is_repeat)
+    assert repeats == [False, not may_repeat, False]
