@@ -5,5 +5,6 @@ Leaderless asynchronous agreement that also tolerates Byzantine robots.
 `binary.py` or `graded.py` (whether it is included), which build on `rounds.py`. `quorum.py` defines
 the thresholds, `messages.py` the messages, and `voice.py` ensures that a robot never contradicts
 itself. `agreement.py` runs many instances concurrently, `catch_up.py` handles recovery after an
-absence, `slots.py` proofs of equivocation, and `effects.py` the work left to the caller.
+absence, `census.py` forgetting, `slots.py` proofs of equivocation, and `effects.py` the work left
+to the caller.
 """

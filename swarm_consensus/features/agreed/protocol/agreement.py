@@ -7,17 +7,26 @@ caller passes in messages, gives each opened instance this robot's input, and ex
 resends its statements and asks its peers to do the same, with exponential backoff.
 
 Settled instances are retained for peers for a while (settled.py), missed epochs are caught up
-(catch_up.py), and lagging peers are informed (telling.py). All retained state is bounded.
+(catch_up.py), and lagging peers are informed (telling.py). A census forgets the subjects that no
+robot needs (census.py). All retained state is bounded.
 """
 
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Callable, Collection, Iterable, Iterator
 from random import Random
 
 from swarm_consensus.features.agreed.protocol.broadcast import digest
 from swarm_consensus.features.agreed.protocol.catch_up import CatchUp
+from swarm_consensus.features.agreed.protocol.census import (
+    census_ballot,
+    census_names,
+    census_of,
+    is_census,
+    life_of,
+    subject_key,
+)
 from swarm_consensus.features.agreed.protocol.coin import CommonCoin
 from swarm_consensus.features.agreed.protocol.config import AgreementConfig
 from swarm_consensus.features.agreed.protocol.effects import (
@@ -49,72 +58,9 @@ from swarm_consensus.features.agreed.protocol.subject import (
     SubjectTable,
     standing_hash,
 )
-from swarm_consensus.features.agreed.protocol.subset import CommonSubset, SubsetRules
+from swarm_consensus.features.agreed.protocol.subset import SubsetRules
 from swarm_consensus.features.agreed.protocol.telling import Telling
-
-# Minimum quota of instances that one robot may open on its own.
-OPENED_ALONE_MIN = 8
-
-
-class UnderWay(dict[tuple[str, int], Instance]):
-    """
-    The running instances, by subject and epoch.
-
-    Finished instances move to settled.py.
-
-    :param subjects: local state of each subject.
-    :param random: this robot's random number generator.
-    """
-
-    def __init__(
-        self, config: AgreementConfig, rules: SubsetRules, subjects: SubjectTable, random: Random
-    ) -> None:
-        super().__init__()
-        self._config = config
-        self._rules = rules
-        self._subjects = subjects
-        self._random = random
-
-    def is_full(self, subject: str, more: int = 1) -> bool:
-        """Return whether more instances of a subject would exceed the limits."""
-        if not self._subjects.room(subject):
-            return True
-        return len(self) + more > self._config.instances_max
-
-    def alone(self, place: int) -> bool:
-        """Return whether a robot has used its quota of instances that no peer has joined."""
-        share = max(OPENED_ALONE_MIN, self._config.instances_max // len(self._config.robots))
-        alone = sum(
-            instance.opener == place and instance.subset.speakers <= 1 for instance in self.values()
-        )
-        return alone >= share
-
-    def open(self, record: SubjectEpochs, epoch: int, opener: int, now: int) -> Instance:
-        """Create an instance and register it as running."""
-        instance = self.make(record, epoch, opener, now)
-        self[record.name, epoch] = instance
-        return instance
-
-    def make(
-        self,
-        record: SubjectEpochs,
-        epoch: int,
-        opener: int,
-        now: int,
-        said: Statement | None = None,
-        held: dict[int, bytes] | None = None,
-    ) -> Instance:
-        """
-        Create an instance of a subject, possibly for a settled epoch.
-
-        :param said: this robot's statements in the instance before a reboot.
-        :param held: inputs held before the reboot, by proposer index.
-        """
-        random = Random(self._random.getrandbits(64))
-        subset = CommonSubset(self._rules, record.name, epoch, random, said, held)
-        instance = Instance(self._rules, subset, record.name, epoch, opener, self._config, now)
-        record.live[epoch] = instance
-        return instance
+from swarm_consensus.features.agreed.protocol.under_way import UnderWay
 
 
 class Agreement:
@@ -145,6 +91,7 @@ class Agreement:
         self._places = {robot: place for place, robot in enumerate(self.robots)}
         self._mask_bytes = (len(self.robots) + 7) // 8
         self._serves = serves
+        self._censuses = census_names(config.roots)
         self._now = 0
         self._subjects = SubjectTable(config.subjects_max)
         rules = SubsetRules(self.robots, self._me, config.thresholds, config.pieces, coin)
@@ -160,7 +107,18 @@ class Agreement:
         post = self._pending.post
         self._catch_up = CatchUp(config, self.robots, self._me, self._subjects, post)
         self._telling = Telling(self.robots, self._subjects, config.resend_ticks, post)
-        self._restore(restored)
+        self._restore(self._without_forgotten(tuple(restored)))
+
+    def _without_forgotten(self, restored: Collection[Kept]) -> Iterator[Kept]:
+        """Apply the stored censuses. A merged backup may hold subjects that they have removed."""
+        for kept in restored:
+            if isinstance(kept, SubjectKept) and is_census(kept.subject):
+                self._subjects.apply_census(kept.subject, kept.outcome)
+        for kept in restored:
+            if isinstance(kept, SubjectKept) and kept.epoch <= self._subjects.base(kept.subject):
+                self._pending.drop(kept.key)
+            else:
+                yield kept
 
     def _restore(self, restored: Iterable[Kept]) -> None:
         said: list[Statement] = []
@@ -185,8 +143,8 @@ class Agreement:
             if where[1] <= subject.settled:
                 self._settled.add(subject, instance)
             else:
-                self._under_way[where] = instance
-                if not instance.subset.proposed:
+                self._under_way.add(instance)
+                if not instance.subset.proposed and not is_census(subject.name):
                     self._pending.opened.append(InstanceOpened(*where))
             self._touched[where] = instance
         for subject in self._subjects:
@@ -207,15 +165,21 @@ class Agreement:
         """Return the next epoch that accepts this robot's input, or None if none does now."""
         record = self._subjects.get(subject)
         settled = self._subjects.settled(subject)
-        for epoch in range(settled + 1, settled + 1 + self.config.window):
+        for epoch in range(settled + 1, settled + 1 + self._window(subject)):
             instance = None if record is None else record.live.get(epoch)
             if self._catch_up.mute(subject, epoch):
                 continue
             if instance is None:
+                if self._under_way.awaits_census(subject):
+                    return None
                 return None if self._under_way.is_full(subject) else epoch
             if not instance.subset.proposed and instance.subset.vector is None:
                 return epoch
         return None
+
+    def _window(self, subject: str) -> int:
+        # A ballot of a census is a promise about the lives that its previous epoch gave.
+        return 1 if is_census(subject) else self.config.window
 
     def propose(self, subject: str, epoch: int, value: bytes) -> None:
         """
@@ -256,6 +220,34 @@ class Agreement:
         self._now_settled(record, epoch, outcome, ((epoch, digest(outcome)),))
         self._gone_on[record.name] = record
 
+    def vote_in_census(self, census: str, unused: Collection[str]) -> bool:
+        """Vote to keep all but these subjects; return False if the census takes no ballot now."""
+        epoch = self.free_epoch(census)
+        if epoch is None:
+            return False
+        keys = {
+            subject_key(record.name)
+            for record in self._subjects.shard(census)
+            if record.name not in unused or record.newest > record.settled
+        }
+        self._under_way.listed[census] = keys
+        self.propose(census, epoch, census_ballot(keys, self.config.value_bytes_max))
+        return True
+
+    @property
+    def running_censuses(self) -> dict[str, bool]:
+        """Return the running censuses, each with whether it has this robot's ballot."""
+        return {name: census.subset.proposed for name, census in self._under_way.censuses.items()}
+
+    def has_room(self, subject: str) -> bool:
+        """Return whether a subject is stored already, or fits within `subjects_max`."""
+        return self._subjects.room(subject)
+
+    @property
+    def subject_count(self) -> int:
+        """Return the number of stored subjects."""
+        return self._subjects.count
+
     def returned(self) -> None:
         """Start catching up after this robot or a peer was unreachable."""
         self._catch_up.look_around(self._now)
@@ -290,14 +282,15 @@ class Agreement:
         return {robot: value for robot, value in pairs if value is not None}
 
     def standing(self, subject: str) -> tuple[int, bytes]:
-        """Return (newest settled epoch, its outcome), or (0, b'') if none is settled."""
+        """Return the newest settled or forgotten epoch, or 0, and its outcome, or b''."""
         record = self._subjects.get(subject)
-        return (0, b'') if record is None else (record.settled, record.outcome)
+        return self._subjects.settled(subject), b'' if record is None else record.outcome
 
     @property
     def settled_subjects(self) -> tuple[str, ...]:
         """Return the sorted subjects that have a settled epoch."""
-        return tuple(sorted(each.name for each in self._subjects if each.settled))
+        names = (record.name for record in self._subjects if record.outcome_epoch)
+        return tuple(sorted(name for name in names if not is_census(name)))
 
     @property
     def under_way(self) -> int:
@@ -328,7 +321,7 @@ class Agreement:
             self._catch_up.standings(place, message, self._now)
         elif isinstance(message, StandingsWanted):
             self._telling.standings(place, message)
-        elif not self._serves(message.subject):
+        elif not self._serves(message.subject) and message.subject not in self._censuses:
             self.dropped['NOT_AGREED'] += 1
         elif isinstance(message, (Statement, Piece)):
             self._about_instance(place, message, witness)
@@ -376,6 +369,8 @@ class Agreement:
         name, epoch = message.subject, message.epoch
         record = self._subjects.get(name)
         settled = self._subjects.settled(name)
+        if life_of(epoch) != life_of(settled):
+            self._compare_census(place, name, epoch)
         if epoch <= settled:
             if record is None or not isinstance(message, Statement) or not message.again:
                 return None
@@ -383,20 +378,30 @@ class Agreement:
                 return self._help(record, epoch, place)
             self._telling.over(place, record, message, self._now)
             return None
-        if epoch > settled + self.config.window:
+        if epoch > settled + self._window(name):
             # The sender's open epoch implies that it has settled earlier ones.
-            self._catch_up.behind(place, name, epoch - self.config.window, self._now)
+            self._catch_up.behind(place, name, epoch - self._window(name), self._now)
             return None
-        if not self._catch_up.mute(name, epoch):
+        if not self._catch_up.mute(name, epoch) and not self._under_way.awaits_census(name):
             full = self._under_way.is_full(name, epoch - settled)
-            if not full and not self._under_way.alone(place):
+            if is_census(name) or (not full and not self._under_way.alone(place)):
                 record = self._subjects.open(name)
                 self._open_up_to(record, epoch, place)
                 return record
-            self.dropped['INSTANCES_FULL'] += 1
+            self.dropped['INSTANCES_FULL' if self._subjects.room(name) else 'SUBJECTS_FULL'] += 1
         if isinstance(message, Statement) and message.settled:
             self._catch_up.behind(place, name, epoch, self._now)
         return None
+
+    def _compare_census(self, place: int, subject: str, epoch: int) -> None:
+        """Handle an epoch of another life: its sender or this robot has missed a census."""
+        census = census_of(subject)
+        if census not in self._censuses:
+            return
+        if life_of(epoch) > self._subjects.settled(census):
+            self._catch_up.behind(place, census, life_of(epoch), self._now)
+        else:
+            self._telling.outcome_wanted(place, OutcomeWanted(census, life_of(epoch)), self._now)
 
     def _help(self, record: SubjectEpochs, epoch: int, opener: int) -> SubjectEpochs:
         """
@@ -422,7 +427,8 @@ class Agreement:
         for each in range(record.settled + 1, epoch + 1):
             if each not in record.live and not self._catch_up.mute(record.name, each):
                 self._under_way.open(record, each, opener, self._now)
-                self._pending.opened.append(InstanceOpened(record.name, each))
+                if not is_census(record.name):
+                    self._pending.opened.append(InstanceOpened(record.name, each))
 
     def _outcome_told(self, place: int, told: OutcomeNotification) -> None:
         record = self._subjects.get(told.subject)
@@ -439,7 +445,8 @@ class Agreement:
             record = self._subjects.open(told.subject)
             epoch = caught_up.epoch
             self._now_settled(record, epoch, caught_up.outcome, caught_up.recent)
-            self._pending.caught_up.append(CaughtUp(record.name, epoch, caught_up.outcome))
+            if not is_census(record.name):
+                self._pending.caught_up.append(CaughtUp(record.name, epoch, caught_up.outcome))
             self._gone_on[record.name] = record
 
     # -- time -----------------------------------------------------------------------------------
@@ -512,7 +519,12 @@ class Agreement:
         if instance is not None and instance.subset.vector is not None and not instance.told:
             instance.told = True
             decided = Decided(record.name, record.settled + 1, instance.subset.vector)
-            self._pending.decided.append(decided)
+            if is_census(record.name):
+                before = self._subjects.census(record.name)
+                after = before.after(decided.epoch, decided.vector, self.config.outcome_bytes_max)
+                self.settle(record.name, decided.epoch, after.encode())
+            else:
+                self._pending.decided.append(decided)
 
     def _now_settled(
         self,
@@ -528,7 +540,7 @@ class Agreement:
             if each not in record.live and not self._catch_up.mute(record.name, each)
         )
         before = record.settled
-        self.standing_hash ^= standing_hash(record.name, before)
+        self.standing_hash ^= standing_hash(record.name, record.outcome_epoch)
         self.standing_hash ^= standing_hash(record.name, epoch)
         record.settle(epoch, outcome, (*record.recent, *recent))
         record.missed = tuple(
@@ -539,6 +551,18 @@ class Agreement:
             if old > epoch:
                 continue
             if old > before:
-                del self._under_way[record.name, old]
+                self._under_way.remove(record.name, old)
                 self._settled.add(record, instance)
             self._settled.heed(record, instance)
+        if is_census(record.name):
+            for removed in self._subjects.apply_census(record.name, outcome):
+                self._forget(removed)
+
+    def _forget(self, record: SubjectEpochs) -> None:
+        """Delete a subject, in the same write as the census that removed it."""
+        self.standing_hash ^= standing_hash(record.name, record.outcome_epoch)
+        for epoch in record.live:
+            self._under_way.remove(record.name, epoch)
+        self._settled.discard(record)
+        self._pending.drop(record.kept().key)
+        self._pending.forget(record.name)

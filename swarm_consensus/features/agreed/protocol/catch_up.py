@@ -19,6 +19,7 @@ from collections import Counter
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.agreed.protocol.broadcast import digest
+from swarm_consensus.features.agreed.protocol.census import SHARDS, census_of, is_census
 from swarm_consensus.features.agreed.protocol.config import BACKOFF_MAX, AgreementConfig
 from swarm_consensus.features.agreed.protocol.messages import (
     STANDINGS_MAX,
@@ -136,6 +137,10 @@ class CatchUp:
 
     def mute(self, subject: str, epoch: int) -> bool:
         """Return whether this robot may have voted in an epoch before losing its state."""
+        if self._silent_to and (census := census_of(subject)) in self._silent_to:
+            # Standings omit forgotten subjects; only the census tells which epochs those used.
+            if self._subjects.settled(census) < self._silent_to[census]:
+                return True
         return self.listening or epoch <= self._silent_to.get(subject, 0)
 
     @property
@@ -170,7 +175,7 @@ class CatchUp:
         if asked is None or page.after != asked.after:
             return
         asked.named += len(page.standings)
-        if asked.named > self._config.subjects_max:
+        if asked.named > self._config.subjects_max + SHARDS * len(self._config.roots):
             # No honest robot has this many subjects, and paging might never finish. Discard the
             # response.
             del self._asked[place]
@@ -234,7 +239,7 @@ class CatchUp:
             return None
         if digest(told.outcome) != told.recent[-1][1]:
             return None
-        if self._subjects.get(name) is not None:
+        if self._subjects.get(name) is not None or is_census(name):
             self.behind(place, name, told.recent[-1][0], now)
         wanted = self._wanted.get(name)
         if wanted is None:

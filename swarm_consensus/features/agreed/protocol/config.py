@@ -41,6 +41,7 @@ class AgreementConfig:
     :param kept_max: maximum settled instances retained for lagging robots; the oldest is evicted
         first.
     :param subjects_max: maximum number of stored subjects.
+    :param roots: first path segments of the subjects that a census may forget.
     :param value_bytes_max: maximum size of an input.
     :param outcome_bytes_max: maximum size of an outcome.
     :param piece_bytes: size of the pieces in which inputs are sent.
@@ -64,6 +65,7 @@ class AgreementConfig:
     piece_bytes: int = 8192
     budgeted: bool = False
     lost: bool = False
+    roots: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:
         if self.robot not in self.robots:

@@ -4,9 +4,9 @@ The effects of one agreement step, as an immutable batch to execute in field ord
 1. Persist `keep` atomically, after all earlier batches. It records this robot's binding statements
    (voice.py) and promises, so nothing in `send` may be sent before that.
 2. Send the messages in `send`.
-3. Report `opened`, `caught_up`, `decided` and `contradictions`; decisions follow and build on the
-   caught-up epochs. Answer each `Decided` by calling `Agreement.settle` with the outcome before the
-   next step.
+3. Report `forgotten`, `opened`, `caught_up`, `decided` and `contradictions`; decisions follow and
+   build on the caught-up epochs. Answer each `Decided` by calling `Agreement.settle` with the
+   outcome before the next step.
 """
 
 from __future__ import annotations
@@ -147,10 +147,12 @@ class AgreementEffects:
     One batch of effects; the module docstring gives their order.
 
     :param keep: storage keys and the values to persist; None deletes a key.
+    :param forgotten: subjects that a census has removed, together with their running epochs.
     """
 
     keep: tuple[tuple[str, Kept | None], ...] = ()
     send: tuple[AgreementSend, ...] = ()
+    forgotten: tuple[str, ...] = ()
     opened: tuple[InstanceOpened, ...] = ()
     caught_up: tuple[CaughtUp, ...] = ()
     decided: tuple[Decided, ...] = ()

@@ -23,7 +23,7 @@ class Pending:
 
     __slots__ = (
         *('_drop', '_drop_now', '_keep', '_send'),
-        *('caught_up', 'contradictions', 'decided', 'opened'),
+        *('caught_up', 'contradictions', 'decided', 'forgotten', 'opened'),
     )
 
     def __init__(self) -> None:
@@ -31,6 +31,7 @@ class Pending:
         self._drop: dict[str, None] = {}
         self._drop_now = False
         self._send: list[AgreementSend] = []
+        self.forgotten: list[str] = []
         self.opened: list[InstanceOpened] = []
         self.caught_up: list[CaughtUp] = []
         self.decided: list[Decided] = []
@@ -44,6 +45,13 @@ class Pending:
         """Queue the deferred deletion of a key."""
         self._keep.pop(key, None)
         self._drop[key] = None
+
+    def forget(self, subject: str) -> None:
+        """Report a subject as forgotten, in place of its pending events."""
+        self.forgotten.append(subject)
+        self.opened = [event for event in self.opened if event.subject != subject]
+        self.caught_up = [event for event in self.caught_up if event.subject != subject]
+        self.decided = [event for event in self.decided if event.subject != subject]
 
     def tick(self) -> None:
         """Release the deferred deletions."""
@@ -64,12 +72,20 @@ class Pending:
             # For a key in both, the entry in `_keep` is newer.
             self._keep = {**self._drop, **self._keep}
             self._drop, self._drop_now = {}, False
-        lists = self._send, self.opened, self.caught_up, self.decided, self.contradictions
+        lists = (
+            self._send,
+            self.forgotten,
+            self.opened,
+            self.caught_up,
+            self.decided,
+            self.contradictions,
+        )
         if not self._keep and not any(lists):
             return None
         effects = AgreementEffects(
             tuple(self._keep.items()),
             tuple(self._send),
+            tuple(self.forgotten),
             tuple(self.opened),
             tuple(self.caught_up),
             tuple(self.decided),

@@ -76,6 +76,11 @@ class Settled:
         elif instance.passed.bit_count() >= self._config.thresholds.heard:
             self._forget(record, instance.epoch)
 
+    def discard(self, record: SubjectEpochs) -> None:
+        """Remove all instances of a forgotten subject, and their rows."""
+        for epoch in tuple(record.live):
+            self._forget(record, epoch)
+
     def _forget(self, record: SubjectEpochs, epoch: int) -> None:
         instance = record.live.pop(epoch, None)
         self._instances.pop((record.name, epoch), None)

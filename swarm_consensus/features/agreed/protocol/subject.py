@@ -2,10 +2,18 @@
 
 from __future__ import annotations
 
-from bisect import bisect_right, insort
-from collections.abc import Iterator
+from bisect import bisect_left, bisect_right, insort
+from collections.abc import Collection, Iterator
 from hashlib import blake2b
 
+from swarm_consensus.features.agreed.protocol.census import (
+    LIFE_SHIFT,
+    NO_CENSUS,
+    CensusOutcome,
+    census_of,
+    is_census,
+    subject_key,
+)
 from swarm_consensus.features.agreed.protocol.effects import SubjectKept
 from swarm_consensus.features.agreed.protocol.instance import Instance
 from swarm_consensus.features.agreed.protocol.messages import RECENT_MAX
@@ -27,18 +35,20 @@ class SubjectEpochs:
     """
     Local state of one subject.
 
-    :ivar settled: newest epoch with an outcome; 0 if there is none.
+    :param base: the epoch before the subject's first one (census.py).
+    :ivar settled: newest epoch with an outcome; `base` if there is none.
     :ivar outcome: outcome of the newest settled epoch.
     :ivar recent: (epoch, outcome hash) of the newest settled epochs, oldest first.
     :ivar live: running instances, and settled ones that peers may still need.
     :ivar missed: settled epochs in which this robot sent nothing and that peers may still need.
     """
 
-    __slots__ = ('live', 'missed', 'name', 'outcome', 'recent', 'settled')
+    __slots__ = ('_base', 'live', 'missed', 'name', 'outcome', 'recent', 'settled')
 
-    def __init__(self, name: str) -> None:
+    def __init__(self, name: str, base: int = 0) -> None:
         self.name = name
-        self.settled = 0
+        self._base = base
+        self.settled = base
         self.outcome = b''
         self.recent: tuple[tuple[int, bytes], ...] = ()
         self.live: dict[int, Instance] = {}
@@ -59,6 +69,11 @@ class SubjectEpochs:
         return SubjectKept(self.name, self.settled, self.outcome, self.recent, self.missed)
 
     @property
+    def outcome_epoch(self) -> int:
+        """Return the epoch of `outcome`, or 0 if there is none."""
+        return self.settled if self.settled > self._base else 0
+
+    @property
     def newest(self) -> int:
         """Return the newest settled or running epoch."""
         return max(self.settled, *self.live) if self.live else self.settled
@@ -68,13 +83,18 @@ class SubjectTable:
     """
     All subjects with a settled or running epoch at this robot.
 
-    :param most: maximum number of subjects.
+    :param most: maximum number of subjects; censuses do not count.
+    :ivar count: number of subjects that count towards `most`.
     """
 
     def __init__(self, most: int) -> None:
         self._most = most
         self._by_name: dict[str, SubjectEpochs] = {}
         self._names: list[str] = []
+        self.count = 0
+        # The subjects and the newest outcome of each census.
+        self._shards: dict[str, dict[str, SubjectEpochs]] = {}
+        self._censuses: dict[str, CensusOutcome] = {}
 
     def __iter__(self) -> Iterator[SubjectEpochs]:
         return iter(self._by_name.values())
@@ -90,20 +110,50 @@ class SubjectTable:
         return self._by_name.get(name)
 
     def settled(self, name: str) -> int:
-        """Return a subject's newest settled epoch, or 0 if there is none."""
+        """Return a subject's newest settled epoch, or its base if there is none."""
         record = self._by_name.get(name)
-        return 0 if record is None else record.settled
+        return self.base(name) if record is None else record.settled
+
+    def base(self, name: str) -> int:
+        """Return the epoch up to which a subject is forgotten."""
+        if not self._censuses:
+            return 0
+        return self.census(census_of(name)).life(subject_key(name)) << LIFE_SHIFT
+
+    def census(self, census: str) -> CensusOutcome:
+        """Return the newest outcome of a census."""
+        return self._censuses.get(census, NO_CENSUS)
+
+    def shard(self, census: str) -> Collection[SubjectEpochs]:
+        """Return the subjects that a census covers."""
+        return self._shards.get(census, {}).values()
+
+    def apply_census(self, census: str, outcome: bytes) -> list[SubjectEpochs]:
+        """Adopt a newer outcome of a census; remove and return the subjects that it forgets."""
+        self._censuses[census] = CensusOutcome.decode(outcome)
+        removed = [
+            record for record in self.shard(census) if record.newest <= self.base(record.name)
+        ]
+        for record in removed:
+            del self._by_name[record.name]
+            del self._shards[census][record.name]
+            del self._names[bisect_left(self._names, record.name)]
+        self.count -= len(removed)
+        return removed
 
     def room(self, name: str) -> bool:
         """Return whether a subject is known or can still be added."""
-        return name in self._by_name or len(self._names) < self._most
+        return name in self._by_name or self.count < self._most or is_census(name)
 
     def open(self, name: str) -> SubjectEpochs:
         """Return a subject, creating it if necessary."""
         record = self._by_name.get(name)
         if record is None:
-            record = self._by_name[name] = SubjectEpochs(name)
+            record = self._by_name[name] = SubjectEpochs(name, self.base(name))
             insort(self._names, name)
+            self.count += not is_census(name)
+            if census := census_of(name):
+                self._shards.setdefault(census, {})[name] = record
         return record
 
     def page(self, after: str, count: int) -> tuple[list[SubjectEpochs], bool]:

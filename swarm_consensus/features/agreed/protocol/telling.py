@@ -80,13 +80,13 @@ class Telling:
             return
         self._paged.add(place)
         page, more = self._subjects.page(wanted.after, STANDINGS_MAX)
-        standings = tuple((each.name, each.settled, each.newest) for each in page)
+        standings = tuple((each.name, each.outcome_epoch, each.newest) for each in page)
         self._post((self._robots[place],), Standings(wanted.after, standings, more))
 
     def outcome(self, place: int, record: SubjectEpochs, now: int) -> None:
         """Send a subject's latest outcome to a lagging robot."""
         told = self._told.setdefault(place, {})
-        if not record.settled or now < told.get(record.name, 0):
+        if not record.outcome_epoch or now < told.get(record.name, 0):
             return
         if not self._may_spend(place, len(record.outcome)):
             return
