@@ -34,6 +34,7 @@ from swarm_consensus.core.client.watches import (
     WatchIterator,
     as_subscription,
 )
+from swarm_consensus.core.decisions.changes import has_support_age
 from swarm_consensus.core.decisions.types import ANY_REVISION, Level, Status, no_answer
 from swarm_consensus.core.ros.convert import status_from_message
 from swarm_consensus.core.ros.same_fields import from_message
@@ -79,6 +80,9 @@ class FromNow:
         if self._log is not None:
             self._log.cancel()
 
+    def moved(self) -> None:
+        """Do nothing: the new robot's past messages tell what was missed."""
+
     def take(self, decision: Decision) -> None:
         """Queue a decision that the robot has published."""
         self._held.append(decision)
@@ -98,8 +102,12 @@ class FromNow:
         return [decision for decision in held if self._is_new(decision)]
 
     def _is_new(self, decision: Decision) -> bool:
-        if decision.level is Level.COMMITTED and decision.answered:
-            return decision.index > self._past_index
+        if decision.index > self._past_index:
+            return True
+        is_in_log = decision.level is Level.COMMITTED and decision.answered
+        if is_in_log and not has_support_age(decision):
+            return False
+        # An earlier decision may expire or return during the watch.
         return decision.stamp_ns > self._begun_ns or time.monotonic() > self._timed_until
 
 
@@ -194,7 +202,7 @@ class DecisionMethods(ClientMethods):
         on_progress: Callable[[Progress], object] | None = None,
     ) -> PollingFuture[Decision]:
         """
-        Wait until the swarm has decided a subject.
+        Wait until the swarm has decided a subject, or until an expired decision returns.
 
         :param revision_min: lowest revision to wait for.
         :param timeout: seconds until the status becomes UNDECIDED, NO_QUORUM or UNKNOWN.
@@ -223,7 +231,7 @@ class DecisionMethods(ClientMethods):
         self, subject: str, *, linearizable: bool = True, timeout: float = 2.0
     ) -> PollingFuture[Reading]:
         """
-        Read the current decision on a subject.
+        Read the current decision on a subject, with the present age of its evidence.
 
         :param linearizable: True includes every decision acknowledged before the call; False
             returns this robot's local state immediately, even without a quorum.
@@ -244,7 +252,7 @@ class DecisionMethods(ClientMethods):
         timeout: float = 2.0,
     ) -> PollingFuture[Reading]:
         """
-        Read decisions in log order.
+        Read decisions in log order, as they were made; only `read` tells if one has expired.
 
         :param from_index: first log index to read; for the next page, the last decision's index +
             1.
@@ -297,13 +305,17 @@ class DecisionMethods(ClientMethods):
         """
         Call a function with the current decision on a subject, and with each new one.
 
+        With `expires_after`, it is also called when the decision expires (`decision.expired`; the
+        status is UNDECIDED and the choice is empty), and when it returns.
+
         :param subject: subject to watch, including instances such as 'sign/7' for 'sign'; empty for
             all.
         :param callback: function or coroutine function; runs in the default callback group of the
             node.
         :param past: True starts with all decisions that the robot still publishes, oldest first;
             False delivers only new ones; None starts with the current decision.
-        :param answered_only: skip decisions without an answer, such as NO_QUORUM.
+        :param answered_only: skip decisions without an answer, such as NO_QUORUM. An expiry is
+            never skipped.
         :returns: the subscription; `close()` ends it.
         """
         group = self._connection.node.default_callback_group

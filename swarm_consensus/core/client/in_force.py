@@ -5,12 +5,17 @@ A robot also publishes past decisions: those still held by its topic and, after 
 log. The topic alone does not show which are still current. The client therefore queries the robot's
 log index and clock at the start of the watch, and the current decision on each subject. A newly
 started robot does not know its log yet, so a linearizable read is used there.
+
+A decision keeps its revision and index when it expires or returns, and the revisions of a forgotten
+instance restart. If such a message may be a past one, the subject is read instead.
 """
 
 from __future__ import annotations
 
+from collections import OrderedDict, deque
 from collections.abc import Callable
 import inspect
+from itertools import islice
 import math
 import time
 from typing import Protocol
@@ -22,9 +27,17 @@ from rclpy.task import Future
 from swarm_consensus.core.client.calls import TICK_S
 from swarm_consensus.core.client.connection import RobotConnection
 from swarm_consensus.core.client.errors import RobotNotFoundError
+from swarm_consensus.core.client.forwarded_answer import ForwardedAnswer
 from swarm_consensus.core.client.robot_topics import guarded
 from swarm_consensus.core.client.values import Decision, Reading
-from swarm_consensus.core.client.watches import Watch
+from swarm_consensus.core.client.watches import BACKLOG_MAX, Watch
+from swarm_consensus.core.decisions.changes import (
+    TRACKED_SUBJECTS_MAX,
+    has_support_age,
+    is_fresh_first,
+    may_be_forgotten,
+    position,
+)
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.runtime_types.events import RobotStatus
 from swarm_consensus.msg import Decision as DecisionMessage
@@ -33,6 +46,9 @@ from swarm_consensus.msg import Decision as DecisionMessage
 QUORUM_TIMEOUT_S = 1.0
 # After this long without a response, the client checks whether the robot is reachable at all.
 PATIENCE_S = 3.0
+# Time for the past messages of the new robot to arrive after a failover.
+CATCH_UP_S = 1.0
+PENDING_READS_MAX = 100
 
 
 class Reader(Protocol):
@@ -76,10 +92,15 @@ class InForce:
         self._linearizable = False
         # Status request that shows whether the robot knows the log; None once handled.
         self._status: Future[RobotStatus] | None = reader.status()
-        self._asked: dict[str, Future[Reading]] = {}
-        # Per subject, the position (`_place`) up to which decisions are no longer forwarded.
-        self._told: dict[str, int] = {}
-        self._held: list[Decision] = []
+        # Subjects to read and pending reads, each with whether the read is linearizable.
+        self._due: dict[str, bool] = {}
+        self._asked: dict[str, tuple[Future[Reading], bool]] = {}
+        self._told: OrderedDict[str, ForwardedAnswer] = OrderedDict()
+        # Highest log index among the subjects that were evicted from `_told`.
+        self._evicted_index = 0
+        self._has_moved = False
+        self._caught_up_at_s: float | None = None
+        self._held: deque[Decision] = deque(maxlen=BACKLOG_MAX)
         if subject:
             # A single read returns both the log index and the decision atomically.
             self._log = reader.read(subject, linearizable=False)
@@ -89,13 +110,19 @@ class InForce:
     @property
     def waiting(self) -> bool:
         """Whether a request is pending, so `step` must be called again."""
-        return self._log is not None or bool(self._asked)
+        is_catching_up = self._has_moved or self._caught_up_at_s is not None
+        return self._log is not None or bool(self._asked or self._due) or is_catching_up
 
     def close(self) -> None:
         """Cancel the pending requests."""
-        for request in (self._log, self._status, *self._asked.values()):
+        reads = [request for request, _ in self._asked.values()]
+        for request in (self._log, self._status, *reads):
             if request is not None:
                 request.cancel()
+
+    def moved(self) -> None:
+        """Note a failover; any thread may call this."""
+        self._has_moved = True
 
     def take(self, decision: Decision) -> None:
         """Queue a decision that the robot has published."""
@@ -107,10 +134,14 @@ class InForce:
     def step(self) -> list[Decision]:
         """Return the decisions that are ready to forward, in order."""
         passed: list[Decision] = []
+        self._follow_failover()
         self._look_at_log(passed)
-        for subject in [each for each, request in self._asked.items() if request.done()]:
-            self._look_at(subject, self._read(self._asked.pop(subject)), passed)
-        held, self._held = self._held, []
+        for subject, (request, linearizable) in list(self._asked.items()):
+            if request.done():
+                self._asked.pop(subject)
+                self._look_at(subject, self._read(request), passed, linearizable=linearizable)
+        held = list(self._held)
+        self._held.clear()
         behind: set[str] = set()
         for decision in held:
             passes = None if decision.subject in behind else self._passes(decision)
@@ -119,13 +150,28 @@ class InForce:
                 self._held.append(decision)
             elif passes:
                 passed.append(decision)
+        self._send_reads()
         return passed
+
+    def _follow_failover(self) -> None:
+        """Read the answers that can expire again: each robot judges their support by itself."""
+        if self._has_moved:
+            self._has_moved = False
+            self._caught_up_at_s = time.monotonic() + CATCH_UP_S
+            for told in self._told.values():
+                told.moved = True
+                told.read_ns = None
+        if self._caught_up_at_s is not None and time.monotonic() >= self._caught_up_at_s:
+            self._caught_up_at_s = None
+            for subject, told in self._told.items():
+                if told.moved and told.may_expire:
+                    self._ask(subject)
 
     def _passes(self, decision: Decision) -> bool | None:
         """Return whether to forward a decision, or None if that is not known yet."""
         subject = decision.subject
         past = self._begun_ns is None or decision.stamp_ns <= self._begun_ns
-        if not decision.answered:
+        if not decision.answered and not decision.expired:
             # Statuses such as NO_QUORUM are transient, so forward only new ones.
             if self._begun_ns is not None:
                 return not past
@@ -136,16 +182,60 @@ class InForce:
                 return None
             past = decision.index <= self._past_index
         told = self._told.get(subject)
-        if past and told is None:
-            self._ask(subject)
-            return None
-        if decision.level is Level.FUSED:
-            # Fused revisions restart with each boot of the robot.
-            return not past or told is None or decision.revision > told
-        if told is not None and _place(decision) <= told:
+        if told is None:
+            if self._is_evicted_repeat(decision):
+                return False
+            if past:
+                if subject not in self._asked:
+                    self._ask(subject)
+                return None
+            told = self._track(subject)
+        if not self._is_news(decision, told):
             return False
-        self._told[subject] = _place(decision)
+        self._record(decision, told)
+        if subject in self._asked:
+            # The response may be older than this message.
+            request, _ = self._asked.pop(subject)
+            request.cancel()
+            self._ask(subject)
         return True
+
+    def _is_evicted_repeat(self, decision: Decision) -> bool:
+        if decision.expired or has_support_age(decision):
+            return False
+        return 0 < decision.index <= self._evicted_index
+
+    def _is_news(self, decision: Decision, told: ForwardedAnswer) -> bool:
+        """Return whether a message is certainly news; read its subject if that is uncertain."""
+        if 0 < decision.index <= told.skipped_index:
+            if not told.position and has_support_age(decision):
+                # The robot may have held this decision back when it was read.
+                self._ask(decision.subject)
+            return False
+        is_live = told.read_ns is not None and decision.stamp_ns > told.read_ns
+        may_restart = _may_restart(decision)
+        is_ordered = decision.level is not Level.FUSED and (told.moved or not may_restart)
+        if is_ordered and position(decision) > told.position:
+            return True
+        is_change = told.is_changed_by(decision)
+        is_first_again = may_restart and told.position == 1 and is_fresh_first(decision)
+        if is_live and (is_change or is_first_again or decision.level is Level.FUSED):
+            return True
+        if is_change or (may_restart and not told.equals(decision)):
+            self._ask(decision.subject)
+        return False
+
+    def _track(self, subject: str) -> ForwardedAnswer:
+        told = self._told[subject] = ForwardedAnswer(read_ns=self._begun_ns)
+        if len(self._told) > TRACKED_SUBJECTS_MAX:
+            name, evicted = self._told.popitem(last=False)
+            self._due.pop(name, None)
+            self._evicted_index = max(self._evicted_index, evicted.index)
+        return told
+
+    def _record(self, decision: Decision, told: ForwardedAnswer) -> None:
+        told.record(decision)
+        self._told.move_to_end(decision.subject)
 
     # -- responses from the robot ------------------------------------------------------------------
 
@@ -182,8 +272,15 @@ class InForce:
             self._ask_log(linearizable=not cut_off and reading.status is not Status.REFUSED)
 
     def _ask(self, subject: str) -> None:
-        if subject not in self._asked:
-            self._asked[subject] = self._reader.read(subject, linearizable=False)
+        if subject in self._told or len(self._due) < BACKLOG_MAX:
+            self._due.setdefault(subject, False)
+
+    def _send_reads(self) -> None:
+        ready = (subject for subject in self._due if subject not in self._asked)
+        for subject in list(islice(ready, PENDING_READS_MAX - len(self._asked))):
+            linearizable = self._due.pop(subject)
+            request = self._reader.read(subject, linearizable=linearizable)
+            self._asked[subject] = request, linearizable
 
     def _read(self, request: Future[Reading]) -> Reading | None:
         """Return the result of a read, or None if no robot responded."""
@@ -195,28 +292,47 @@ class InForce:
             self._begun_ns = reading.decisions[0].stamp_ns
         return reading
 
-    def _look_at(self, subject: str, reading: Reading | None, passed: list[Decision]) -> None:
-        """Record the current decision on a subject, and forward it if it predates the watch."""
+    def _look_at(
+        self,
+        subject: str,
+        reading: Reading | None,
+        passed: list[Decision],
+        *,
+        linearizable: bool = False,
+    ) -> None:
+        """Record the current decision on a subject, and forward it unless the topic does."""
+        told = self._told.get(subject)
         if reading is None or reading.status is not Status.DECIDED:
-            # The read is retried as long as decisions on the subject are queued.
+            # The read of a new subject is retried as long as its decisions are queued.
+            if told is not None:
+                self._ask(subject)
             return
         found = reading.decision
+        past_index = self._past_index or 0
+        if told is None:
+            told = self._track(subject)
+            if found is None or found.index > past_index:
+                # Past decisions are superseded or forgotten, and later ones arrive on the topic.
+                told.skipped_index = past_index
+                return
+        told.moved = False
         if found is None:
-            self._told.setdefault(subject, 0)
-        elif found.level is Level.FUSED:
-            # This decision or a newer one will arrive on the topic.
-            self._told.setdefault(subject, found.revision - 1)
-        elif found.level is Level.COMMITTED and found.index > (self._past_index or 0):
-            # All past decisions are superseded, and the later ones arrive on the topic.
-            self._told.setdefault(subject, self._past_index or 0)
-        elif _place(found) > self._told.get(subject, 0):
-            self._told[subject] = _place(found)
+            return
+        told.read_ns = found.stamp_ns
+        if not found.answered and not found.expired:
+            return
+        has_restarted = _may_restart(found) and found.answered and not told.equals(found)
+        if told.is_changed_by(found) or (has_restarted and linearizable):
+            self._record(found, told)
             passed.append(found)
+        elif has_restarted:
+            # The instance was forgotten, unless this robot only lags behind.
+            self._due[subject] = True
 
 
-def _place(decision: Decision) -> int:
-    """Return a number that increases with each decision on a subject, even across restarts."""
-    return decision.index if decision.level is Level.COMMITTED else decision.revision
+def _may_restart(decision: Decision) -> bool:
+    """Return whether all robots may use the revision of a decision for a later one."""
+    return decision.level is Level.AGREED and may_be_forgotten(decision.subject)
 
 
 def _knows_the_log(request: Future[RobotStatus]) -> bool:
@@ -235,6 +351,9 @@ class DecisionSelector(Protocol):
     @property
     def waiting(self) -> bool:
         """Whether `step` must be called again."""
+
+    def moved(self) -> None:
+        """Note that the next decisions come from another robot."""
 
     def take(self, decision: Decision) -> None:
         """Queue a decision."""
@@ -322,8 +441,13 @@ def watch_chosen(
     timer = node.create_timer(
         TICK_S, look, callback_group=group, clock=Clock(clock_type=ClockType.STEADY_TIME)
     )
+
+    def moved() -> None:
+        chosen.moved()
+        timer.reset()
+
     unsubscribe = connection.topics.subscribe(
-        DecisionMessage, 'decision', receive, group, depth=depth, past=past
+        DecisionMessage, 'decision', receive, group, depth=depth, past=past, moved=moved
     )
 
     def stop() -> None:

@@ -24,6 +24,7 @@ class Decision(types.Decision):
     A decision of the swarm, or the reason why there is none.
 
     :param stamp_ns: when the queried robot learned of it, in ns on its ROS clock; 0 if unknown.
+        For a read, the time of the read. `oldest_age_s` is the age at this time.
     """
 
     stamp_ns: int = 0

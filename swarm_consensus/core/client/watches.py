@@ -14,7 +14,7 @@ from rclpy.task import Future
 from swarm_consensus.core.client.errors import OverrunError
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.values import Decision
-from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.decisions.changes import DecisionChange, DecisionChanges
 
 T = TypeVar('T')
 
@@ -45,27 +45,25 @@ class DecisionFilter:
 
     A restarted robot republishes its log; these duplicates are detected by log index.
 
-    :param answered_only: skip NO_QUORUM, UNDECIDED and other statuses without an answer.
+    :param answered_only: skip NO_QUORUM, UNDECIDED and other statuses without an answer, except
+        for expiries.
     """
 
     def __init__(self, subject: str, answered_only: bool) -> None:
         self._subject = subject
         self._answered_only = answered_only
-        self._last_index = 0
+        self._changes = DecisionChanges()
 
     def concerns(self, decision: Decision) -> bool:
         """Return whether a decision matches the watch."""
-        return concerns(decision, self._subject) and (decision.answered or not self._answered_only)
+        is_wanted = decision.answered or decision.expired or not self._answered_only
+        return is_wanted and concerns(decision, self._subject)
 
     def wants(self, decision: Decision) -> bool:
         """Return whether to forward a decision, and record it as seen."""
         if not self.concerns(decision):
             return False
-        if decision.level is Level.COMMITTED and decision.answered:
-            if decision.index <= self._last_index:
-                return False
-            self._last_index = decision.index
-        return True
+        return self._changes.add(decision) is not DecisionChange.REPEATED
 
 
 class Watch:
