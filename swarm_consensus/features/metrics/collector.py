@@ -62,6 +62,12 @@ class RobotMetrics:
             ('level', 'status'),
             registry=self._counted,
         )
+        expiries = Counter(
+            f'{PREFIX}decision_expiries_total',
+            'Decisions that have expired on this robot.',
+            ('level',),
+            registry=self._counted,
+        )
         latency = Histogram(
             f'{PREFIX}decision_latency_seconds',
             'Time from the first evidence or proposal to an answer.',
@@ -88,6 +94,11 @@ class RobotMetrics:
             for status in Status
         }
         self._latency = {level: latency.labels(level.name.lower()) for level in Level}
+        self._expiries = {level: expiries.labels(level.name.lower()) for level in Level}
+
+    def expired(self, level: Level) -> None:
+        """Count an expiry."""
+        self._expiries[level].inc()
 
     def decided(self, level: Level, status: Status, latency_s: float) -> None:
         """Count a decision; a latency of 0 is unknown."""

@@ -14,10 +14,12 @@ from typing import TYPE_CHECKING, Any
 
 from rclpy.clock import Clock, ClockType
 
+from swarm_consensus.core.decisions.changes import DecisionChange, DecisionChanges
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.loop.driver import Driver
 from swarm_consensus.core.node.node_part import NodePart, PartContext
+from swarm_consensus.core.ros.convert import decision_from_message
 from swarm_consensus.core.runtime_types.events import RobotStatus
 from swarm_consensus.features.metrics.listener import (
     NO_PACKAGE,
@@ -52,6 +54,7 @@ class MetricsEndpoint(NodePart):
         self._problem = ''
         # The end of the log at this boot. Decisions up to there are published again, not made.
         self._boot_index: int | None = None
+        self._changes = DecisionChanges()
         self._metrics: RobotMetrics | None = None
         context.findings.append(self._findings)
         try:
@@ -83,6 +86,7 @@ class MetricsEndpoint(NodePart):
         """Expect the status of the loop from now on."""
         super().begin(driver)
         self._boot_index = None
+        self._changes = DecisionChanges()
         self._vitals.begin()
 
     def end(self) -> None:
@@ -139,6 +143,7 @@ class MetricsEndpoint(NodePart):
 
     def _on_decision(self, _kind: type, decision: Decision) -> None:
         assert self._metrics is not None
+        change = self._changes.add(decision_from_message(decision))
         level, status, boot_index = Level(decision.level), Status(decision.status), self._boot_index
         if level is Level.COMMITTED and status.answered:
             if boot_index is None or decision.index <= boot_index:
@@ -146,7 +151,10 @@ class MetricsEndpoint(NodePart):
         if level is Level.AGREED and not (decision.stamp.sec or decision.stamp.nanosec):
             # The decision is from before this boot.
             return
-        self._metrics.decided(level, status, decision.latency)
+        if change is DecisionChange.EXPIRED:
+            self._metrics.expired(level)
+        elif change is DecisionChange.NEW:
+            self._metrics.decided(level, status, decision.latency)
 
     def _on_activity(self, own: Any) -> None:
         assert self._metrics is not None

@@ -22,7 +22,6 @@ from swarm_consensus.core.cli.arguments import place_or_name
 from swarm_consensus.core.cli.printing import escaped
 from swarm_consensus.core.client.asyncio_base_client import AsyncioBaseClient
 from swarm_consensus.core.client.attributes import methods_of
-from swarm_consensus.core.client.values import Decision
 from swarm_consensus.features.agents.assistant.answers import (
     Result,
     answered,
@@ -57,6 +56,8 @@ from swarm_consensus.inference.errors import FrameError
 
 # Time spent collecting the current decisions.
 GATHER_S = 1.0
+# Each subject of a page of decisions needs a read of its own.
+PAGE_SUBJECTS_MAX = 100
 # Timeout for a camera image; slow cameras send one per second.
 PICTURE_S = 10.0
 
@@ -99,6 +100,8 @@ class SwarmTools:
         """
         Read the swarm's decisions and the robots that supported them.
 
+        `oldest_age_s` is the age of the evidence that last supported a decision; -1 if unknown.
+
         Args:
             subject: subject to read, such as `sign`; empty reads all current decisions.
             cursor: cursor from the previous result, to read the next page.
@@ -107,25 +110,36 @@ class SwarmTools:
         if subject:
             reading = await answered(self._swarm.read(subject))
             return _by_name('decisions', {x.subject: x for x in reading.decisions}, after)
-        found, left_out = await self._committed()
+        subjects, left_out = await self._committed(after)
         # Decisions of other levels are not in the log; the robot publishes the recent ones.
         with suppress(TimeoutError):
             async with asyncio.timeout(GATHER_S):
                 async for decision in self._swarm.decisions():
-                    found[decision.subject] = decision
-        return noted(_by_name('decisions', found, after), *left_out)
+                    subjects = _first_subjects([*subjects, decision.subject], after)
+        # The log has no ages, and still has the decisions that have expired or are forgotten.
+        shown = subjects[:PAGE_SUBJECTS_MAX]
+        readings = await asyncio.gather(
+            *[answered(self._swarm.read(name, linearizable=False)) for name in shown]
+        )
+        entries = [(x.subject, plain(x.decision)) for x in readings if x.decision is not None]
+        more = len(subjects) > len(shown)
+        result = page('decisions', entries, more)
+        if more and not entries:
+            result['cursor'] = cursor_at('decisions', shown[-1])
+        return noted(result, *left_out)
 
-    async def _committed(self) -> tuple[dict[str, Decision], list[str]]:
-        """Return the newest decision of each subject in the log, and notes on what is missing."""
-        found: dict[str, Decision] = {}
+    async def _committed(self, after: str) -> tuple[list[str], list[str]]:
+        """Return the `_first_subjects` in the log, and notes on what is missing."""
+        subjects: list[str] = []
         index = 1
         while True:
             reading = await received(self._swarm.read_log(index, linearizable=False))
             if not reading.status.answered:
-                return found, [f'the log cannot be read: {quoted(reading.reason)}']
+                return subjects, [f'the log cannot be read: {quoted(reading.reason)}']
             if not reading.decisions:
-                return found, []
-            found |= {each.subject: each for each in reading.decisions}
+                return subjects, []
+            logged = [decision.subject for decision in reading.decisions]
+            subjects = _first_subjects([*subjects, *logged], after)
             index = reading.decisions[-1].index + 1
 
     async def read_objects(self, cursor: str = '') -> Result:
@@ -451,6 +465,11 @@ class SwarmTools:
             'status': 'all robots are at rest' if answer.at_rest else 'NOT ALL ROBOTS ARE AT REST',
             'robots': robots,
         }
+
+
+def _first_subjects(subjects: list[str], after: str) -> list[str]:
+    """Return the subjects of the page that follows `after`, and one more if there is one."""
+    return sorted({subject for subject in subjects if subject > after})[: PAGE_SUBJECTS_MAX + 1]
 
 
 def _by_name(name: str, values: Mapping[str, Any], after: str) -> Result:

@@ -118,13 +118,14 @@ def _decisions(streams: Streams) -> list[Decided]:
         if record.channel.schema_name == type_name(Decision):
             decision = decision_from_message(deserialize_message(record.data, Decision))
             # Fused answers drift with each belief; the `evidence` stream has the distinct ones.
-            if decision.revision and decision.level is not Level.FUSED:
+            if decision.revision and not decision.expired and decision.level is not Level.FUSED:
                 every.append((record.published_ns, without_votes(decision)))
     found: dict[object, Decided] = {}
     for time_ns, each in sorted(every, key=_time):
         # Revisions of fused answers are per robot and restart after a boot.
         own = (each.robot, time_ns) if each.level is Level.FUSED else ()
-        key = (each.subject, each.revision, each.status, own)
+        # The revisions of a forgotten instance restart.
+        key = (each.subject, each.revision, each.index, each.choice, each.status, own)
         first_ns, best = found.get(key, (time_ns, each))
         found[key] = (first_ns, max(best, each, key=lambda x: (x.exact, len(x.votes))))
     return list(found.values())
@@ -173,7 +174,9 @@ def _used_by(step: Step, decisions: Iterable[Decided]) -> EvidenceRecord | None:
     for decided_ns, each in decisions:
         if any(named.get(x) != getattr(each, x) for x in ('subject', 'choice', 'status')):
             continue
-        same = named.get('revision') == each.revision
+        same = (
+            named.get('revision') == each.revision and named.get('index', each.index) == each.index
+        )
         if each.level is Level.FUSED:
             in_time = decided_ns <= time_ns or (same and found is None)
             same = named.get('proposer') == each.proposer and in_time

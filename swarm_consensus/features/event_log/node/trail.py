@@ -9,7 +9,7 @@ import msgspec
 
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.policy import Policies
-from swarm_consensus.core.decisions.types import Decision, Vote
+from swarm_consensus.core.decisions.types import Decision, Level, Vote
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.features.event_log.messages import EvidenceNotification, StepsNotification
 from swarm_consensus.features.event_log.protocol.evidence import (
@@ -25,6 +25,8 @@ EVIDENCE = Channel('/evidence', 'json')
 STEPS = Channel('/mission_steps', 'json')
 # A model may have a thousand labels; keep only this many of the likeliest, plus the choice.
 LABELS_MAX = 3
+WHOLE_LABELS_MAX = 16
+EXACT_LABELS_MIN = 8
 # Further robots without evidence are only counted.
 MISSING_MAX = 10
 # Exceeds the number of events in any run.
@@ -68,10 +70,13 @@ def evidence_append(
     assert policy is not None
     # With averaging, only the number of voters is known.
     missing = sorted({*config.robots} - {*decision.voters}) if decision.voters else []
+    # The ballots of the level agreed hold whole beliefs.
+    summarized = len(news.labels) > WHOLE_LABELS_MAX and decision.level is not Level.AGREED
     record = replace(
         without_votes(decision),
         robot=config.robot,
-        votes=tuple([_vote(each, news.labels, decision.choice) for each in news.votes]),
+        votes=tuple([_vote(each, news.labels, decision.choice, summarized) for each in news.votes]),
+        summarized=summarized,
         exact=news.exact,
         policy=PolicyRecord(
             *(policy.fusion, policy.confidence, policy.quorum, policy.deadline_ns / 1e9),
@@ -85,12 +90,14 @@ def evidence_append(
     return RecordAppend((NewRecord(msgspec.json.encode(record), EVIDENCE, published_ns=time_ns),))
 
 
-def _vote(vote: Vote, labels: tuple[str, ...], choice: str) -> VoteRecord:
+def _vote(vote: Vote, labels: tuple[str, ...], choice: str, summarized: bool) -> VoteRecord:
     top = max(vote.log_likelihood)
     odds = dict(zip(labels, [math.exp(each - top) for each in vote.log_likelihood], strict=True))
     total = sum(odds.values())
-    likeliest = sorted(odds, key=odds.__getitem__, reverse=True)[:LABELS_MAX]
-    kept = [*likeliest, *({choice} & odds.keys())]
+    ranked = sorted(odds, key=odds.__getitem__, reverse=True)
+    # A summary spreads the rest evenly, which is not what the robot believed.
+    exact = ranked[:EXACT_LABELS_MIN] if summarized else ranked
+    kept = [*ranked[:LABELS_MAX], *({choice} & {*exact})]
     return VoteRecord(vote.robot, vote.weight, {x: round(odds[x] / total, 6) for x in kept})
 
 

@@ -39,6 +39,7 @@ class EvidenceRecord:
     :param policy: None in the records of older releases, which also lack the next two fields.
     :param missing: the first robots of swarm.yaml that are not among the voters.
     :param missing_count: the number of such robots, including those that are not named.
+    :param summarized: whether votes may come from summaries of the beliefs.
     """
 
     subject: str
@@ -58,3 +59,4 @@ class EvidenceRecord:
     policy: PolicyRecord | None = None
     missing: tuple[str, ...] = ()
     missing_count: int = 0
+    summarized: bool = False

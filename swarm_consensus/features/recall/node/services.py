@@ -4,6 +4,7 @@ Recall in consensus_node: services `remember` and `recall`, and automatic memori
 
 from __future__ import annotations
 
+from collections import OrderedDict
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
@@ -13,6 +14,8 @@ from typing import Any, ClassVar
 
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
+from swarm_consensus.core.decisions.changes import TRACKED_SUBJECTS_MAX
+from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros.parking import YieldingFuture
@@ -98,26 +101,43 @@ def failure(job: MemoryJob) -> JobResult:
 
 
 class DecisionMemories:
-    """Converts decisions to memories; fused decisions only when they change."""
+    """Converts decisions to memories; those without a unique event ID only when they change."""
 
-    def __init__(self) -> None:
-        self._fused: dict[str, str] = {}
+    def __init__(self, policies: tuple[Policy, ...]) -> None:
+        self._policies = Policies(policies)
+        self._choices: OrderedDict[str, str] = OrderedDict()
 
     def __call__(self, message: Decision, time_ns: int) -> Memory | None:
         """Return the memory for a decision, or None if it is not worth storing."""
         if message.status != Status.DECIDED:
             return None
         subject, choice = message.subject, message.choice
-        event = f'decision/{subject}/{message.revision}'
-        if message.level == Level.FUSED:
-            if self._fused.get(subject) == choice:
-                return None
-            self._fused[subject] = choice
-            # No shared event ID: each robot reaches a fused decision at a different time.
-            event = ''
+        event = self._event(message)
+        if not event and not self._changes_choice(message):
+            return None
         confidence = min(1.0, max(0.0, message.confidence))
         text = f'{_words(subject)}: {_words(choice)}'
         return Memory(0, 'decision', text, time_ns, (), subject, event, confidence)
+
+    def _event(self, message: Decision) -> str:
+        """Return the ID that all robots give to a decision and to its returns, or ''."""
+        if message.level == Level.FUSED:
+            # Each robot reaches a fused decision at a different time.
+            return ''
+        policy = self._policies.find(message.subject)
+        if policy is None or not policy.keep_ns or policy.name == message.subject:
+            return f'decision/{message.subject}/{message.revision}'
+        # The revisions of a forgotten instance restart.
+        return f'decision/{message.subject}/index/{message.index}' if message.index else ''
+
+    def _changes_choice(self, message: Decision) -> bool:
+        before = self._choices.pop(message.subject, None)
+        self._choices[message.subject] = message.choice
+        if len(self._choices) > TRACKED_SUBJECTS_MAX:
+            self._choices.popitem(last=False)
+        has_stamp = bool(message.stamp.sec or message.stamp.nanosec)
+        is_from_earlier_boot = message.level == Level.AGREED and not has_stamp
+        return before != message.choice and not is_from_earlier_boot
 
 
 def ended_task(message: TaskState, time_ns: int) -> Memory | None:
@@ -142,10 +162,10 @@ def ended_mission(message: MissionState, time_ns: int) -> Memory | None:
     return Memory(0, 'mission', text, time_ns, (), message.mission, event)
 
 
-def makers() -> Mapping[str, Callable[[Any, int], Memory | None]]:
+def makers(policies: tuple[Policy, ...] = ()) -> Mapping[str, Callable[[Any, int], Memory | None]]:
     """Return the message-to-memory converters, keyed by topic."""
     return {
-        'decision': DecisionMemories(),
+        'decision': DecisionMemories(policies),
         'task_events': ended_task,
         'mission_events': ended_mission,
     }
@@ -178,7 +198,7 @@ class MemoryServices(NodePart):
             peers=tuple(robot for robot in config.robots if robot != config.robot),
         )
         self._worker: MemoryWorker | None = None
-        for topic, make in makers().items():
+        for topic, make in makers(config.policies).items():
             name = self._node.resolve_topic_name(topic)
             context.taps.add(name, partial(self._note, make))
         context.remember.append(self._add)
