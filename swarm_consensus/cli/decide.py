@@ -31,9 +31,9 @@ def run(arguments: argparse.Namespace) -> int:
 
     async def question(client: AsyncioSwarmClient) -> int:
         async def show(decision: Decision) -> int:
-            wanted = arguments.why and decision.answered
+            wanted = arguments.why and (decision.answered or decision.expired)
             why = await _explain(client, arguments, decision) if wanted else None
-            return print_decision(decision, arguments.json, why)
+            return print_decision(decision, arguments.json, why, follows=arguments.follow)
 
         if not arguments.subject:
             raise ValueError('the subject is empty')

@@ -6,6 +6,7 @@ from collections import OrderedDict
 from dataclasses import dataclass, field
 import re
 
+from swarm_consensus.core.decisions.changes import is_fresh_first
 from swarm_consensus.core.decisions.types import Decision, Level
 from swarm_consensus.views.values import DecisionLine
 
@@ -20,7 +21,7 @@ class _Entry:
 
 
 class DecisionLog:
-    """The newest `LINES_MAX` decisions, in time order."""
+    """The newest `LINES_MAX` decisions, in time order, and the expiries that still hold."""
 
     def __init__(self) -> None:
         self._entries: OrderedDict[tuple[object, ...], _Entry] = OrderedDict()
@@ -33,14 +34,24 @@ class DecisionLog:
 
         :param time_ns: when the robot learned of it, in ns on its own clock.
         """
-        committed = decision.level is Level.COMMITTED and decision.index > 0
+        expiry_key = ('expiry', decision.subject)
+        if decision.status.answered or decision.expired:
+            self._withdraw(robot, expiry_key)
+        is_in_log = decision.level is Level.COMMITTED and decision.index > 0
+        committed = is_in_log and not decision.expired
         if committed and decision.index <= self._forgotten_index:
             return
         key: tuple[object, ...]
-        if committed:
+        if decision.expired:
+            key = expiry_key
+        elif committed:
             key = (decision.level, decision.index)
         elif decision.level is Level.AGREED and decision.status.answered:
-            key = (decision.level, decision.subject, decision.revision)
+            key = (decision.level, decision.subject, decision.revision, decision.choice)
+            known = self._entries.get(key)
+            if known is not None and robot in known.known_by and is_fresh_first(decision):
+                # The instance was forgotten, and is decided again.
+                del self._entries[key]
         else:
             # Fused decisions and reports of no decision are specific to each robot.
             key = (robot, decision.level, decision.subject, decision.revision, decision.status)
@@ -51,7 +62,17 @@ class DecisionLog:
             if len(self._entries) > LINES_MAX:
                 _, gone = self._entries.popitem(last=False)
                 self._forgotten_index = max(self._forgotten_index, gone.decision.index)
+        elif decision.expired:
+            entry.time_ns = time_ns
+            entry.decision = decision
         entry.known_by.add(robot)
+
+    def _withdraw(self, robot: str, key: tuple[object, ...]) -> None:
+        entry = self._entries.get(key)
+        if entry is not None:
+            entry.known_by.discard(robot)
+            if not entry.known_by:
+                del self._entries[key]
 
     def look(self) -> tuple[DecisionLine, ...]:
         """Return the lines, newest last."""

@@ -16,6 +16,7 @@ import zlib
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point3
+from swarm_consensus.views.evidence.explanation import support_text
 from swarm_consensus.views.places import places
 from swarm_consensus.views.right_of_way import RightOfWayView, route_words
 from swarm_consensus.views.text import headline, plain
@@ -340,10 +341,13 @@ class _Drawing:
             assert subject.answer is not None
             answer = subject.answer
             sure = f'{100.0 * answer.confidence:.0f} %'
-            text = _words(f'{subject.subject}: {answer.choice} {sure}, {answer.level}')
+            said = 'expired' if answer.expired else f'{answer.choice} {sure}'
+            text = _words(f'{subject.subject}: {said}, {answer.level}')
             color = label_color(subject, answer.choice)
             if answer.status != 'DECIDED':
                 text += f', {answer.status}'
+            if answer.oldest_age_s is not None:
+                text += f', evidence {support_text(answer)}'
             if not subject.at_one:
                 text, color = text + ', NOT ALL THE SAME', RED
             at = (x, y - self._size * number, 0.0)

@@ -10,6 +10,7 @@ from swarm_consensus.core.decisions.types import Decision
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime_types.events import Peer, RadioStatus, RobotStatus
 from swarm_consensus.core.subjects.belief_health import is_blind
+from swarm_consensus.views.answers import AnswerRead
 from swarm_consensus.views.decision_log import DecisionLog
 from swarm_consensus.views.findings import alarm_lines, swarm_findings
 from swarm_consensus.views.links import (
@@ -119,8 +120,16 @@ class Picture:
         """
         if time_ns:
             self._log.tell(robot, decision, time_ns)
-        if decision.status.answered:
+        if decision.status.answered or decision.expired:
             self._subjects.tell_answer(robot, decision)
+
+    def begin_reads(self, now_ns: int, count_max: int) -> list[AnswerRead]:
+        """Return the answers that the caller should read now, and pass to `end_read`."""
+        return self._subjects.begin_reads(self._heard(now_ns), now_ns, count_max)
+
+    def end_read(self, read: AnswerRead, found: Decision | None, applied_index: int) -> None:
+        """Add the result of a read; `found` is None if the robot has no decision."""
+        self._subjects.end_read(read, found, applied_index)
 
     def tell_belief(
         self,
@@ -159,11 +168,7 @@ class Picture:
 
         :param of_nodes: the findings of each robot's nodes; see `RobotReports.findings`.
         """
-        heard = {
-            name: robot.status
-            for name, robot in self._robots.items()
-            if now_ns - robot.told_ns <= self._stale_ns
-        }
+        heard = self._heard(now_ns)
         reported = self._fresh_findings(now_ns)
         subjects = self._subjects.look(heard.keys(), now_ns)
         rows = self._rows(heard, subjects, diagnosed=reported.keys(), now_ns=now_ns)
@@ -196,6 +201,13 @@ class Picture:
             legacy=_legacy_robots(heard.values()),
             detectors=tuple(detectors),
         )
+
+    def _heard(self, now_ns: int) -> dict[str, RobotStatus]:
+        return {
+            name: robot.status
+            for name, robot in self._robots.items()
+            if now_ns - robot.told_ns <= self._stale_ns
+        }
 
     def _best_statuses(self, heard: Mapping[str, RobotStatus]) -> list[RobotStatus]:
         """Return the fresh statuses; without any, the old ones still name members and leader."""

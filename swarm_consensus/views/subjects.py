@@ -13,7 +13,8 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.fusion import LOG_RATIO_MIN, fuse, normalise
 from swarm_consensus.core.decisions.types import Decision
 from swarm_consensus.core.transport.hashes import labels_hash
-from swarm_consensus.views.values import BeliefRow, RobotDecision, SubjectView
+from swarm_consensus.views.answers import AnswerRead, SubjectAnswers
+from swarm_consensus.views.values import BeliefRow, SubjectView
 
 # Display limits; the most recently reported subjects are kept.
 SUBJECTS_MAX = 200
@@ -30,9 +31,7 @@ class _Belief:
 @dataclass(slots=True)
 class _Told:
     beliefs: dict[str, _Belief] = field(default_factory=dict)
-    answers: dict[str, Decision] = field(default_factory=dict)
-    # Each robot's last answer since its last status; it may be the first of a new boot.
-    recent: dict[str, Decision] = field(default_factory=dict)
+    answers: SubjectAnswers = field(default_factory=SubjectAnswers)
 
 
 class SubjectViews:
@@ -86,17 +85,33 @@ class SubjectViews:
         return True
 
     def tell_answer(self, robot: str, decision: Decision) -> None:
-        """Add a decision that has an answer; one older than the known one is ignored."""
-        told = self._of(decision.subject)
-        told.recent[robot] = decision
-        known = told.answers.get(robot)
-        if known is None or _order(known) <= _order(decision):
-            told.answers[robot] = decision
+        """Add a decision that has an answer, or has expired."""
+        self._of(decision.subject).answers.add(robot, decision)
+
+    def begin_reads(self, heard: Collection[str], now_ns: int, count_max: int) -> list[AnswerRead]:
+        """Return the reads that are due, the most overdue first."""
+        due = []
+        for subject, told in self._told.items():
+            believed_ns = max((belief.told_ns for belief in told.beliefs.values()), default=None)
+            due_ns = told.answers.read_due_ns(heard, believed_ns, now_ns)
+            if due_ns is not None and due_ns <= now_ns:
+                due.append((due_ns, subject))
+        chosen = [self._told[subject] for _, subject in sorted(due)[:count_max]]
+        return [told.answers.begin_read(heard, now_ns) for told in chosen]
+
+    def end_read(self, read: AnswerRead, found: Decision | None, applied_index: int) -> None:
+        """Add the result of a read, and drop a subject of which nothing is left."""
+        subject = read.known.subject
+        told = self._told.get(subject)
+        if told is not None:
+            told.answers.end_read(read, found, applied_index)
+            if not told.beliefs and not told.answers.foremost(()):
+                del self._told[subject]
 
     def mark(self, robot: str) -> None:
         """Record that a robot's answers so far belong to the boot of its latest status."""
         for told in self._told.values():
-            told.recent.pop(robot, None)
+            told.answers.mark(robot)
 
     def rebooted(self, robot: str) -> None:
         """
@@ -105,9 +120,7 @@ class SubjectViews:
         Fused revisions restart with each boot, and a restore or a recovery may lose decisions.
         """
         for told in self._told.values():
-            told.answers.pop(robot, None)
-            if robot in told.recent:
-                told.answers[robot] = told.recent[robot]
+            told.answers.rebooted(robot)
 
     def look(self, heard: Collection[str], now_ns: int) -> tuple[SubjectView, ...]:
         """
@@ -163,19 +176,15 @@ class SubjectViews:
         if counted:
             pooled = fuse('log_linear', np.array(counted), np.ones(len(counted)))
             together = tuple(pooled.tolist())
-        answers = {robot: told.answers[robot] for robot in sorted(told.answers)}
-        # Prefer robots with a fresh status; the others' answers may be outdated.
-        foremost = max(
-            answers, key=lambda robot: (robot in heard, _order(answers[robot])), default=None
-        )
+        answers = told.answers.look(now_ns)
         choices = {answers[robot].choice for robot in answers if robot in heard}
         return SubjectView(
             subject,
             labels,
             tuple(rows),
             together,
-            tuple(_answer(robot, decision) for robot, decision in answers.items()),
-            None if foremost is None else _answer(foremost, answers[foremost]),
+            tuple(answers.values()),
+            answers.get(told.answers.foremost(heard)),
             len(choices) <= 1,
         )
 
@@ -184,19 +193,3 @@ def _common(choices: Sequence[str]) -> str:
     """Return the label that more than half of the robots believe, or '' if there is none."""
     ((choice, count),) = Counter(choices).most_common(1) or (('', 0),)
     return choice if 2 * count > len(choices) else ''
-
-
-def _order(decision: Decision) -> tuple[int, int]:
-    return decision.index, decision.revision
-
-
-def _answer(robot: str, decision: Decision) -> RobotDecision:
-    return RobotDecision(
-        robot,
-        decision.choice,
-        decision.confidence,
-        decision.revision,
-        decision.level.name.lower(),
-        decision.status.name,
-        decision.voters,
-    )

@@ -165,7 +165,14 @@ class BeliefRow:
 
 @value
 class RobotDecision:
-    """The current decision on a subject, as reported by one robot."""
+    """
+    The current decision on a subject, as reported by one robot.
+
+    :param oldest_age_s: present age of the evidence that last supported it, or more; None if
+        unknown.
+    :param expired: whether the robot has withdrawn it; the choice is then empty.
+    :param proposed: whether it is a proposed value, which has no evidence.
+    """
 
     robot: str
     choice: str
@@ -174,6 +181,10 @@ class RobotDecision:
     level: str
     status: str
     voters: tuple[str, ...]
+    oldest_age_s: float | None = None
+    expired: bool = False
+    proposed: bool = False
+    reason: str = ''
 
 
 @value
@@ -220,6 +231,11 @@ class DecisionLine:
     latency_s: float
     reason: str
     known_by: tuple[str, ...]
+
+    @property
+    def expired(self) -> bool:
+        """Whether the line reports that the decision of this revision has expired."""
+        return self.status == 'UNDECIDED' and self.revision > 0 and not self.choice
 
 
 @value

@@ -9,24 +9,30 @@ import msgspec
 
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.cli.printing import escaped, print_json
-from swarm_consensus.views.evidence.explanation import Explanation, percent
+from swarm_consensus.views.answers import is_proposed
+from swarm_consensus.views.evidence.explanation import Explanation, age_text, percent
 
 if TYPE_CHECKING:
     from swarm_consensus.client import Decision
 
 
-def print_decision(decision: Decision, as_json: bool, why: Explanation | None = None) -> int:
+def print_decision(
+    decision: Decision, as_json: bool, why: Explanation | None = None, *, follows: bool = False
+) -> int:
     """Print a decision, or why there is none; return the exit code, 0 if it has an answer."""
     if as_json:
         # msgspec writes the bytes of `value` as base64.
         fields: dict[str, Any] = msgspec.to_builtins(decision)
         fields |= {'status': decision.status.name, 'level': decision.level.name.lower()}
+        fields['expired'] = decision.expired
         print_json(json_text(fields | ({'why': msgspec.to_builtins(why)} if why else {})))
     elif decision.answered:
-        print('\n'.join(map(escaped, [_summary(decision), *_lines(why)])), flush=True)
+        print('\n'.join(map(escaped, [_summary(decision), *_lines(decision, why)])), flush=True)
     else:
         text = f'{decision.subject}: {decision.status.name}: {decision.reason}'
-        print(escaped(text), file=sys.stderr)
+        # A program that reads the answers must also see their end.
+        stream = sys.stdout if decision.expired and follows else sys.stderr
+        print('\n'.join(map(escaped, [text, *_lines(decision, why)])), file=stream, flush=True)
     return int(not decision.answered)
 
 
@@ -37,10 +43,11 @@ def _summary(decision: Decision) -> str:
         source = f'{percent(decision.confidence)} sure, robots: {count}'
     choice = decision.choice or f'<{len(decision.value)} bytes>'
     place = f'{decision.level.name.lower()}, revision {decision.revision}'
-    return f'{decision.subject}: {decision.status.name} {choice} ({source}; {place})'
+    age = '' if is_proposed(decision) else f', evidence {age_text(decision.oldest_age_s)}'
+    return f'{decision.subject}: {decision.status.name} {choice} ({source}; {place}){age}'
 
 
-def _lines(why: Explanation | None) -> list[str]:
+def _lines(decision: Decision, why: Explanation | None) -> list[str]:
     if why is None:
         return []
     votes = [
@@ -48,4 +55,7 @@ def _lines(why: Explanation | None) -> list[str]:
         for x in why.testimonies
     ]
     checks = [f'{x.name}: {x.reached or "-"}, policy {x.demanded}' for x in why.checks]
-    return [f'  {line}' for line in (why.sentence, *votes, *why.missing, *checks, why.note)]
+    lines = [why.sentence, *votes, *why.missing, *checks, why.note]
+    if not is_proposed(decision):
+        lines.append(f'The evidence that last supported it is {age_text(decision.oldest_age_s)}.')
+    return [f'  {line}' for line in lines]

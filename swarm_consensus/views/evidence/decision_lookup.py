@@ -103,7 +103,11 @@ async def _logged(reader: EventLogReader, heard: Sequence[str], key: DecisionId)
         if not hasattr(message, 'revision'):
             return False
         times_ms = (record.time_s * MS_PER_S, _stamp_ns(message) / 1e6)
-        in_time = any_time or any(abs(each - key.time_ms) < 2.0 for each in times_ms)
+        # A decision shares its revision with its expiries, which only the time tells apart.
+        is_expiry = message.revision > 0 and message.status == Status.UNDECIDED
+        in_time = (any_time and not is_expiry) or any(
+            abs(each - key.time_ms) < 2.0 for each in times_ms
+        )
         return in_time and (message.subject, message.level, message.revision) == wanted
 
     with suppress(NotRecordedError):

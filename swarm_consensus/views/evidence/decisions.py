@@ -64,6 +64,8 @@ async def explain_line(
     reader: EventLogReader, heard: Sequence[str], key: DecisionId, line: DecisionLine
 ) -> Explanation:
     """Look up the evidence of a known decision at the robots that are heard, and explain it."""
+    if line.expired:
+        return _expiry(line)
     if not has_evidence(line):
         return _without_beliefs(line)
     return with_evidence(line, await find_evidence(reader, heard, key, line))
@@ -79,6 +81,15 @@ def _base(line: DecisionLine, sentence: str, quality: EvidenceQuality, note: str
     )
     title = f'{line.subject}: {line.choice or ("a value" if line.revision else "no answer")}'
     return Explanation(title, sentence, quality, note, line.status, line.time_ns / 1e9, facts=facts)
+
+
+def _expiry(line: DecisionLine) -> Explanation:
+    sentence = (
+        f'Revision {line.revision} of {line.subject} has expired on {names_text(line.known_by)}.'
+    )
+    note = 'The decision returns when evidence supports it again.'
+    base = _base(line, sentence, EvidenceQuality.NONE, note)
+    return replace(base, title=f'{line.subject}: expired', settled=True)
 
 
 def _without_beliefs(line: DecisionLine) -> Explanation:
@@ -159,6 +170,11 @@ def _doubts(
             f'These are the beliefs of revision {record.revision}, which was '
             f'{percent(record.confidence)} sure. A fused answer is recorded only when its choice, '
             'status or voters change.'
+        )
+    if record.summarized:
+        yield (
+            'With this many labels, robots send only their likeliest ones. Other labels are left '
+            'out here, and the confidence may be lower than that of the full beliefs.'
         )
     if line.level == 'agreed' and line.proposer:
         yield 'A robot that proposed a value counted with its proposal instead of its belief.'

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from enum import Enum
+import math
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.views.values import RobotDecision
 
 NAMED_MAX = 3
 
@@ -87,6 +89,23 @@ def percent(share: float) -> str:
     if share >= 0.9995:
         return 'over 99.9 %'
     return 'under 0.1 %' if share < 0.0005 else f'{round(100 * share, 1):g} %'
+
+
+def age_text(age_s: float | None) -> str:
+    """Return the age of evidence, rounded up so that it never looks younger."""
+    if age_s is None or not 0.0 <= age_s < math.inf:
+        return 'of unknown age'
+    for unit, unit_s in (('h', 3600), ('min', 60)):
+        if age_s > 2 * unit_s:
+            return f'{math.ceil(age_s / unit_s)} {unit} old'
+    return f'{math.ceil(age_s) if age_s > 10 else math.ceil(10 * age_s) / 10:g} s old'
+
+
+def support_text(answer: RobotDecision | None) -> str:
+    """Return the age of an answer's evidence in whole seconds or more; '' if it needs none."""
+    if answer is None or answer.proposed:
+        return ''
+    return age_text(None if answer.oldest_age_s is None else math.ceil(answer.oldest_age_s))
 
 
 def quoted(label: str) -> str:

@@ -50,7 +50,8 @@ class DecisionId:
 
 def decision_id(line: DecisionLine) -> str:
     """Return the id of a line of the decision log."""
-    robot = line.proposer or line.known_by[0]
+    # An expiry is the report of a robot, whichever one proposed the decision.
+    robot = line.proposer if line.proposer and not line.expired else line.known_by[0]
     time_ms = max(0, line.time_ns // MILLISECOND)
     return str(DecisionId(time_ms, robot, line.level, line.revision, line.subject))
 
@@ -60,8 +61,9 @@ def answer_id(subject: SubjectView, lines: Sequence[DecisionLine]) -> str:
     answer = subject.answer
     if answer is None:
         return ''
-    wanted = (subject.subject, answer.level, answer.revision)
+    wanted = (subject.subject, answer.level, answer.revision, answer.expired)
     for line in reversed(lines):
-        if (line.subject, line.level, line.revision) == wanted and answer.robot in line.known_by:
+        given = (line.subject, line.level, line.revision, line.expired)
+        if given == wanted and answer.robot in line.known_by:
             return decision_id(line)
     return str(DecisionId(0, answer.robot, answer.level, answer.revision, subject.subject))

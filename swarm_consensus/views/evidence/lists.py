@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, TypeVar
 
-from swarm_consensus.views.evidence.explanation import names_text, percent
+from swarm_consensus.views.evidence.explanation import names_text, percent, support_text
 from swarm_consensus.views.evidence.ids import answer_id, decision_id
 from swarm_consensus.views.values import DecisionLine, ObjectLine, SubjectView, SwarmView
 
@@ -79,7 +79,9 @@ def _answer(subject: SubjectView, view: SwarmView, heard: set[str]) -> Row:
     if (answer := subject.answer) is not None:
         row |= {
             'choice': answer.choice,
-            'sure': _sure(answer.confidence, answer.level, answer.voters),
+            'sure': '' if answer.expired else _sure(answer.confidence, answer.level, answer.voters),
+            'expired': answer.expired,
+            'evidence': support_text(answer),
             'status': answer.status,
             'level': answer.level,
             'stale': answer.robot not in heard,
@@ -88,18 +90,19 @@ def _answer(subject: SubjectView, view: SwarmView, heard: set[str]) -> Row:
 
 
 def _decision(line: DecisionLine) -> Row:
+    has_answer = line.revision and not line.expired
     return {
         'id': decision_id(line),
         'time_s': round(line.time_ns / 1e9, 3),
         'subject': line.subject,
         'choice': line.choice,
-        'sure': _sure(line.confidence, line.level, line.voters) if line.revision else '',
+        'sure': _sure(line.confidence, line.level, line.voters) if has_answer else '',
         'status': line.status,
         'level': f'fused by {line.proposer}'
         if line.level == 'fused' and line.proposer
         else line.level,
         'reason': line.reason,
-        'robots': names_text(line.voters) or line.proposer,
+        'robots': names_text(line.known_by if line.expired else line.voters) or line.proposer,
     }
 
 

@@ -1,7 +1,7 @@
 """
 Observer that subscribes to a swarm's topics on the caller's node and builds snapshots.
 
-It is passive: it subscribes to the public topics and follows one robot's tasks and missions.
+It only reads: the public topics, the shown answers, and one robot's tasks and missions.
 Robots are discovered by their topic types, so renamed topics and other namespaces also work.
 """
 
@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import partial
 import math
 import threading
 from typing import Any
@@ -40,7 +41,10 @@ from swarm_consensus.msg import (
     WorkerCondition,
     WorkerState,
 )
+from swarm_consensus.srv import Read
+from swarm_consensus.views.answers import AnswerRead
 from swarm_consensus.views.detectors import Detectors
+from swarm_consensus.views.live.answer_reader import AnswerReader
 from swarm_consensus.views.live.graph import topics_of
 from swarm_consensus.views.live.report_messages import report_log, report_status, report_worker
 from swarm_consensus.views.live.stage_statuses import stage_status
@@ -53,6 +57,7 @@ from swarm_consensus.views.values import ObjectLine, SwarmView, WorkView
 LOOK_AROUND_S = 0.5
 ASK_S = 1.0
 WORK_S = 0.25
+READ_S = 0.5
 ANSWER_S = 3.0
 # Maximum number of buffered decisions from a robot whose swarm is different or still unknown.
 EARLY_MAX = 100
@@ -115,6 +120,7 @@ class _Station:
     """
 
     namespace: str
+    name: str = ''
     topics: set[str] = field(default_factory=set)
     robot: str = ''
     swarm: str = ''
@@ -137,7 +143,8 @@ class SwarmObserver:
     :param odom: odometry topic relative to each robot's namespace; '' disables it.
     :param frame_id: target frame for positions.
     :param logs: whether to keep the warnings on /rosout, for `details_of`.
-    :param follows_work: whether the snapshots have tasks, missions, routes and objects.
+    :param follows_work: whether the snapshots have tasks, missions, routes, objects, and the
+        ages of answers.
     """
 
     def __init__(
@@ -163,6 +170,7 @@ class SwarmObserver:
         self._subscriptions: list[Any] = []
         self._asked: SwarmClient | None = None
         self._work = WorkFollower(node, self._on_work)
+        self._answers = AnswerReader(node)
         # Keyed by (swarm, robot), for all swarms.
         self._sights: dict[tuple[str, str], Sighted] = {}
         self._detectors = Detectors()
@@ -176,6 +184,7 @@ class SwarmObserver:
             self._timers += [
                 node.create_timer(ASK_S, lambda: self._ask(), clock=clock),
                 node.create_timer(WORK_S, lambda: self._work.step(), clock=clock),
+                node.create_timer(READ_S, lambda: self._read_answers(), clock=clock),
             ]
         self._hear(DiagnosticArray, '/diagnostics', self._on_diagnostics, _MANY)
         if logs:
@@ -189,6 +198,7 @@ class SwarmObserver:
         while self._subscriptions:
             self._node.destroy_subscription(self._subscriptions.pop())
         self._work.close()
+        self._answers.close()
         if self._asked is not None:
             self._asked.close()
             self._asked = None
@@ -283,7 +293,7 @@ class SwarmObserver:
             if not topics:
                 continue
             if station is None:
-                station = _Station(namespace)
+                station = _Station(namespace, name)
                 with self._lock:
                     self._stations[f'{namespace}:{name}'] = station
                 if self._odom:
@@ -399,6 +409,27 @@ class SwarmObserver:
             self._odd_message(station, error)
             return
         self._picture.tell_decision(station.robot, decision, stamp_to_ns(message.stamp))
+
+    def _read_answers(self) -> None:
+        if self._closed:
+            return
+        with self._lock:
+            stations = {station.robot: station for station in self._ours()}
+            reads = self._picture.begin_reads(self._clock.now_ns(), self._answers.free_slots())
+        for read in reads:
+            if (station := stations.get(read.robot)) is not None:
+                receive = partial(self._on_answer, station, read)
+                self._answers.read(station.name, station.namespace, read.known.subject, receive)
+
+    def _on_answer(self, station: _Station, read: AnswerRead, response: Read.Response) -> None:
+        try:
+            found = next(map(decision_from_message, response.decisions), None)
+        except ValueError as error:
+            self._odd_message(station, error)
+            return
+        if response.status == Status.DECIDED:
+            with self._lock:
+                self._picture.end_read(read, found, response.applied_index)
 
     def _on_belief(self, station: _Station, message: Belief) -> None:
         with self._lock:

@@ -13,6 +13,7 @@ from rich.text import Text
 from swarm_consensus.core.health.finding import Severity
 from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.views.activities import ActivityKind, RobotActivity, activities
+from swarm_consensus.views.evidence.explanation import support_text
 from swarm_consensus.views.findings import alarm_lines, missing_diagnostics
 from swarm_consensus.views.robot_reports import RobotDetails
 from swarm_consensus.views.text import budget, network, plain, sight, styled
@@ -179,8 +180,12 @@ def subjects(found: Iterable[SubjectView], repeat: bool = True) -> Listing:
         if answer is not None:
             status = answer.status if each.at_one else f'{answer.status}, NOT ALL THE SAME'
             cells = _answer('the swarm', styled(answer.choice, 'bold'), answer.confidence)
+            if answer.expired:
+                cells = {'says': 'the swarm', 'answer': styled('expired', 'yellow')}
+            color = 'green' if answer.status == 'DECIDED' else 'yellow'
+            cells['evidence'] = support_text(answer)
             cells['level'] = answer.level
-            cells['status'] = styled(status, 'green' if each.at_one else 'red')
+            cells['status'] = styled(status, color if each.at_one else 'red')
         rows.append(ListingRow(each.subject, {'subject': styled(each.subject, 'bold'), **cells}))
         subject: dict[str, Cell] = {'subject': each.subject if repeat else ''}
         if each.together:
@@ -193,7 +198,9 @@ def subjects(found: Iterable[SubjectView], repeat: bool = True) -> Listing:
             style = 'yellow' if belief.apart else '' if belief.fresh else 'dim'
             key = f'{each.subject} of {belief.robot}'
             rows.append(ListingRow(key, cells, style, (belief.robot,)))
-    return Listing('subjects', ('subject', 'says', 'answer', 'p', '', 'level', 'status'), rows)
+    return Listing(
+        'subjects', ('subject', 'says', 'answer', 'p', '', 'level', 'status', 'evidence'), rows
+    )
 
 
 def decisions(found: Sequence[DecisionLine]) -> Listing:

@@ -35,7 +35,7 @@ def _decisions(view: SwarmView) -> Listing:
 
 
 def _subjects(view: SwarmView) -> Listing:
-    columns = 'subject', 'says', 'answer', 'p', 'status', 'level', ''
+    columns = 'subject', 'says', 'answer', 'p', 'status', 'evidence', 'level', ''
     return listings.subjects(view.subjects).showing(*columns)
 
 

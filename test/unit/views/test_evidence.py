@@ -9,10 +9,15 @@ from typing import Any
 
 from hypothesis import given, settings, strategies
 import pytest
+from swarm_testing.expiries import supported
+from swarm_testing.virtual_swarm import policy
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.types import Level, Status
+from swarm_consensus.core.decisions.types import Level, Status, Vote
 from swarm_consensus.features.event_log.client.values import LogPage
+from swarm_consensus.features.event_log.messages import EvidenceNotification
+from swarm_consensus.features.event_log.node.trail import evidence_append
+from swarm_consensus.views.decision_log import line_of
 from swarm_consensus.views.evidence import search
 from swarm_consensus.views.evidence.decisions import explain_decision
 from swarm_consensus.views.evidence.explanation import EvidenceQuality, Explanation, Stance
@@ -142,7 +147,7 @@ def test_fused_decision_uses_evidence_from_its_own_incarnation():
     assert second.quality is EvidenceQuality.APPROXIMATE and 'of revision 1' in second.note
 
 
-def test_a_record_of_an_older_release_has_no_policy():
+def test_a_record_of_an_older_release_has_no_policy(3):
     old = record()
     del old['policy']
     found = explained({('a', 'evidence'): [(NOW_S, old)]})
@@ -192,3 +197,26 @@ def test_decision_list_is_newest_first_and_counts_omitted_rows():
     found = decision_lists(view_of(*lines), 'gO sign', 2)['decisions']
     assert [DecisionId.parse(each['id']).revision for each in found['rows']] == [9, 7]
     assert (found['matching'], found['total']) == (5, 10)
+
+
+def test_a_decision_and_its_expiry_are_told_apart_in_the_event_log():
+    expiry = replace(LINE, time_ns=(NOW_S + 5) * 10**9, status='UNDECIDED', choice='', voters=())
+    logs = {
+        ('a', 'evidence'): [(NOW_S, record())],
+        ('a', 'decisions'): [(NOW_S, message(LINE)), (NOW_S + 5, message(expiry))],
+    }
+    assert explained(logs, LINE, view_of()).title == 'sign: stop'
+    assert explained(logs, expiry, view_of()).title == 'sign: expired'
+
+
+@pytest.mark.parametrize(('count', 'is_whole'), [(16, True), (17, False)])
+def test_a_summarized_belief_claims_nothing_about_its_unlikely_labels(count, is_whole):
+    labels = (*map(str, range(count - 1)), 'open')
+    decision = supported(proposer='a', voters=('b',), robots=1)
+    vote = Vote(robot='b', weight=1.0, log_likelihood=tuple(-0.1 * n for n in range(count)))
+    config = SimpleNamespace(robot='a', robots=ROBOTS, policies=(replace(policy(3), name='door'),))
+    append = evidence_append(EvidenceNotification(decision, labels, (vote,), True), config, 0)
+    logs = {('a', 'evidence'): [(NOW_S, json.loads(append.records[0].data))]}
+    found = explained(logs, line_of(decision, NOW_S * 10**9, {'a'}))
+    assert (found.quality is EvidenceQuality.EXACT) == is_whole
+    assert ('open' in found.testimonies[0].detail) == is_whole

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import time
 from typing import Annotated
 
 from msgspec import Meta, Struct
 
 from swarm_consensus.core.client.values import Decision
+from swarm_consensus.core.decisions.changes import has_support_age
 from swarm_consensus.core.decisions.types import ANY_REVISION, Level
 from swarm_consensus.features.dispatch.documents import InputDocument, MayBeStale, about
 from swarm_consensus.views.console.event_log import event_log_reader
@@ -65,6 +67,11 @@ class DecisionDocument(Struct):
     voters: tuple[str, ...]
     evidence: EvidenceDocument
     may_be_stale: MayBeStale
+    oldest_age_s: Annotated[
+        float | None,
+        about('Age of the evidence that last supported it; null if unknown, or if it is proposed.'),
+    ]
+    expired: Annotated[bool, about('Whether it is UNDECIDED because that evidence is too old.')]
 
 
 @operation('GET', '/decisions/{subject}', 'read_decisions:{subject}')
@@ -101,12 +108,15 @@ async def propose(call: ApiCall, subject: LongName, body: ProposalInput) -> Deci
 
 
 async def _document(call: ApiCall, robot: str, decision: Decision, stale: bool) -> DecisionDocument:
+    answered_s = time.monotonic()
     line = line_of(decision, decision.stamp_ns, {robot})
     # `stamp_ns` is the time of the read, not of the decision, so the key has no time.
     key = DecisionId(0, robot, line.level, line.revision, line.subject)
     heard = heard_robots(await call.swarm.view())
     found = await explain_line(event_log_reader(call.swarm.context), heard, key, line)
     beliefs = [BeliefDocument(x.robot, x.label, x.probability) for x in found.testimonies]
+    # The search for the evidence may take seconds.
+    age_s = decision.oldest_age_s + time.monotonic() - answered_s
     return DecisionDocument(
         subject=line.subject,
         choice=line.choice,
@@ -121,4 +131,6 @@ async def _document(call: ApiCall, robot: str, decision: Decision, stale: bool) 
         voters=line.voters,
         evidence=EvidenceDocument(found.quality, found.sentence, found.note, beliefs),
         may_be_stale=stale or decision.level is Level.FUSED,
+        oldest_age_s=age_s if has_support_age(decision) else None,
+        expired=decision.expired,
     )

@@ -2,7 +2,7 @@
 
 import { ApiError, access, mayChange, post, watchAccess, whyReadOnly } from './api.js';
 import { chip, folding, make, options, row, table, update } from './elements.js';
-import { clock, percent, rate } from './format.js';
+import { clock, grouped, percent, rate } from './format.js';
 import { createGraph } from './graph.js';
 import { createPlots } from './plots.js';
 import { link, page } from './router.js';
@@ -115,15 +115,22 @@ function beliefBar({ robot, choice, confidence, apart, fresh }) {
   return [robot, confidence, `${choice} ${percent(confidence)}${remark}`, className];
 }
 
+const choiceText = (answer) => (answer.expired ? 'expired' : answer.choice);
+
+function supportText({ proposed, oldest_age_s: age }) {
+  if (proposed) return '';
+  return age == null ? ', evidence of unknown age' : `, evidence ${grouped(Math.ceil(age))} s old`;
+}
+
 function subjectBlock({ subject, labels, answer, answers, beliefs, together, at_one: agreed }, fold) {
   const best = together.indexOf(Math.max(...together));
   const bars = [...beliefs].sort((a, b) => b.apart - a.apart).map(beliefBar);
-  if (!agreed) bars.unshift(...answers.map((one) => [one.robot, one.confidence, `answers ${one.choice}`]));
+  if (!agreed) bars.unshift(...answers.map((one) => [one.robot, one.confidence, one.expired ? 'expired' : `answers ${one.choice}`]));
   const [shown, more] = fold(bars);
   return make('div', [
-    make('h3', [`${subject}: ${answer ? answer.choice : 'no answer'} `, !agreed && chip('not all the same', 'bad')]),
-    answer && note(`${answer.status}, ${answer.level}, revision ${answer.revision}`),
-    answer && bar('the swarm', answer.confidence, percent(answer.confidence)),
+    make('h3', [`${subject}: ${answer ? choiceText(answer) : 'no answer'} `, !agreed && chip('not all the same', 'bad')]),
+    answer && note(`${answer.status}, ${answer.level}, revision ${answer.revision}${supportText(answer)}`),
+    answer && !answer.expired && bar('the swarm', answer.confidence, percent(answer.confidence)),
     best >= 0 && bar('together', together[best], `${labels[best]} ${percent(together[best])}`),
     shown.map((each) => bar(...each)),
     more,
@@ -151,11 +158,12 @@ const tableCard = (id, title, limit, headings, toRow) =>
   listCard(id, title, limit, (items) => table(title, headings, items.map(toRow)));
 
 function subjectsCard() {
-  const folds = new Map();
-  return listCard('subjects', 'Subjects', ROWS_SHOWN, (items, redraw) => items.map((each) => {
-    if (!folds.has(each.subject)) folds.set(each.subject, folding(ROWS_SHOWN, redraw));
-    return subjectBlock(each, folds.get(each.subject));
-  }));
+  let folds = new Map();
+  return listCard('subjects', 'Subjects', ROWS_SHOWN, (items, redraw) => {
+    // Only the shown subjects keep their state, since there may be millions over time.
+    folds = new Map(items.map(({ subject }) => [subject, folds.get(subject) ?? folding(ROWS_SHOWN, redraw)]));
+    return items.map((each) => subjectBlock(each, folds.get(each.subject)));
+  });
 }
 
 function createForms() {

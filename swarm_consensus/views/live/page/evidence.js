@@ -15,16 +15,17 @@ const sections = [
     name: 'answers',
     title: 'Current answers',
     empty: 'No answers yet. They appear when robots have beliefs about a subject of swarm.yaml, or a value is proposed.',
-    headings: ['Subject', 'Answer', 'Sure', 'Status', 'Level', 'Now'],
+    headings: ['Subject', 'Answer', 'Sure', 'Status', 'Evidence', 'Level', 'Now'],
     row: (each) => row(each.subject, [
       each.id ? link('decision', each.id, each.subject) : each.subject,
-      each.id ? make('b', each.choice) : make('span', 'no answer', 'muted'),
+      each.id && !each.expired ? make('b', each.choice) : make('span', each.expired ? 'expired' : 'no answer', 'muted'),
       make('td', each.sure, 'nowrap'),
       [
         each.id && statusChip(each.status),
         !each.at_one && [' ', chip('not all the same', 'bad')],
         each.stale && [' ', chip('robot not heard', 'unknown')],
       ],
+      make('td', each.evidence, 'nowrap'),
       each.level,
       (each.beliefs || !each.at_one) && link('subject', each.subject, 'beliefs'),
     ]),
@@ -83,7 +84,7 @@ page('decisions', 'Decisions', (element) => {
   const hint = make('span', 'Open a subject or an object to see why.', 'muted');
   element.append(make('div', [make('div', [search, hint, problem], 'toolbar'), lists], 'stack'));
 
-  // The lists are fetched again only after something has changed.
+  // The lists are fetched again after something has changed, and while they show an age.
   let due = true;
   let count = ROWS;
   const refresh = () => { due = true; };
@@ -96,6 +97,7 @@ page('decisions', 'Decisions', (element) => {
     return get(`/api/decisions?${new URLSearchParams({ search: search.value, count })}`);
   }, CHECK_MS, (found) => {
     if (!found) return;
+    if (found.answers.rows.some((each) => each.evidence)) refresh();
     update(problem);
     update(lists, sections.map((section) => card(section, found[section.name], showMore)));
   }, (error) => {

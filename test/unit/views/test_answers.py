@@ -1,0 +1,83 @@
+"""Views show the present age of an answer's evidence, its expiry, and that it was forgotten."""
+
+from __future__ import annotations
+
+import pytest
+from swarm_testing.expiries import expiry_of, return_of, supported
+
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.views.decision_log import DecisionLog
+from swarm_consensus.views.evidence.explanation import age_text
+from swarm_consensus.views.subjects import SubjectViews
+
+HEARD = ('r1', 'r2')
+levels = pytest.mark.parametrize('level', list(Level))
+
+
+def showing(*decisions):
+    views = SubjectViews(belief_age_max_ns=SECOND)
+    for decision in decisions:
+        for robot in HEARD:
+            views.tell_answer(robot, decision)
+    return views
+
+
+@levels
+def test_age_counts_from_the_start_of_a_read_and_grows_without_one(level):
+    views = showing(supported(level))
+    assert views.look(HEARD, 0)[0].answer.oldest_age_s is None
+    (read,) = views.begin_reads(HEARD, 10 * SECOND, 10)
+    views.end_read(read, supported(level), 5)
+    assert views.look((), 70 * SECOND)[0].answer.oldest_age_s == 60.5
+    assert not views.begin_reads(HEARD, 10 * SECOND, 10)
+    assert views.begin_reads(HEARD, 11 * SECOND, 10)
+
+
+@levels
+def test_late_response_does_not_undo_an_expiry(level):
+    views = showing(supported(level))
+    (read,) = views.begin_reads(HEARD, 0, 10)
+    views.tell_answer('r1', expiry_of(supported(level)))
+    assert not views.look(HEARD, 0)[0].at_one
+    views.tell_answer('r2', expiry_of(supported(level)))
+    views.end_read(read, supported(level), 5)
+    (subject,) = views.look(HEARD, 0)
+    assert subject.at_one and subject.answer.expired and subject.answer.oldest_age_s is None
+
+
+@levels
+def test_forgotten_instance_restarts_or_leaves_the_view(level):
+    again = supported(level, index=2 * supported(level).index, choice='closed')
+    views = showing(supported(level, revision=3), again)
+    assert views.look(HEARD, 0)[0].answer.choice == 'closed'
+    for _ in HEARD:
+        for read in views.begin_reads(HEARD, 0, 10):
+            views.end_read(read, None, 20)
+    assert views.look(HEARD, 0) == ()
+
+
+def test_reads_are_bounded_and_reach_every_subject_with_evidence():
+    doors = [supported(subject=f'door/{number}') for number in range(30)]
+    views = showing(*doors, supported(subject='mode', voters=(), oldest_age_s=-1.0))
+    rounds = [views.begin_reads(HEARD, turn * SECOND // 2, 10) for turn in range(4)]
+    assert [len(reads) for reads in rounds] == 4 * [10]
+    assert {read.known for reads in rounds for read in reads} == set(doors)
+
+
+@pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED])
+def test_log_lists_an_expiry_while_it_holds_and_no_return(level):
+    log = DecisionLog()
+    first = supported(level)
+    for time_ns, decision in enumerate([first, expiry_of(first)]):
+        for robot in HEARD:
+            log.tell(robot, decision, time_ns)
+    assert [(line.expired, line.known_by) for line in log.look()] == [(False, HEARD), (True, HEARD)]
+    for robot in HEARD:
+        log.tell(robot, return_of(first), 9)
+    assert [(line.choice, line.time_ns) for line in log.look()] == [('open', 0)]
+
+
+def test_ages_are_rounded_up():
+    texts = [age_text(age_s) for age_s in (-1.0, 0.11, 10.1, 121.0, 7201.0)]
+    assert texts == ['of unknown age', '0.2 s old', '11 s old', '3 min old', '3 h old']
