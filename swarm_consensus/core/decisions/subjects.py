@@ -1,36 +1,32 @@
 """
-Open subjects: the collected evidence, its fusion and the policy check.
+Open subjects: their tables of beliefs, and the policy check.
 
-`Subjects` holds all open rounds of this robot. Times are in nanoseconds of the local monotonic
-clock. A peer's evidence carries its age, so clocks are never compared.
+A subject is open while it has unexpired evidence. A verdict discards none, so it does not depend on
+which robot reported last. An open subject is in one of two states:
+
+- *pending*: evidence has arrived that may give a new answer, and the deadline runs.
+- *at rest*: the table has been judged. Only the arrival of a belief makes it pending again, so the
+  order in which the last beliefs expire decides nothing.
 """
 
 from __future__ import annotations
 
 from collections import OrderedDict
-from collections.abc import Collection, Mapping
+from collections.abc import Callable, Collection
 from dataclasses import dataclass, field
 from enum import Enum
 import math
 
-import numpy as np
-
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.absences import AbsentRobots
-from swarm_consensus.core.decisions.fusion import LOG_RATIO_MIN, Floats, fading, fuse, spread
+from swarm_consensus.core.decisions.contest import Contest
 from swarm_consensus.core.decisions.policy import Policies, Policy
-from swarm_consensus.core.decisions.types import (
-    Gossip,
-    Level,
-    RobotEvidence,
-    RoundView,
-    Status,
-    Verdict,
-)
+from swarm_consensus.core.decisions.summary import BeliefBounds
+from swarm_consensus.core.decisions.table import AgreedRule, BeliefTable, Fused, HeldBelief
+from swarm_consensus.core.decisions.timers import SubjectTimers
+from swarm_consensus.core.decisions.types import Gossip, RobotEvidence, RoundView, Status, Verdict
 
 WEIGHT_MAX = 1_000.0
-# Decaying evidence is fused again after at most this fraction of its half-life.
-FADING_STEP = 1 / 256
 
 
 class EvidenceResult(Enum):
@@ -39,9 +35,9 @@ class EvidenceResult(Enum):
     ACCEPTED = 'accepted'
     OLD = 'older than what this robot already gave'
     STALE = 'older than evidence_age_max'
-    CLOSED = 'from before the subject was closed'
+    CLOSED = 'from before a proposal or a change of the labels'
     DECIDED = 'the subject is decided for good'
-    AGREED = 'evidence on subjects of the level agreed travels otherwise'
+    AGREED = 'at the level agreed, this evidence counts only in a ballot'
     NO_POLICY = 'no subject of this name in swarm.yaml'
     WRONG_LABELS = 'labels differ from those of the subject'
     BAD_VALUES = 'log-likelihoods or weight out of range'
@@ -49,302 +45,355 @@ class EvidenceResult(Enum):
 
 
 @dataclass(slots=True)
-class _Held:
-    contribution: RobotEvidence
-    born_ns: int
+class _Settling:
+    """
+    The wait for more robots under one policy.
+
+    :ivar quorum_ns: since when there is a quorum; None if there is none.
+    :ivar waited: whether `settle` has passed since then.
+    """
+
+    quorum_ns: int | None = None
+    waited: bool = False
 
 
 @dataclass(slots=True)
-class _Round:
+class _Open:
+    """
+    An open subject.
+
+    :ivar given: the swarm's fused evidence, if robots do not hold each other's (`Policy.gossip`).
+    :ivar given_ns: when it was set.
+    :ivar under: the wait under the policies of other robots.
+    """
+
     policy: Policy
+    table: BeliefTable
+    given: Fused | None = None
+    given_ns: int = 0
+    settling: _Settling = field(default_factory=_Settling)
+    under: dict[Policy, _Settling] = field(default_factory=dict)
+
+
+@dataclass(slots=True)
+class _Pending:
+    """
+    The state of a pending subject.
+
+    :ivar since_ns: start of the deadline.
+    :ivar first_ns: sensor time of the oldest evidence that has arrived since.
+    :ivar label: the label for which the deadline runs, if it runs for only one.
+    """
+
+    since_ns: int
     first_ns: int
-    quorum_ns: int | None = None
-    # Whether `settle` has passed since `quorum_ns`.
-    waited: bool = False
-    held: dict[str, _Held] = field(default_factory=dict)
-    changes: int = 0
-    # Cached fusion result, its key (changes, number of fresh robots) and its time.
-    fused: tuple[Floats, float] | None = None
-    fused_of: tuple[int, int] = (0, 0)
-    fused_ns: int = 0
-    # The same round under the policies of other robots; all share `held`.
-    under: dict[Policy, _Round] = field(default_factory=dict)
-
-
-@value
-class Fused:
-    """
-    The evidence of several robots, fused into one distribution.
-
-    :param probabilities: probability of each label.
-    :param robots: number of contributing robots.
-    :param voters: sorted names of the contributing robots; () if the names are unknown.
-    :param oldest_ns: age of the oldest evidence.
-    :param spread: disagreement between the robots, 0..1 (fusion.spread); -1 at level committed.
-    :param doubt: why the requested robustness against lying robots is not guaranteed, or ''.
-    """
-
-    probabilities: Floats
-    robots: int
-    voters: tuple[str, ...]
-    oldest_ns: int
-    spread: float
-    doubt: str = ''
+    label: str = ''
 
 
 class Subjects:
     """
-    The open rounds of one robot.
+    The open subjects of one robot.
 
-    :param open_max: maximum number of open rounds; evidence that would open another is refused.
-    :ivar absences: the robots that rounds do not wait for.
+    :param open_max: maximum number of open subjects. Evidence that would open another closes the
+        one that has been at rest longest, or is refused if all are pending.
+    :ivar absences: the robots that verdicts do not wait for.
+    :ivar terms: returns the policy by which a table is judged, and a rule that replaces its fusion.
     """
 
     def __init__(self, policies: Policies, open_max: int = 1024) -> None:
         self._policies = policies
         self._open_max = open_max
         self.absences = AbsentRobots()
-        self._rounds: dict[str, _Round] = {}
-        # Time each subject was last closed; older evidence must not reopen it.
-        self._closed_ns: OrderedDict[str, int] = OrderedDict()
+        self.terms: Callable[[Policy], tuple[Policy, AgreedRule | None]] = lambda own: (own, None)
+        self._open: dict[str, _Open] = {}
+        self._pending: dict[str, _Pending] = {}
+        # The subjects at rest, the longest first, and the next expiry of a belief on each.
+        self._resting: dict[str, None] = {}
+        self._expiries = SubjectTimers()
+        self._closed: list[str] = []
+        # Evidence from before these times must not reopen the subject.
+        self._barred_ns: OrderedDict[str, int] = OrderedDict()
+
+    # -- evidence ----------------------------------------------------------------------------------
+
+    def check(self, evidence: RobotEvidence, now_ns: int) -> EvidenceResult:
+        """Return why evidence is invalid, or ACCEPTED."""
+        policy = self._policies.find(evidence.subject)
+        if policy is None:
+            return EvidenceResult.NO_POLICY
+        if evidence.labels_hash != policy.labels_hash:
+            return EvidenceResult.WRONG_LABELS
+        if not _plausible(evidence, len(policy.labels)):
+            return EvidenceResult.BAD_VALUES
+        age_ns = evidence.age_us * 1000
+        if policy.evidence_age_max_ns and age_ns > policy.evidence_age_max_ns:
+            return EvidenceResult.STALE
+        barred_ns = self._barred_ns.get(evidence.subject)
+        if barred_ns is not None and now_ns - age_ns <= barred_ns:
+            return EvidenceResult.CLOSED
+        return EvidenceResult.ACCEPTED
+
+    def offer(
+        self, evidence: RobotEvidence, now_ns: int, bounds: BeliefBounds | None = None
+    ) -> EvidenceResult:
+        """
+        Accept local or peer evidence, opening the subject if necessary.
+
+        :param bounds: required if the evidence is the estimate from a summary.
+        """
+        if (result := self.check(evidence, now_ns)) is not EvidenceResult.ACCEPTED:
+            return result
+        opened = self._opened(evidence.subject)
+        if opened is None:
+            return EvidenceResult.FULL
+        born_ns = now_ns - evidence.age_us * 1000
+        if not opened.table.put(HeldBelief(evidence, born_ns, bounds)):
+            return EvidenceResult.OLD
+        self._wake(evidence.subject, born_ns, now_ns)
+        return EvidenceResult.ACCEPTED
+
+    def give(self, subject: str, fused: Fused | None, now_ns: int) -> None:
+        """Set the swarm's fused evidence, which opens the subject; None if it is unknown now."""
+        opened = self._open.get(subject) if fused is None else self._opened(subject)
+        if opened is None:
+            return
+        opened.given = fused
+        opened.given_ns = now_ns
+        if fused is not None:
+            self._wake(subject, now_ns - fused.oldest_ns, now_ns)
+
+    def depart(self, robots: Collection[str]) -> list[str]:
+        """Drop the evidence of departed robots and return the affected open subjects."""
+        return [subject for subject, opened in self._open.items() if opened.table.remove(robots)]
+
+    def _opened(self, subject: str) -> _Open | None:
+        if subject in self._open:
+            return self._open[subject]
+        if len(self._open) >= self._open_max:
+            if not self._resting:
+                return None
+            self.close(next(iter(self._resting)))
+        configured = self._policies.find(subject)
+        assert configured is not None
+        policy, rule = self.terms(configured)
+        self._open[subject] = _Open(policy, BeliefTable(rule))
+        return self._open[subject]
+
+    # -- states ------------------------------------------------------------------------------------
 
     @property
     def open(self) -> Collection[str]:
         """Return the names of the open subjects, oldest first."""
-        return self._rounds.keys()
+        return self._open.keys()
 
-    def policy(self, subject: str) -> Policy | None:
-        """Return the policy of a subject."""
-        return self._policies.find(subject)
+    @property
+    def pending(self) -> Collection[str]:
+        """Return the names of the pending subjects."""
+        return self._pending.keys()
 
-    def first_ns(self, subject: str) -> int | None:
-        """Return the creation time of the open round's first evidence."""
-        held = self._rounds.get(subject)
-        return None if held is None else held.first_ns
+    @property
+    def due_ns(self) -> int | None:
+        """Return when a belief on a subject at rest expires next."""
+        return self._expiries.due_ns
 
-    def offer(self, contribution: RobotEvidence, now_ns: int) -> EvidenceResult:
-        """Accept local or peer evidence, opening the subject if necessary."""
-        policy = self._policies.find(contribution.subject)
-        if policy is None:
-            return EvidenceResult.NO_POLICY
-        if contribution.labels_hash != policy.labels_hash:
-            return EvidenceResult.WRONG_LABELS
-        if not _plausible(contribution, len(policy.labels)):
-            return EvidenceResult.BAD_VALUES
-        born_ns = now_ns - contribution.age_us * 1000
-        if policy.evidence_age_max_ns and now_ns - born_ns > policy.evidence_age_max_ns:
-            return EvidenceResult.STALE
-        if born_ns <= self._closed_ns.get(contribution.subject, born_ns - 1):
-            return EvidenceResult.CLOSED
-        current = self._rounds.get(contribution.subject)
-        if current is None:
-            if len(self._rounds) >= self._open_max:
-                return EvidenceResult.FULL
-            current = self._rounds[contribution.subject] = _Round(policy, born_ns)
-        before = current.held.get(contribution.robot)
-        if before is not None and _version(contribution) <= _version(before.contribution):
-            return EvidenceResult.OLD
-        current.held[contribution.robot] = _Held(contribution, born_ns)
-        current.changes += 1
-        current.first_ns = min(current.first_ns, born_ns)
-        return EvidenceResult.ACCEPTED
+    def take_due(self, now_ns: int) -> list[str]:
+        """Return the subjects at rest on which a belief has expired; call `rest` for each."""
+        return self._expiries.take_due(now_ns)
 
-    def open_for(self, subject: str, first_ns: int) -> bool:
+    def _wake(self, subject: str, born_ns: int, now_ns: int) -> None:
+        pending = self._pending.get(subject)
+        if pending is None:
+            self._pending[subject] = _Pending(now_ns, born_ns)
+            self._resting.pop(subject, None)
+        else:
+            pending.first_ns = min(pending.first_ns, born_ns)
+
+    def restart(self, subject: str, now_ns: int) -> None:
+        """Judge an open subject again, with a new deadline."""
+        if subject in self._open:
+            self._pending.pop(subject, None)
+            self._wake(subject, now_ns, now_ns)
+
+    def restart_unless_for(self, subject: str, label: str, now_ns: int) -> None:
+        """Restart the deadline of a pending subject, unless it already runs for this label."""
+        pending = self._pending[subject]
+        if pending.label != label:
+            pending.label = label
+            pending.since_ns = now_ns
+
+    def rest(self, subject: str, now_ns: int) -> None:
+        """Put an open subject at rest, or close it if it has no evidence left."""
+        opened = self._open[subject]
+        robots = self._robots(opened, opened.policy, now_ns)
+        if not robots:
+            self.close(subject)
+            return
+        if robots < opened.policy.quorum:
+            opened.settling = _Settling()
+            opened.under.clear()
+        self._pending.pop(subject, None)
+        self._resting.setdefault(subject)
+        if (expiry_ns := opened.table.next_expiry_ns(opened.policy, now_ns)) is not None:
+            self._expiries.set(subject, expiry_ns)
+
+    def close(self, subject: str, barred_ns: int | None = None) -> None:
         """
-        Open a subject whose evidence is held by other robots.
+        Discard the evidence on a subject.
 
-        :param first_ns: creation time of the first evidence.
-        :returns: whether the subject is open.
+        :param barred_ns: if given, only evidence created later opens the subject again.
         """
-        policy = self._policies.find(subject)
-        if policy is None:
-            return False
-        if subject not in self._rounds and len(self._rounds) < self._open_max:
-            self._rounds[subject] = _Round(policy, first_ns)
-        return subject in self._rounds
+        self._open.pop(subject, None)
+        self._pending.pop(subject, None)
+        self._resting.pop(subject, None)
+        self._expiries.cancel(subject)
+        self._closed.append(subject)
+        if barred_ns is not None:
+            self._barred_ns[subject] = barred_ns
+            self._barred_ns.move_to_end(subject)
+            if len(self._barred_ns) > 4 * self._open_max:
+                self._barred_ns.popitem(last=False)
 
-    def evidence(self, subject: str, robot: str, now_ns: int) -> tuple[RobotEvidence, int] | None:
-        """Return a robot's unexpired evidence on an open subject, and its age in ns."""
-        current = self._rounds.get(subject)
-        held = None if current is None else current.held.get(robot)
-        if current is None or held is None:
-            return None
-        age_ns = max(0, now_ns - held.born_ns)
-        limit_ns = current.policy.evidence_age_max_ns
-        return None if limit_ns and age_ns > limit_ns else (held.contribution, age_ns)
+    def take_closed(self) -> list[str]:
+        """Return the subjects that were closed since the last call, and are not open again."""
+        closed = [subject for subject in self._closed if subject not in self._open]
+        self._closed.clear()
+        return closed
+
+    # -- queries -----------------------------------------------------------------------------------
+
+    def elapsed_ns(self, subject: str, now_ns: int) -> int | None:
+        """Return the age of a pending subject's first evidence; None if it is not pending."""
+        pending = self._pending.get(subject)
+        return None if pending is None else max(0, now_ns - pending.first_ns)
+
+    def is_late(self, subject: str, policy: Policy, now_ns: int) -> bool:
+        """Return whether the deadline of a pending subject has passed."""
+        return now_ns - self._pending[subject].since_ns >= policy.deadline_ns
+
+    def beliefs(self, subject: str, now_ns: int) -> dict[str, HeldBelief]:
+        """Return the unexpired beliefs by robot; the caller must not change the result."""
+        opened = self._open.get(subject)
+        return {} if opened is None else opened.table.fresh(opened.policy, now_ns)
 
     def pooled(self, subject: str, now_ns: int) -> Fused | None:
         """Return the fusion of the locally held evidence, or None if there is none."""
-        current = self._rounds.get(subject)
-        return None if current is None else _fused(current, now_ns)
+        opened = self._open.get(subject)
+        return None if opened is None else opened.table.fused(opened.policy, now_ns)
 
-    def depart(self, robots: Collection[str]) -> list[str]:
-        """Drop the evidence of departed robots and return the affected open subjects."""
-        left: list[str] = []
-        for subject, current in self._rounds.items():
-            gone = [robot for robot in robots if robot in current.held]
-            for robot in gone:
-                del current.held[robot]
-            if gone:
-                current.changes += 1
-                left.append(subject)
-        return left
+    def contest(self, subject: str, now_ns: int) -> Contest | None:
+        """Return the reduced pool of the locally held evidence, if there is one."""
+        opened = self._open.get(subject)
+        return None if opened is None else opened.table.contest(opened.policy, now_ns)
 
-    def close(self, subject: str, now_ns: int) -> None:
-        """Close the round of a subject; only evidence created later opens a new one."""
-        self._rounds.pop(subject, None)
-        self._closed_ns[subject] = now_ns
-        self._closed_ns.move_to_end(subject)
-        while len(self._closed_ns) > 4 * self._open_max:
-            self._closed_ns.popitem(last=False)
+    def of_quorum(self, subject: str, now_ns: int) -> Fused | None:
+        """Return the swarm's fused evidence if a quorum has contributed, or else None."""
+        opened = self._open.get(subject)
+        if opened is None or self._robots(opened, opened.policy, now_ns) < opened.policy.quorum:
+            return None
+        return self._fused(opened, opened.policy, now_ns)
 
-    def view(self, subject: str, now_ns: int, given: Fused | None = None) -> RoundView:
-        """
-        Return a view of a subject's fresh evidence; it is empty without evidence.
-
-        :param given: as for `verdict`.
-        """
-        current = self._rounds.get(subject)
-        fused = given
-        if current is not None and current.policy.gossip is Gossip.EXACT:
-            fused = _fused(current, now_ns)
-        if current is None or fused is None:
+    def view(self, subject: str, now_ns: int) -> RoundView:
+        """Return a view of a subject's unexpired evidence; it is empty without evidence."""
+        opened = self._open.get(subject)
+        fused = None if opened is None else self._fused(opened, opened.policy, now_ns)
+        if opened is None or fused is None:
             return RoundView((), '', 0.0)
-        best = int(fused.probabilities.argmax())
-        confidence = float(fused.probabilities[best])
-        return RoundView(fused.voters, current.policy.labels[best], confidence)
+        return RoundView(fused.voters, opened.policy.labels[fused.best], fused.confidence)
+
+    def _robots(self, opened: _Open, policy: Policy, now_ns: int) -> int:
+        if opened.given is not None:
+            return opened.given.robots
+        return len(opened.table.fresh(policy, now_ns))
+
+    def _fused(self, opened: _Open, policy: Policy, now_ns: int) -> Fused | None:
+        if policy.gossip is Gossip.EXACT:
+            return opened.table.fused(policy, now_ns)
+        if opened.given is None:
+            return None
+        return replace(opened.given, oldest_ns=opened.given.oldest_ns + now_ns - opened.given_ns)
+
+    # -- the policy --------------------------------------------------------------------------------
 
     def verdict(
-        self,
-        subject: str,
-        now_ns: int,
-        alive: Collection[str],
-        given: Fused | None = None,
-        under: Policy | None = None,
+        self, subject: str, now_ns: int, alive: Collection[str], under: Policy | None = None
     ) -> Verdict | None:
         """
-        Return the verdict on a subject, or None while the policy requires waiting.
+        Return the verdict on a pending subject, or None while the policy requires waiting.
 
         :param alive: robots whose evidence is worth waiting for.
-        :param given: the swarm's fused evidence, if robots do not hold each other's evidence
-            (`Policy.gossip`); None if not yet known.
         :param under: another robot's policy, to apply instead of the subject's.
         """
-        current = self._rounds.get(subject)
-        if current is None:
+        if subject not in self._pending:
             return None
-        if under is not None and under != current.policy:
-            other = current.under.setdefault(under, _Round(under, 0, held=current.held))
-            other.first_ns, other.changes = current.first_ns, current.changes
-            current = other
-        policy = current.policy
+        opened = self._open[subject]
+        policy = under or opened.policy
         exact = policy.gossip is Gossip.EXACT
-        if not exact and given is None:
+        if not exact and opened.given is None:
             return None
-        fresh = _fresh(current, now_ns)
-        robots = len(fresh) if given is None else given.robots
-        enough = robots >= policy.quorum
-        if not enough:
-            current.quorum_ns, current.waited = None, False
-        elif current.quorum_ns is None:
-            current.quorum_ns = now_ns
-        expired = now_ns - current.first_ns >= policy.deadline_ns
-        missing = [robot for robot in alive if robot not in fresh] if exact and enough else None
-        if not self._is_settled(current, missing, now_ns) and not expired:
+        is_late = self.is_late(subject, policy, now_ns)
+        if not self.is_settled(subject, now_ns, alive, under) and not is_late:
             return None
-        fused = given or (_fused(current, now_ns) if enough else None)
-        if fused is None or not enough:
-            voters = tuple(sorted(fresh)) if exact else ()
+        robots = self._robots(opened, policy, now_ns)
+        fused = self._fused(opened, policy, now_ns) if robots >= policy.quorum else None
+        if fused is None:
+            voters = tuple(opened.table.fresh(policy, now_ns)) if exact else ()
             return Verdict(Status.UNDECIDED, '', 0.0, voters, robots)
-        best = int(fused.probabilities.argmax())
-        confidence = float(fused.probabilities[best])
         status = Status.DECIDED
-        if confidence < policy.confidence:
-            if not expired:
+        if fused.confidence < policy.confidence:
+            if not is_late:
                 return None
             status = Status.LOW_CONFIDENCE if policy.decide_at_deadline else Status.UNDECIDED
         if fused.doubt and status.answered:
             status = Status.NOT_ROBUST
         return Verdict(
-            status,
-            policy.labels[best],
-            confidence,
-            fused.voters,
-            robots,
-            fused.oldest_ns,
-            fused.spread,
-            fused.doubt,
+            status=status,
+            choice=policy.labels[fused.best],
+            confidence=fused.confidence,
+            voters=fused.voters,
+            robots=robots,
+            oldest_ns=fused.oldest_ns,
+            spread=fused.spread,
+            reason=fused.doubt,
         )
 
-    def _is_settled(self, current: _Round, missing: list[str] | None, now_ns: int) -> bool:
-        """
-        Return whether a round has a quorum and has waited long enough for the other robots.
-
-        :param missing: live robots without evidence; None if they are unknown.
-        """
-        policy, absences = current.policy, self.absences
-        if current.quorum_ns is None:
+    def is_settled(
+        self, subject: str, now_ns: int, alive: Collection[str], under: Policy | None = None
+    ) -> bool:
+        """Return whether an open subject has a quorum, and has waited for the other robots."""
+        opened = self._open[subject]
+        policy = opened.policy
+        settling = opened.settling
+        if under is not None and under != policy:
+            policy = under
+            settling = opened.under.setdefault(under, _Settling())
+        exact = policy.gossip is Gossip.EXACT
+        is_known = exact or opened.given is not None
+        if not is_known:
             return False
-        if now_ns - current.quorum_ns < policy.settle_ns:
-            return missing is not None and all(
-                absences.is_absent(policy, robot, now_ns) for robot in missing
-            )
-        if missing and not current.waited:
-            absences.missed(policy, missing, current.quorum_ns)
-        current.waited = True
+        if self._robots(opened, policy, now_ns) < policy.quorum:
+            settling.quorum_ns = None
+            settling.waited = False
+            return False
+        if settling.waited:
+            return True
+        if settling.quorum_ns is None:
+            settling.quorum_ns = now_ns
+        fresh = opened.table.fresh(policy, now_ns)
+        missing = [robot for robot in alive if robot not in fresh]
+        if now_ns - settling.quorum_ns < policy.settle_ns:
+            is_absent = self.absences.is_absent
+            return exact and all(is_absent(policy, robot, now_ns) for robot in missing)
+        if exact and missing:
+            self.absences.missed(policy, missing, settling.quorum_ns)
+        settling.waited = True
         return True
 
 
-def _version(contribution: RobotEvidence) -> tuple[int, int]:
-    return contribution.incarnation, contribution.sequence
-
-
-def _plausible(contribution: RobotEvidence, labels: int) -> bool:
+def _plausible(evidence: RobotEvidence, labels: int) -> bool:
     return (
-        len(contribution.log_likelihood) == labels
+        len(evidence.log_likelihood) == labels
         and labels > 0
-        and all(map(math.isfinite, contribution.log_likelihood))
-        and 0.0 < contribution.weight <= WEIGHT_MAX
-        and contribution.age_us >= 0
+        and all(map(math.isfinite, evidence.log_likelihood))
+        and 0.0 < evidence.weight <= WEIGHT_MAX
+        and evidence.age_us >= 0
     )
-
-
-def _fresh(current: _Round, now_ns: int) -> Mapping[str, _Held]:
-    limit = current.policy.evidence_age_max_ns
-    if not limit or now_ns - current.first_ns <= limit:
-        return current.held
-    return {robot: held for robot, held in current.held.items() if now_ns - held.born_ns <= limit}
-
-
-def _fused(current: _Round, now_ns: int) -> Fused | None:
-    """Fuse the fresh evidence of a round; return None if there is none."""
-    fresh = _fresh(current, now_ns)
-    if not fresh:
-        return None
-    policy = current.policy
-    # Pending subjects are polled every tick, so recompute the fusion only if it can change.
-    # Evidence leaves `fresh` only by expiring, so the count detects that.
-    key = (current.changes, len(fresh))
-    step_ns = policy.half_life_ns * FADING_STEP
-    faded = bool(policy.half_life_ns) and now_ns - current.fused_ns > step_ns
-    if current.fused is None or current.fused_of != key or faded:
-        # Sorted, so that robots with the same evidence get bit-identical sums.
-        held = [fresh[robot] for robot in sorted(fresh)]
-        rows = np.array([h.contribution.log_likelihood for h in held], dtype=np.float64)
-        rows -= rows.max(axis=1, keepdims=True)
-        np.maximum(rows, LOG_RATIO_MIN, out=rows)
-        weights = np.array(
-            [
-                h.contribution.weight * fading(max(0, now_ns - h.born_ns), policy.half_life_ns)
-                for h in held
-            ],
-            dtype=np.float64,
-        )
-        # Skip the spread: the log has no field for it, and it costs as much as the fusion.
-        apart = -1.0 if policy.level is Level.COMMITTED else spread(rows, weights)
-        current.fused = (fuse(policy.fusion, rows, weights), apart)
-        current.fused_of = key
-        current.fused_ns = now_ns
-    probabilities, apart = current.fused
-    oldest_ns = max(0, now_ns - min(held.born_ns for held in fresh.values()))
-    return Fused(probabilities, len(fresh), tuple(sorted(fresh)), oldest_ns, apart)

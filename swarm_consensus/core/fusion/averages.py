@@ -15,7 +15,7 @@ from random import Random
 from swarm_consensus.core.decisions.averages import components, pooled, width
 from swarm_consensus.core.decisions.fusion import fading
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.subjects import Fused
+from swarm_consensus.core.decisions.table import Fused, leading_of
 from swarm_consensus.core.decisions.types import Gossip
 from swarm_consensus.core.fusion.fused_subjects import FusedSubjects
 from swarm_consensus.core.fusion.protocol.averaging import Averaging, AveragingConfig
@@ -101,7 +101,7 @@ class Averages(FusedSubjects[_Average]):
         return news
 
     def _put(self, subject: str, each: _Average, now_ns: int) -> None:
-        own = self._deciding.evidence(subject, now_ns)
+        own = self._deciding.own_evidence(subject, now_ns)
         if own is None:
             each.protocol.put(None)
             return
@@ -125,11 +125,17 @@ class Averages(FusedSubjects[_Average]):
         each.empty_rounds = each.empty_rounds + 1 if steady and not robots else 0
         if each.empty_rounds > EMPTY_ROUNDS:
             del self._works[subject]
-            self._deciding.end(subject, now_ns)
+            self._deciding.subjects.close(subject)
             return
         found = pooled(each.policy.fusion, sums[:-1], len(each.policy.labels))
         if not steady or not robots or found is None:
             self._deciding.give(subject, None, now_ns)
             return
         oldest_ns = max(0, each.protocol.oldest_us()) * 1000
-        self._deciding.give(subject, Fused(found[0], robots, (), oldest_ns, found[1]), now_ns)
+        if each.policy.evidence_age_max_ns:
+            # The protocol also remembers the age of beliefs that have left the sums.
+            oldest_ns = min(oldest_ns, each.policy.evidence_age_max_ns)
+        probabilities, spread = found
+        best, confidence = leading_of(probabilities)
+        fused = Fused(best, confidence, robots, voters=(), oldest_ns=oldest_ns, spread=spread)
+        self._deciding.give(subject, fused, now_ns)

@@ -8,12 +8,15 @@ is signed.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.rule_names import POOLS
 from swarm_consensus.core.decisions.subjects import EvidenceResult
+from swarm_consensus.core.decisions.summary import BeliefSummary, summary_bounds
 from swarm_consensus.core.decisions.types import Gossip, Level, RobotEvidence
 from swarm_consensus.core.fusion.evidence_routes import EvidenceRoutes
 from swarm_consensus.core.fusion.fused_subjects import (
@@ -22,6 +25,7 @@ from swarm_consensus.core.fusion.fused_subjects import (
     hello_ticks,
     ticks,
 )
+from swarm_consensus.core.fusion.own_beliefs import OutgoingBelief, OwnBeliefs
 from swarm_consensus.core.fusion.protocol.messages import (
     BODY_BYTES_MAX,
     MESSAGE_TYPES,
@@ -33,11 +37,14 @@ from swarm_consensus.core.fusion.protocol.messages import (
 )
 from swarm_consensus.core.fusion.protocol.relay import FOR_EVER, KNOWN, REFUSED, Relay
 from swarm_consensus.core.fusion.protocol.relay_records import RelayConfig
+from swarm_consensus.core.fusion.support_reports import SupportReports
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import NEVER, Feature
+from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
 from swarm_consensus.core.runtime.sender import Sender
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.subjects.messages import BeliefSeen
+from swarm_consensus.core.subjects.support_report import SupportReport
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import EncodeError, MalformedError
 from swarm_consensus.core.transport.frame import TrafficClass
@@ -56,7 +63,7 @@ FAR_FACTOR = 2
 # Messages that several robots could send are spread over 1/SPREAD_SHARE of the hello interval.
 SPREAD_SHARE = 5
 
-EVIDENCE_MESSAGES = (*MESSAGE_TYPES, RobotEvidence)
+EVIDENCE_MESSAGES = (*MESSAGE_TYPES, RobotEvidence, SupportReport)
 
 
 @value
@@ -73,7 +80,18 @@ class Evidence:
     age_us: int
 
 
-BODIES: Codec[Evidence] = Codec({1: Evidence})
+@value
+class SummaryEvidence:
+    """Like `Evidence`, with a summary of the log-likelihoods; since LIVE_FORMAT."""
+
+    labels_hash: int
+    summary: BeliefSummary
+    weight: float
+    age_us: int
+
+
+# Number 2 is the body `Hearing` of robust_fusion.py.
+BODIES: Codec[Evidence | SummaryEvidence] = Codec({1: Evidence, 3: SummaryEvidence})
 
 
 def relay_config(config: RuntimeConfig, incarnation: int) -> RelayConfig:
@@ -139,7 +157,8 @@ class EvidenceExchange(Feature):
         self._stirred = True
         self.needs_step = False
         self.used = config.objects or any(
-            policy.labels and policy.level is not Level.AGREED for policy in config.policies
+            policy.labels and (policy.level is not Level.AGREED or policy.revise)
+            for policy in config.policies
         )
         self._relay = Relay(
             relay_config(config, incarnation), random, self._admit, self._vouch, self._wants
@@ -154,6 +173,8 @@ class EvidenceExchange(Feature):
         if self._robust:
             self._fusions.append(self._robusts)
         self._routes = EvidenceRoutes(core, self._relay, needs_range=bool(self._fusions))
+        self._reports = SupportReports(core)
+        self._own = OwnBeliefs(core, contest=self._reports.contest, send=self._put)
         self._present: frozenset[str] = frozenset()
         # Sorted cache of `_present`, and its key: the membership and the tick.
         self._present_sorted: tuple[str, ...] = ()
@@ -180,23 +201,28 @@ class EvidenceExchange(Feature):
         for fusion in self._fusions:
             fusion.round_ticks = ticks
 
-    def put(self, contribution: RobotEvidence) -> None:
-        """Broadcast a belief that this robot has already accepted locally."""
+    def believe(self, belief: BeliefSeen, policy: Policy, now_ns: int) -> None:
+        """Take a belief of this robot, and broadcast it if it matters."""
+        self._own.take(belief, policy, now_ns)
+
+    def _put(self, belief: OutgoingBelief) -> None:
         self._stirred = True
+        contribution = belief.evidence
         policy = self._deciding.policy(contribution.subject)
         if policy is not None and policy.gossip is Gossip.AVERAGING:
             self._averages.begin(contribution.subject, policy)
             return
-        item = _item(contribution)
+        item = _item(contribution, belief.summary)
         if len(item.body) > BODY_BYTES_MAX:
             self._deciding.dropped['TOO_LARGE'] += 1
             return
         self._relay.put(self._signed(item), self._life(contribution))
+        self._routes.note_routine(item.topic, is_routine=belief.is_routine)
 
     def receive(
         self,
         receipt: Receipt[object],
-        message: Message | RobotEvidence,
+        message: Message | RobotEvidence | SupportReport,
         now_ns: int,
         outputs: list[Output],
     ) -> None:
@@ -206,6 +232,9 @@ class EvidenceExchange(Feature):
         self._from = sender = receipt.sender
         self._now_ns = now_ns
         self._stirred = True
+        if isinstance(message, SupportReport):
+            self._reports.receive(sender, message, now_ns)
+            return
         if isinstance(message, Shares):
             self._averages.receive(sender, message)
             return
@@ -309,17 +338,27 @@ class EvidenceExchange(Feature):
         ticks = min(self._relay.idle_ticks(), self._routes.idle_ticks())
         for fusion in self._fusions:
             ticks = min(ticks, fusion.idle_ticks())
+        for due_ns in (self._own.due_ns, self._reports.due_ns):
+            ticks = min(ticks, ticks_until(due_ns, now_ns, self._config.tick_ns))
         return ticks
+
+    def report(self, judged: Iterable[str], now_ns: int) -> None:
+        """As the leader of a large swarm, tell the learners what the tables say."""
+        self._reports.step(judged, now_ns)
 
     def carry_out(self, sender: Sender, now_ns: int) -> None:
         """Send the pending messages."""
-        closed = self._deciding.take_closed()
+        closed = self._deciding.subjects.take_closed()
         if not self.used or not (self._stirred or closed or self._carried.waits):
             return
-        self._stirred = self.needs_step = False
         self._routes.update()
         for subject in closed:
             self._relay.forget(subject)
+            self._own.close(subject)
+            self._reports.close(subject)
+        self._own.step(self._touched, now_ns)
+        self._stirred = False
+        self.needs_step = False
         for fusion in self._fusions:
             self._touched.update(fusion.step(now_ns))
         for topic, body in self._carried.take().items():
@@ -368,17 +407,25 @@ class EvidenceExchange(Feature):
         if policy is not None and policy.gossip is Gossip.AVERAGING:
             self._deciding.dropped['NOT_EXACT'] += 1
             return REFUSED
+        bounds = None
+        if isinstance(body, Evidence):
+            log_likelihood = body.log_likelihood
+        else:
+            if policy is not None and policy.fusion in POOLS:
+                bounds = summary_bounds(body.summary, len(policy.labels))
+            # Without numbers, the evidence is rejected as invalid.
+            log_likelihood = () if bounds is None else bounds.estimate()
         contribution = RobotEvidence(
             robot=item.origin,
             incarnation=item.incarnation,
             sequence=item.sequence,
             subject=item.topic,
             labels_hash=body.labels_hash,
-            log_likelihood=body.log_likelihood,
+            log_likelihood=log_likelihood,
             weight=body.weight,
             age_us=body.age_us + item.travel_us,
         )
-        outcome = self._deciding.offer(contribution, self._now_ns)
+        outcome = self._deciding.offer(contribution, self._now_ns, bounds)
         if outcome is EvidenceResult.ACCEPTED:
             self._touched.add(item.topic)
             self.needs_step |= self._routes.forward(item, self._from)
@@ -410,14 +457,15 @@ class EvidenceExchange(Feature):
         )
 
 
-def _item(contribution: RobotEvidence) -> RelayItem:
-    """Convert a contribution to a relay item."""
-    body = Evidence(
-        contribution.labels_hash,
-        contribution.log_likelihood,
-        contribution.weight,
-        contribution.age_us,
-    )
+def _item(contribution: RobotEvidence, summary: BeliefSummary | None = None) -> RelayItem:
+    """Convert a contribution to a relay item, which carries only the summary if there is one."""
+    labels_hash = contribution.labels_hash
+    weight = contribution.weight
+    body: Evidence | SummaryEvidence
+    if summary is None:
+        body = Evidence(labels_hash, contribution.log_likelihood, weight, contribution.age_us)
+    else:
+        body = SummaryEvidence(labels_hash, summary, weight, contribution.age_us)
     return RelayItem(
         contribution.robot,
         contribution.incarnation,

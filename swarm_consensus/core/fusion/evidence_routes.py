@@ -37,6 +37,8 @@ class EvidenceRoutes:
         # (tick, interval) of the next repeat, and the tick of the next request, by subject.
         self._repeats: dict[str, tuple[int, int]] = {}
         self._pulls: dict[str, int] = {}
+        # The subjects whose item in this step is a routine renewal.
+        self._routine: set[str] = set()
         self._digests: tuple[object, ...] = ()
 
     def update(self) -> None:
@@ -51,6 +53,13 @@ class EvidenceRoutes:
         committed = policy is not None and policy.level is Level.COMMITTED
         return committed and self._core.carried.taker(topic) is None
 
+    def note_routine(self, topic: str, *, is_routine: bool) -> None:
+        """Record whether this robot's new item is a renewal that another will soon follow."""
+        if is_routine:
+            self._routine.add(topic)
+        else:
+            self._routine.discard(topic)
+
     def send(self, send: FusionSend) -> None:
         """Queue a message of the relay."""
         message, sender, relay = send.message, self._sender, self._relay
@@ -63,15 +72,20 @@ class EvidenceRoutes:
         elif relay.for_voters is None or send.to:
             sender.offer(message, send.to, send.key, urgent=urgent)
         elif isinstance(message, Items) and self._for_voters(message.items[0].topic):
-            # Wait an extra half period, so that a robot producing beliefs at that rate never
-            # resends.
-            interval = relay.hello_ticks
-            self._repeats[message.items[0].topic] = relay.now + interval * 3 // 2, interval
+            self._plan_repeats(message.items[0].topic)
             self._to_voters(message.items[0])
         elif isinstance(message, Items):
             sender.offer(message, (), send.key, urgent=urgent)
         else:
             sender.gossip(message, send.key)
+
+    def _plan_repeats(self, topic: str) -> None:
+        if topic in self._routine and not self._sender.links.lossy:
+            self._repeats.pop(topic, None)
+            return
+        # Wait an extra half period, so that a robot producing beliefs at that rate never resends.
+        interval = self._relay.hello_ticks
+        self._repeats[topic] = self._relay.now + interval * 3 // 2, interval
 
     def forward(self, item: RelayItem, sender: str) -> bool:
         """Forward a peer's new evidence if it may not reach the voters; return whether it was."""
@@ -89,6 +103,7 @@ class EvidenceRoutes:
 
     def step(self) -> None:
         """Send the repeats and requests that are due."""
+        self._routine.clear()
         relay = self._relay
         for topic, (tick, interval) in tuple(self._repeats.items()):
             if tick > relay.now:
@@ -105,7 +120,7 @@ class EvidenceRoutes:
     def _pull(self) -> None:
         core, relay = self._core, self._relay
         awaited = core.requests.waited_for()
-        undecided = {each for each in core.deciding.open if core.deciding.waits(each)}
+        undecided = {each for each in core.deciding.subjects.pending if core.deciding.waits(each)}
         pulls = {}
         for topic in sorted(filter(self._for_voters, undecided.union(awaited))):
             # Most subjects are decided before the first request.

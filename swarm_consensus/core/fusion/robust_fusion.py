@@ -18,11 +18,11 @@ from typing import Annotated
 import numpy as np
 
 from swarm_consensus.core.base.bounds import Bounds
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.averages import bounded
 from swarm_consensus.core.decisions.fusion import Floats, fading, normalise
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.subjects import Fused
+from swarm_consensus.core.decisions.table import leading_of
 from swarm_consensus.core.decisions.types import Gossip
 from swarm_consensus.core.fusion.fused_subjects import HEARS_TOPIC, FusedSubjects
 from swarm_consensus.core.fusion.protocol.messages import ROBOTS_MAX, Estimate, RelayItem
@@ -144,16 +144,15 @@ class RobustFusion(FusedSubjects[_Estimate]):
 
     def step(self, now_ns: int) -> list[str]:
         """Contribute this robot's current beliefs and return the updated subjects."""
-        for subject in [each for each in self._works if each not in self._deciding.open]:
+        for subject in [each for each in self._works if each not in self._deciding.subjects.open]:
             del self._works[subject]
-            self._deciding.give(subject, None, now_ns)
-        for subject in self._deciding.open:
+        for subject in self._deciding.subjects.open:
             policy = self._deciding.policy(subject)
             if policy is not None and policy.gossip is Gossip.ROBUST:
                 self._begin(subject, policy)
         news: list[str] = []
         for subject, each in self._works.items():
-            own = self._deciding.evidence(subject, now_ns)
+            own = self._deciding.own_evidence(subject, now_ns)
             if own is None:
                 each.protocol.put(None)
             else:
@@ -181,30 +180,39 @@ class RobustFusion(FusedSubjects[_Estimate]):
         self._works[subject] = _Estimate(policy, protocol)
 
     def _judge(self, subject: str, each: _Estimate, now_ns: int) -> None:
-        evidence = self._deciding.pooled(subject, now_ns)
-        if each.protocol.values is None or evidence is None:
+        evidence = self._deciding.subjects.pooled(subject, now_ns)
+        if evidence is None:
+            self._deciding.subjects.close(subject)
+            return
+        if each.protocol.values is None:
             each.recent.clear()
             self._deciding.give(subject, None, now_ns)
             return
         probabilities = normalise(each.protocol.values)
         each.recent.append(probabilities)
         moved = np.ptp(np.array(each.recent), axis=0).max()
-        if len(each.recent) < STEADY_ROUNDS or moved > STEADY_STEP:
+        best, confidence = leading_of(probabilities)
+        liars = each.policy.liars
+        is_steady = len(each.recent) >= STEADY_ROUNDS and moved <= STEADY_STEP
+        if not is_steady or self._is_outdated(subject, best, liars, now_ns):
             self._deciding.give(subject, None, now_ns)
             return
-        liars = each.policy.liars
         doubt = ''
         if not self._bears(liars):
             doubt = (
                 f'the graph of who hears whom is not known to be {2 * liars + 1}-robust, so '
                 f'{liars} that lie may not be outvoted'
             )
-        fused = Fused(
-            probabilities,
-            evidence.robots,
-            evidence.voters,
-            evidence.oldest_ns,
-            evidence.spread,
-            doubt,
-        )
+        fused = replace(evidence, best=best, confidence=confidence, doubt=doubt)
         self._deciding.give(subject, fused, now_ns)
+
+    def _is_outdated(self, subject: str, label: int, liars: int, now_ns: int) -> bool:
+        """
+        Return whether all robots, except possible liars, now prefer another label.
+
+        An estimate follows slowly, and must not pass for the result of the newest beliefs.
+        """
+        beliefs = self._deciding.subjects.beliefs(subject, now_ns).values()
+        rows = np.array([belief.evidence.log_likelihood for belief in beliefs])
+        against = int((rows > rows[:, [label]]).sum(axis=0).max())
+        return against > liars and against >= len(rows) - liars

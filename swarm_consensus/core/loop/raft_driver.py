@@ -281,7 +281,7 @@ class RaftDriver:
             if outcome is not None:
                 self._raft.settle(request_id, self._state.index, self._state.term)
                 if request_id in self._in_flight:
-                    self._deciding.settled(request_id)
+                    self._settled(request_id, outcome, now_ns, outputs)
         self._proposals.installed(now_ns, outputs)
         self._lease_clock.observe(self._state.keyvalue.leases.time_ms, now_ns)
         for feature in self._features:
@@ -364,7 +364,7 @@ class RaftDriver:
             if applied.fresh and type(outcome) is Decision:
                 self._decided(outcome, now_ns, outputs)
             if request_id in self._in_flight:
-                self._deciding.settled(request_id)
+                self._settled(request_id, outcome, now_ns, outputs)
             if request_id in self._proposed:
                 self._proposals.applied(request_id, outcome, now_ns, outputs)
         elif applied.fresh:
@@ -374,9 +374,16 @@ class RaftDriver:
 
     def _decided(self, decision: Decision, now_ns: int, outputs: list[Output]) -> None:
         """Publish a decision from the log, with the locally measured latency."""
-        decision = self._deciding.applied(decision, now_ns)
-        outputs.append(DecisionMade(decision))
-        self._requests.decided(decision, outputs)
+        if (answer := self._deciding.applied(decision, now_ns)) is not None:
+            outputs.append(DecisionMade(answer))
+            self._requests.decided(answer, outputs)
+
+    def _settled(
+        self, request_id: str, outcome: object, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """End the proposal of a verdict, and publish why the log has refused it, if it has."""
+        if (refusal := self._deciding.settled(request_id, outcome, now_ns)) is not None:
+            outputs.append(DecisionMade(refusal))
 
     def _read(self, entry: Entry, in_force: int, outputs: list[Output]) -> AnyCommand | None:
         """

@@ -15,6 +15,7 @@ from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record, has_gene
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.comparison.exchange import ProfileExchange
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
+from swarm_consensus.core.decisions.types import LIVE_FORMAT
 from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
 from swarm_consensus.core.loop.departures import Departures
 from swarm_consensus.core.loop.disk_wait import AttendedStorage
@@ -223,7 +224,7 @@ class RobotRuntime:
         self._swim = MembershipService(
             config, incarnation, self._members, keyring, Random(nonce), self._guard.forget
         )
-        self._deciding = DecisionCoordinator(config, self._state, incarnation, self._request_ids)
+        self._deciding = DecisionCoordinator(config, self._state, self._request_ids)
         outbox = open_outbox(
             config,
             swarm=swarm,
@@ -294,10 +295,12 @@ class RobotRuntime:
             log_held=lambda: self._work.held,
             refusal_reason=self._refusal_reason,
         )
+        self._deciding.peers_keep_tables = self._peers_keep_tables
         self._evidence = EvidenceExchange(core, swarm=swarm, signer=signer)
         if lean:
-            self._deciding.absences.silence_ns = self._evidence.silence_ns
-            self._deciding.absences.incarnation = lambda robot: self._members.silence(robot, 0)[1]
+            absences = self._deciding.subjects.absences
+            absences.silence_ns = self._evidence.silence_ns
+            absences.incarnation = lambda robot: self._members.silence(robot, 0)[1]
         self.features = features = FeatureSet(core)
         self._agreed = features.loaded(AgreedLevel)
         self._admission = Admission(config, self._raft, self._members, self._log_members)
@@ -425,7 +428,9 @@ class RobotRuntime:
         self._transfers.forward(now_ns, outputs)
         if not self._members.probing:
             if self._restored:
-                outputs.append(DecisionsRestored(self._restored))
+                answer = self._deciding.support.answer
+                restored = tuple(answer(decision, now_ns) for decision in self._restored)
+                outputs.append(DecisionsRestored(restored))
                 self._restored = ()
             self._swim.carry_out(self._sender, now_ns, outputs)
             self._evidence.carry_out(self._sender, now_ns)
@@ -647,6 +652,9 @@ class RobotRuntime:
         if (self._agreed and self._agreed.held) if agreed else self._work.held:
             return 'the disk of this robot is full'
         return self._sender.overloaded(of_class)
+
+    def _peers_keep_tables(self) -> bool:
+        return self._formats.all_know(LIVE_FORMAT, self._members, self._sender.now_ns)
 
     def _tune(self, settings: Tuned, now_ns: int, outputs: list[Output]) -> None:
         self._deciding.weight = settings.weight

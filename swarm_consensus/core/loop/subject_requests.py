@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 
 from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
@@ -10,14 +10,16 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.belief_flow import BeliefFlow
 from swarm_consensus.core.decisions.types import Command, Decision, Level, Status, no_answer
 from swarm_consensus.core.fusion.evidence_exchange import EvidenceExchange
+from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.membership.admission import Admission
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel, AgreedRequestHandler
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import NEVER, Feature
+from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.runtime.proposals import ID_USED
 from swarm_consensus.core.runtime.requests import REQUESTS_MAX
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.state.replicated import Event, Outcome
+from swarm_consensus.core.subjects.belief_timing import BeliefTiming
 from swarm_consensus.core.subjects.messages import (
     BeliefSeen,
     BeliefsRefused,
@@ -111,7 +113,7 @@ class SubjectRequests(Feature):
     :param evidence: sends this robot's beliefs to its peers.
     :param admission: explains why this robot is not a log member.
     :param flow: belief rate controller.
-    :param lean: whether the robot may sleep through the first tick of an open subject.
+    :param lean: whether the robot may sleep through the first tick of a pending subject.
     """
 
     requests = (ProposeRequest, DecisionReadRequest, DecideRequest, DecideCancelled)
@@ -143,6 +145,8 @@ class SubjectRequests(Feature):
         self._evidence = evidence
         self._admission = admission
         self._flow = flow
+        self._sender = core.sender
+        self._timing = BeliefTiming(core.config.subjects_open_max)
         # Most subjects are decided within a tick, so the first one is slept through, unless a
         # policy has a shorter timer.
         timers_ns = [
@@ -152,8 +156,8 @@ class SubjectRequests(Feature):
         ]
         patient = lean and min(timers_ns, default=0) >= 2 * core.config.tick_ns
         self._first_tick = 2 if patient else 1
-        # Ticks since no subject was open.
-        self._open_ticks = 0
+        # Ticks since no subject was pending.
+        self._pending_ticks = 0
 
     @property
     def _agreed(self) -> AgreedRequestHandler:
@@ -190,15 +194,20 @@ class SubjectRequests(Feature):
         if not serves:
             self._deciding.dropped['GUEST'] += 1
             return
-        if self._deciding.level(belief.subject) is Level.AGREED:
-            self._agreed.belief(belief, now_ns)
+        policy = self._deciding.policy(belief.subject)
+        if policy is None:
+            self._deciding.dropped['NO_POLICY'] += 1
             return
-        contribution = self._deciding.own_belief(
-            belief.subject, belief.labels_hash, belief.log_likelihood, belief.age_ns, now_ns
-        )
-        if contribution is not None:
-            self._touched.add(belief.subject)
-            self._evidence.put(contribution)
+        self._deciding.note_evidence(belief.subject, now_ns)
+        self._timing.note(belief, policy, now_ns, is_final=self._deciding.is_final(belief.subject))
+        if policy.level is Level.AGREED and not self._agreed.belief(belief, now_ns):
+            return
+        if self._deciding.has_table(policy):
+            self._evidence.believe(belief, policy, now_ns)
+
+    def findings(self, now_ns: int) -> Iterable[Finding]:
+        """Return the policies that this robot's beliefs are too slow for."""
+        return self._timing.findings(now_ns, is_throttled=bool(self._flow.rate_hz))
 
     def can_wait(self, ticks: int) -> bool:
         """Return whether the subjects with new evidence can be judged `ticks` later."""
@@ -210,10 +219,25 @@ class SubjectRequests(Feature):
         return all(map(self._deciding.waits, subjects))
 
     def judge(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
-        """Decide the subjects that have enough evidence, and report progress to callers."""
-        subjects: Collection[str] = self._deciding.open if ticked else self._touched
-        if not subjects or (not ticked and self._leaves_to_leader(subjects)):
-            return
+        """Decide the subjects that have enough evidence, and expire decisions that have none."""
+        deciding = self._deciding
+        subjects = sorted(self._touched)
+        if ticked:
+            deciding.forget_lapsed(now_ns)
+            due = [*deciding.subjects.pending, *deciding.subjects.take_due(now_ns), *subjects]
+            subjects = list(dict.fromkeys(due))
+        if subjects and (ticked or not self._leaves_to_leader(subjects)):
+            self._evaluate(subjects, now_ns, outputs)
+        if subjects or ticked:
+            self._evidence.report(subjects, now_ns)
+        self._publish(deciding.support.take_changes(now_ns), outputs)
+
+    def _publish(self, decisions: Iterable[Decision], outputs: list[Output]) -> None:
+        for decision in decisions:
+            outputs.append(DecisionMade(decision))
+            self._requests.decided(decision, outputs)
+
+    def _evaluate(self, subjects: Collection[str], now_ns: int, outputs: list[Output]) -> None:
         leads = self._raft.leader == self._config.robot
         members = self._members
         present = self._evidence.present(members.alive(now_ns), members.left)
@@ -222,9 +246,7 @@ class SubjectRequests(Feature):
         for command in proposals:
             ticks = max(1, self._config.proposal_timeout_ns // self._config.tick_ns)
             self._raft.propose(command.request_id, self._codec.encode(command), ticks)
-        for decision in decisions:
-            outputs.append(DecisionMade(decision))
-            self._requests.decided(decision, outputs)
+        self._publish(decisions, outputs)
         if self._deciding.partial and not self._raft.has_quorum:
             answers = self._deciding.without_quorum('no leader with a quorum is heard', now_ns)
             outputs += map(DecisionMade, answers)
@@ -235,7 +257,7 @@ class SubjectRequests(Feature):
                 if self._deciding.level(subject) is Level.AGREED:
                     # `AgreedLevel` holds this subject's inputs and reports its progress.
                     continue
-                view = self._deciding.view(subject, now_ns)
+                view = self._deciding.subjects.view(subject, now_ns)
                 self._requests.progress(subject, view, has_quorum, outputs)
 
     # -- requests ---------------------------------------------------------------------------------
@@ -329,7 +351,7 @@ class SubjectRequests(Feature):
     def answer_read(self, request: DecisionReadRequest) -> DecisionReadResponse:
         """Build the response to a read from the locally applied state."""
         if request.subject:
-            current = self._current(request.subject)
+            current = self._deciding.answer(request.subject, self._sender.now_ns)
             decisions: tuple[Decision, ...] = () if current is None else (current,)
         else:
             count_max = min(request.count_max, READ_COUNT_MAX)
@@ -349,8 +371,8 @@ class SubjectRequests(Feature):
     def _decide(self, request: DecideRequest, now_ns: int, outputs: list[Output]) -> None:
         """Respond with the current decision, or wait for one."""
         level = self._deciding.level(request.subject)
-        current = self._current(request.subject)
-        if current is not None and current.revision >= request.revision_min:
+        current = self._deciding.answer(request.subject, now_ns)
+        if current is not None and not current.expired and current.revision >= request.revision_min:
             outputs.append(DecideResponse(request.key, current))
             return
         reason = self._guest_reason(request.subject) or self._cannot_wait(request.timeout_ns)
@@ -364,14 +386,18 @@ class SubjectRequests(Feature):
         self._touched.add(request.subject)
 
     def pass_time(self, ticks: int, ticks_max: int) -> None:
-        """Count the ticks during which subjects are open."""
-        self._open_ticks = self._open_ticks + ticks if self._deciding.open else 0
+        """Count the ticks during which subjects are pending."""
+        self._pending_ticks = self._pending_ticks + ticks if self._deciding.subjects.pending else 0
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return the number of ticks until open subjects or pending requests need a check."""
+        """Return the number of ticks until a subject, a decision or a request needs a check."""
         if self._requests.any:
             return 1
-        return max(1, self._first_tick - self._open_ticks) if self._deciding.open else NEVER
+        deciding = self._deciding
+        ticks = ticks_until(deciding.support.due_ns, now_ns, self._config.tick_ns)
+        if deciding.subjects.pending:
+            return min(ticks, max(1, self._first_tick - self._pending_ticks))
+        return min(ticks, ticks_until(deciding.subjects.due_ns, now_ns, self._config.tick_ns))
 
     def read_confirmed(self, request_id: str, index: int) -> None:
         """Record that a read may be answered once `index` is applied."""
@@ -398,13 +424,14 @@ class SubjectRequests(Feature):
             Level.AGREED: '' if self._agreed_level is None else self._agreed.no_quorum(alive),
             Level.COMMITTED: no_log,
         }
-        missing = self._deciding.sight.missing
-        self._requests.expire(now_ns, no_quorum, self._deciding.level, missing, outputs)
-
-    def _current(self, subject: str) -> Decision | None:
-        if self._deciding.level(subject) is Level.AGREED:
-            return self._agreed.current(subject)
-        return self._deciding.current(subject)
+        self._requests.expire(
+            now_ns,
+            no_quorum,
+            level=self._deciding.level,
+            missing=self._deciding.sight.missing,
+            answer=self._deciding.answer,
+            outputs=outputs,
+        )
 
     def _guest_reason(self, subject: str) -> str:
         """Return why this robot cannot serve a subject as a guest, or '' if it can."""

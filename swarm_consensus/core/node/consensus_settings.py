@@ -111,7 +111,9 @@ def policy_from(name: str, given: SubjectSettings, robots: int) -> Policy:
         raise ValueError(f'{place}.liars {problem}')
     if given.expires_after_ns and (problem := expiry_problem(level, given.revise)):
         raise ValueError(f'{place}.expires_after {problem}')
-    age_limits_ns = filter(None, (given.evidence_age_max_ns, given.expires_after_ns))
+    # Sums tell only that their beliefs are unexpired, so these must expire before the decision.
+    lifetime_ns = given.expires_after_ns // (2 if gossip is Gossip.AVERAGING else 1)
+    age_limits_ns = filter(None, (given.evidence_age_max_ns, lifetime_ns))
     return Policy(
         name=name,
         labels=labels,

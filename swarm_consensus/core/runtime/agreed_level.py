@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import Protocol
 
-from swarm_consensus.core.decisions.types import Decision
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionReadRequest, ProposeRequest
@@ -22,9 +21,6 @@ class AgreedRequestHandler(Protocol):
 
     def read(self, request: DecisionReadRequest, now_ns: int, outputs: list[Output]) -> None:
         """Accept a linearizable read of a subject."""
-
-    def current(self, subject: str) -> Decision | None:
-        """Return the current decision."""
 
     def no_quorum(self, alive: Collection[str]) -> str:
         """Return why too few robots are reachable, or '' if there are enough."""

@@ -165,6 +165,13 @@ class Formats:
         boot, newest = self._announced.get(robot, (0, 0))
         return newest if boot == incarnation else 0
 
+    def all_know(self, format_: int, peers: PeerTracker, now_ns: int) -> bool:
+        """Return whether a format is in use, or known to all live robots while others are off."""
+        return self.allows(format_) or all(
+            self._newest(robot, peers.silence(robot, now_ns)[1]) >= format_
+            for robot in peers.alive(now_ns)
+        )
+
     def implied(self, robot: str, incarnation: int, format_: int) -> None:
         """Record that a frame header shows its sender to support a format."""
         self._told[robot] = (incarnation, max(format_, self._newest(robot, incarnation)))

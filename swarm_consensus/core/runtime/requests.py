@@ -142,6 +142,7 @@ class Requests:
         no_quorum: Mapping[Level, str],
         level: Callable[[str], Level],
         missing: Callable[[str, Collection[str]], str],
+        answer: Callable[[str, int], Decision | None],
         outputs: list[Output],
     ) -> None:
         """
@@ -149,7 +150,8 @@ class Requests:
 
         :param no_quorum: why each level cannot decide now; '' if it can.
         :param level: returns the level at which a subject is decided.
-        :param missing: names the robots without evidence on a subject (`Sight.missing`).
+        :param missing: names the robots without evidence on a subject (`BeliefHealth.missing`).
+        :param answer: returns the present answer on a subject, given the time.
         """
         for request_id in [k for k, w in self._reads.items() if w.deadline_ns <= now_ns]:
             status, reason = _why(
@@ -159,6 +161,9 @@ class Requests:
         for key in [k for k, w in self._decides.items() if w.deadline_ns <= now_ns]:
             waiting_decide = self._decides.pop(key)
             subject = waiting_decide.request.subject
+            if (present := answer(subject, now_ns)) is not None and present.expired:
+                outputs.append(DecideResponse(key, present))
+                continue
             robots = waiting_decide.told.robots
             status, reason = Status.UNDECIDED, f'deadline passed, {evidence_of(len(robots))}'
             reason += missing(subject, robots)

@@ -17,7 +17,7 @@ from operator import attrgetter
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import RobotEvidence
+from swarm_consensus.core.decisions.types import LIVE_FORMAT, RobotEvidence
 from swarm_consensus.core.fusion.protocol import messages as fusion
 from swarm_consensus.core.manifest import Manifest, MessageKind, check_unique, manifests
 from swarm_consensus.core.membership.admission import NotNamed
@@ -42,6 +42,7 @@ from swarm_consensus.core.runtime_types.profile import (
     ProfileRequest,
 )
 from swarm_consensus.core.subjects.belief_health import NoEvidence
+from swarm_consensus.core.subjects.support_report import SupportReport
 from swarm_consensus.core.transport.codec import Codec, reference_to
 from swarm_consensus.core.transport.frame import DIRECT_FORMAT, TrafficClass
 from swarm_consensus.core.transport.links import LINK_MESSAGES
@@ -108,6 +109,7 @@ _CORE: tuple[tuple[int, type, MessageRules], ...] = (
     (39, ProfileDigest, MessageRules(_ELECTION, format=PROFILE_FORMAT, any_time=True)),
     (40, ProfileRequest, MessageRules(_ELECTION, format=PROFILE_FORMAT, any_time=True)),
     (41, ProfilePart, MessageRules(_BULK, format=PROFILE_FORMAT, any_time=True)),
+    (42, SupportReport, MessageRules(_BELIEF, format=LIVE_FORMAT, any_time=True)),
     (48, Presence, MessageRules(_ELECTION, coalescing=_by())),
     (49, NameInUse, MessageRules(_ELECTION)),
     (50, HandoverRequest, MessageRules(_ELECTION, named_only=True, log_guests=True)),

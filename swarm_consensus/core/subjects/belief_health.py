@@ -20,7 +20,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.subjects import EvidenceResult
-from swarm_consensus.core.decisions.types import Gossip, Level
+from swarm_consensus.core.decisions.types import Gossip
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.subjects.messages import BeliefSeen, InferenceUpdate
@@ -176,12 +176,9 @@ def trouble_of(belief: BeliefSeen, policy: Policy | None) -> BeliefProblem | Non
 
 def age_limit(policy: Policy) -> tuple[int, str]:
     """Return the maximum belief age (0 for no limit) and the setting that defines it."""
-    age_max_ns, deadline_ns = policy.evidence_age_max_ns, policy.deadline_ns
-    pooled = policy.level is not Level.AGREED and policy.gossip is Gossip.EXACT
-    if pooled and policy.quorum > 1 and not 0 < age_max_ns <= deadline_ns:
-        # An older belief would end the round before any peer could contribute.
-        return deadline_ns, 'deadline'
-    return age_max_ns, 'evidence_age_max'
+    is_capped = 0 < policy.expires_after_ns <= policy.evidence_age_max_ns
+    keys = 'evidence_age_max and expires_after' if is_capped else 'evidence_age_max'
+    return policy.evidence_age_max_ns, keys
 
 
 _UNREADABLE = BeliefProblem(

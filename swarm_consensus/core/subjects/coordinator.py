@@ -1,19 +1,17 @@
 """
-Turns evidence into proposals: runs each subject's rounds and decides when to propose.
+Turns evidence into answers: judges the table of each subject against the decision in force.
 
-The leader proposes as soon as its evidence meets the policy, since its proposal needs no extra hop.
-Followers wait briefly and propose only if nothing was decided, so a leader without observations
-does not block the swarm. Two proposals for one revision are harmless: both expect the same
-revision, and the log accepts only one.
-
-A verdict must also meet the policies of a majority of the voters (electorate.py).
+A table that agrees with the decision only renews its support (support.py). A table that challenges
+it gives a verdict, which becomes a fused answer, a proposal for the log (attempts.py), or an epoch
+of the level AGREED. A verdict must also meet the policies of a majority of the voters
+(electorate.py).
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Collection, Iterable, KeysView
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.electorate import (
@@ -24,14 +22,15 @@ from swarm_consensus.core.decisions.electorate import (
     carried,
 )
 from swarm_consensus.core.decisions.policy import Policies, Policy
-from swarm_consensus.core.decisions.subjects import EvidenceResult, Fused, Subjects
+from swarm_consensus.core.decisions.subjects import EvidenceResult, Subjects
+from swarm_consensus.core.decisions.summary import BeliefBounds
+from swarm_consensus.core.decisions.table import Fused
 from swarm_consensus.core.decisions.types import (
     Command,
     Decision,
     Gossip,
     Level,
     RobotEvidence,
-    RoundView,
     Status,
     Verdict,
     Vote,
@@ -40,26 +39,29 @@ from swarm_consensus.core.decisions.types import (
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.request_ids import RequestIds
 from swarm_consensus.core.state.replicated import ReplicatedState
+from swarm_consensus.core.subjects.agreed_side import AgreedSide
+from swarm_consensus.core.subjects.attempts import CommitAttempts
 from swarm_consensus.core.subjects.belief_health import BeliefHealth, evidence_of
+from swarm_consensus.core.subjects.fused_answers import FusedAnswers
+from swarm_consensus.core.subjects.recent_evidence import RecentEvidence
+from swarm_consensus.core.subjects.support import DecisionSupport, Support, is_proposed
 
 SUBJECT_CHARACTERS_MAX = 256
-# A fused answer is republished when its confidence has changed by this much.
-FUSED_CONFIDENCE_STEP = 0.01
 UNCONFIRMED = 'no quorum of voters is heard whose policy this evidence meets'
 
 EvidenceListener = Callable[[Decision, tuple[str, ...], Iterable[Vote], bool], None]
 
 
 @dataclass(slots=True)
-class _Attempt:
-    """A verdict waiting to be committed."""
+class _Evaluation:
+    """The arguments and results of one call of `evaluate`."""
 
-    due_ns: int
-    request_id: str = ''
-    said_no_quorum: bool = False
-    # The last proposed verdict and its evidence.
-    verdict: Verdict | None = None
-    votes: tuple[Vote, ...] = ()
+    now_ns: int
+    alive: Collection[str]
+    leads: bool
+    electorates: dict[Level, Electorate] = field(default_factory=dict)
+    proposals: list[Command] = field(default_factory=list)
+    answers: list[Decision | None] = field(default_factory=list)
 
 
 class DecisionCoordinator:
@@ -67,192 +69,102 @@ class DecisionCoordinator:
     Coordinator of one robot's subjects.
 
     :param request_ids: id generator for this robot's own proposals.
-    :ivar absences: the robots that rounds do not wait for.
+    :ivar subjects: the open subjects and their evidence.
+    :ivar support: when evidence last supported each decision.
     :ivar sight: tracks whether this robot's beliefs are accepted, and if not, why.
     :ivar on_evidence: called with each decision, its labels, its votes and whether it was made from
         exactly these votes; None if no feature wants them.
+    :ivar on_seen: called with the subject and the time of each belief, of any robot.
+    :ivar in_use: returns whether a feature still needs an instance, which `keep` then spares.
     :ivar partial: whether this robot receives only part of the evidence on committed subjects
         (evidence_routes.py) and therefore lets the voters propose.
+    :ivar peers_keep_tables: returns whether all peers have LIVE_FORMAT. Older releases discard
+        evidence at each verdict, and read neither summaries nor evidence at the level AGREED.
     :ivar electorate: returns the policies of the voters, given a level and the time.
     :ivar policies_differ: whether any peer has had other policies since this robot started.
     """
 
     def __init__(
-        self,
-        config: RuntimeConfig,
-        state: ReplicatedState,
-        incarnation: int,
-        request_ids: RequestIds,
+        self, config: RuntimeConfig, state: ReplicatedState, request_ids: RequestIds
     ) -> None:
         self._config = config
         self._state = state
-        self._incarnation = incarnation
-        self._request_ids = request_ids
         # The policies of swarm.yaml, and those in force, whose labels a pushed model may change.
         self._configured = {policy.name: policy for policy in config.policies}
         self._policies = Policies(config.policies)
-        self._subjects = Subjects(self._policies, config.subjects_open_max)
-        self.absences = self._subjects.absences
-        self._attempts: dict[str, _Attempt] = {}
-        self._in_flight: dict[str, str] = {}
-        self._fused: dict[str, Decision] = {}
-        self._closed: list[str] = []
-        # Swarm-wide fused results for subjects where no robot holds all the evidence.
-        self._given: dict[str, Fused] = {}
-        self._sequence = 0
+        self._attempts = CommitAttempts(config, state, request_ids)
+        self._fused = FusedAnswers(config.robot)
+        self._recent = RecentEvidence()
+        self._agreed: AgreedSide | None = None
+        self.subjects = Subjects(self._policies, config.subjects_open_max)
+        self.support = DecisionSupport(
+            self._policies,
+            grace_ns=2 * config.belief_resend_ns,
+            decision=self.current,
+            describe=self._describe,
+        )
         self.dropped: Counter[str] = Counter()
         self.weight = config.weight
         self.partial = False
         self.sight = BeliefHealth(config, self._policies)
         self.on_evidence: EvidenceListener | None = None
+        self.on_seen: Callable[[str, int], None] = lambda subject, now_ns: None
+        self.in_use: Callable[[str], bool] = lambda subject: False
+        self.peers_keep_tables: Callable[[], bool] = lambda: True
         self.electorate: Callable[[Level, int], Electorate] = lambda level, now_ns: ALONE
         self.policies_differ = False
 
-    # -- evidence ---------------------------------------------------------------------------
+    def attach(self, agreed: AgreedSide) -> None:
+        """Connect the level AGREED."""
+        self._agreed = agreed
+        self.subjects.terms = agreed.terms
 
-    def own_belief(
-        self,
-        subject: str,
-        labels_hash: int,
-        log_likelihood: tuple[float, ...],
-        age_ns: int,
-        now_ns: int,
-    ) -> RobotEvidence | None:
-        """Process a local belief; return the contribution to broadcast if it is accepted."""
-        policy = self._subjects.policy(subject)
-        if policy is None:
-            self.dropped[EvidenceResult.NO_POLICY.name] += 1
-            return None
-        if len(subject) > SUBJECT_CHARACTERS_MAX:
-            # Peers would reject a message with such a long subject (docs/wire.md).
-            self.dropped['SUBJECT_TOO_LONG'] += 1
-            return None
-        self._sequence += 1
-        contribution = RobotEvidence(
-            robot=self._config.robot,
-            incarnation=self._incarnation,
-            sequence=self._sequence,
-            subject=subject,
-            labels_hash=labels_hash or self._configured[policy.name].labels_hash,
-            log_likelihood=log_likelihood,
-            weight=self.weight,
-            age_us=max(age_ns, 0) // 1000,
-        )
-        if self.offer(contribution, now_ns) is not EvidenceResult.ACCEPTED:
-            return None
-        return contribution
-
-    def offer(self, contribution: RobotEvidence, now_ns: int) -> EvidenceResult:
-        """Process evidence from any robot."""
-        if self.level(contribution.subject) is Level.AGREED:
-            # At level AGREED, evidence is sent only in ballots, so all robots count the same
-            # evidence.
-            outcome = EvidenceResult.AGREED
-        elif self._is_final(contribution.subject):
-            outcome = EvidenceResult.DECIDED
-        else:
-            outcome = self._subjects.offer(contribution, now_ns)
-        if outcome is not EvidenceResult.ACCEPTED:
-            self.dropped[outcome.name] += 1
-        if contribution.robot != self._config.robot:
-            self.absences.contributed(contribution.robot)
-            self.sight.other(contribution.robot, contribution.subject, outcome, now_ns)
-        return outcome
-
-    def wants(self, subject: str) -> bool:
-        """Return whether this robot accepts peers' evidence on a subject."""
-        policy = self._subjects.policy(subject)
-        if policy is None or not policy.labels or policy.level is Level.AGREED:
-            return False
-        return policy.gossip is not Gossip.AVERAGING and not self._is_final(subject)
-
-    def give(self, subject: str, fused: Fused | None, now_ns: int) -> None:
-        """
-        Set the swarm-wide fused result of a subject; None if it is currently unknown.
-
-        This opens the subject, even if this robot has no evidence of its own.
-        """
-        if fused is not None:
-            self.sight.heard_of(subject, now_ns)
-        if fused is None:
-            self._given.pop(subject, None)
-        elif self._subjects.open_for(subject, now_ns - fused.oldest_ns):
-            self._given[subject] = fused
-
-    def evidence(self, subject: str, now_ns: int) -> tuple[RobotEvidence, int] | None:
-        """Return this robot's unexpired evidence on a subject and its age in ns."""
-        return self._subjects.evidence(subject, self._config.robot, now_ns)
-
-    def pooled(self, subject: str, now_ns: int) -> Fused | None:
-        """Return the fusion of the locally held evidence, or None if there is no evidence."""
-        return self._subjects.pooled(subject, now_ns)
-
-    def end(self, subject: str, now_ns: int) -> None:
-        """Close the round of a subject for which the swarm has no evidence left."""
-        self._given.pop(subject, None)
-        self._close(subject, now_ns)
-
-    def relabel(self, policy: Policy, now_ns: int) -> None:
-        """Use a policy with other labels. Its open rounds end, so no decision mixes both sets."""
-        if policy == self._policies.find(policy.name):
-            return
-        self._policies.put(policy)
-        for subject in [each for each in self.open if self.policy(each) is policy]:
-            self._attempts.pop(subject, None)
-            self._close(subject, now_ns)
-
-    def depart(self, robots: Collection[str]) -> list[str]:
-        """Drop the evidence of departed robots and return the affected open subjects."""
-        self.sight.depart(robots)
-        return self._subjects.depart(robots)
-
-    def take_closed(self) -> list[str]:
-        """Return the subjects whose round has ended since the last call."""
-        closed, self._closed = self._closed, []
-        return closed
-
-    def _is_final(self, subject: str) -> bool:
-        """Return whether evidence can no longer change a subject's decision."""
-        policy = self._subjects.policy(subject)
-        if policy is None or policy.revise or policy.level is not Level.COMMITTED:
-            return False
-        current = self._state.ledger.current(subject)
-        return current is not None and current.status is not Status.LOW_CONFIDENCE
-
-    # -- verdicts ---------------------------------------------------------------------------
-
-    @property
-    def open(self) -> Collection[str]:
-        """Return the names of the open subjects."""
-        return self._subjects.open
-
-    def view(self, subject: str, now_ns: int) -> RoundView:
-        """Return a summary of the current evidence on a subject."""
-        return self._subjects.view(subject, now_ns, self._given.get(subject))
+    # -- subjects ----------------------------------------------------------------------------------
 
     def policy(self, subject: str) -> Policy | None:
         """Return the policy that applies to a subject."""
-        return self._subjects.policy(subject)
+        return self._policies.find(subject)
 
     def level(self, subject: str) -> Level:
         """Return a subject's decision level; COMMITTED if it has no policy."""
-        policy = self._subjects.policy(subject)
+        policy = self._policies.find(subject)
         return Level.COMMITTED if policy is None else policy.level
 
     def current(self, subject: str) -> Decision | None:
-        """Return the current decision at the subject's level."""
-        if self.level(subject) is Level.FUSED:
+        """Return the decision in force at the subject's level, whether or not it has expired."""
+        level = self.level(subject)
+        if level is Level.COMMITTED:
+            return self._state.ledger.current(subject)
+        if level is Level.FUSED:
             return self._fused.get(subject)
-        return self._state.ledger.current(subject)
+        return None if self._agreed is None else self._agreed.current(subject)
 
-    def last_evidence_ns(self, subject: str) -> int | None:
-        """Return when evidence on a subject last arrived; None if not recently, or never."""
-        return self._subjects.first_ns(subject)
+    def answer(self, subject: str, now_ns: int) -> Decision | None:
+        """Return the decision as users get it: with the age of its support, or expired."""
+        current = self.current(subject)
+        return None if current is None else self.support.answer(current, now_ns)
 
-    def forget(self, subject: str, now_ns: int) -> None:
-        """Drop all local state of a subject whose decision was forgotten (`keep`)."""
-        self._attempts.pop(subject, None)
-        self._close(subject, now_ns)
+    def is_final(self, subject: str) -> bool:
+        """Return whether evidence can no longer change a subject's decision."""
+        policy = self._policies.find(subject)
+        if policy is None or policy.follows:
+            return False
+        current = self.current(subject)
+        return current is not None and current.status is not Status.LOW_CONFIDENCE
+
+    def has_table(self, policy: Policy) -> bool:
+        """Return whether the beliefs under a policy are exchanged outside of ballots."""
+        if policy.level is not Level.AGREED:
+            return True
+        # Older releases reject a file with `expires_after`, so all robots that have it are new.
+        return policy.revise and (policy.expires_after_ns > 0 or self.peers_keep_tables())
+
+    def wants(self, subject: str) -> bool:
+        """Return whether this robot accepts peers' evidence on a subject."""
+        policy = self._policies.find(subject)
+        if policy is None or not policy.labels or not self.has_table(policy):
+            return False
+        return policy.gossip is not Gossip.AVERAGING and not self.is_final(subject)
 
     def waits(self, subject: str) -> bool:
         """
@@ -261,6 +173,94 @@ class DecisionCoordinator:
         Before the first decision it would only wait for the leader, which is usually done by then.
         """
         return self.level(subject) is Level.COMMITTED and not self._state.ledger.revision(subject)
+
+    def relabel(self, policy: Policy, now_ns: int) -> None:
+        """Use a policy with other labels. Its evidence is dropped, so no decision mixes both."""
+        if policy == self._policies.find(policy.name):
+            return
+        self._policies.put(policy)
+        for subject in [name for name in self.subjects.open if self.policy(name) is policy]:
+            self._attempts.end(subject)
+            self.subjects.close(subject, barred_ns=now_ns)
+
+    # -- evidence ----------------------------------------------------------------------------------
+
+    def offer(
+        self, evidence: RobotEvidence, now_ns: int, bounds: BeliefBounds | None = None
+    ) -> EvidenceResult:
+        """Process evidence from any robot; see `Subjects.offer` for `bounds`."""
+        outcome = self._offer(evidence, now_ns, bounds)
+        if outcome is not EvidenceResult.ACCEPTED:
+            self.dropped[outcome.name] += 1
+        if evidence.robot != self._config.robot:
+            self.note_evidence(evidence.subject, now_ns)
+            self.subjects.absences.contributed(evidence.robot)
+            self.sight.other(evidence.robot, evidence.subject, outcome, now_ns)
+        return outcome
+
+    def _offer(
+        self, evidence: RobotEvidence, now_ns: int, bounds: BeliefBounds | None
+    ) -> EvidenceResult:
+        policy = self._policies.find(evidence.subject)
+        if policy is not None and policy.level is Level.AGREED:
+            weight = self.agreed_weight(evidence.robot)
+            if weight is None or not self.has_table(policy):
+                return EvidenceResult.AGREED
+            evidence = replace(evidence, weight=weight)
+        elif self.is_final(evidence.subject):
+            return EvidenceResult.DECIDED
+        return self.subjects.offer(evidence, now_ns, bounds)
+
+    def agreed_weight(self, robot: str) -> float | None:
+        """Return a robot's weight at the level AGREED, or None if its evidence does not count."""
+        return None if self._agreed is None else self._agreed.weight(robot)
+
+    def give(self, subject: str, fused: Fused | None, now_ns: int) -> None:
+        """Set the swarm-wide fused result of a subject; None if it is currently unknown."""
+        if fused is not None:
+            self.sight.heard_of(subject, now_ns)
+            self.note_evidence(subject, now_ns)
+        self.subjects.give(subject, fused, now_ns)
+
+    def own_evidence(self, subject: str, now_ns: int) -> tuple[RobotEvidence, int] | None:
+        """Return this robot's unexpired evidence on a subject and its age in ns."""
+        held = self.subjects.beliefs(subject, now_ns).get(self._config.robot)
+        return None if held is None else (held.evidence, max(0, now_ns - held.born_ns))
+
+    def depart(self, robots: Collection[str]) -> list[str]:
+        """Drop the evidence of departed robots and return the affected open subjects."""
+        self.sight.depart(robots)
+        return self.subjects.depart(robots)
+
+    # -- keep --------------------------------------------------------------------------------------
+
+    def note_evidence(self, subject: str, now_ns: int) -> None:
+        """Record that a robot observes a subject, whether or not its belief counts."""
+        policy = self._policies.find(subject)
+        if policy is not None:
+            self._recent.note(subject, policy, now_ns)
+            self.on_seen(subject, now_ns)
+
+    def last_evidence_ns(self, subject: str, now_ns: int) -> int | None:
+        """Return when an instance last had evidence or was in use; None if not within `keep`."""
+        return now_ns if self.in_use(subject) else self._recent.last_ns(subject)
+
+    def forget(self, subject: str, now_ns: int) -> None:
+        """Drop all local state of a subject whose decision was forgotten."""
+        self._attempts.end(subject)
+        self._fused.forget(subject)
+        self.support.forget(subject, now_ns)
+        self.subjects.close(subject)
+
+    def forget_lapsed(self, now_ns: int) -> None:
+        """Forget the fused and the undecided instances whose `keep` has passed."""
+        for subject in self._recent.take_lapsed(now_ns):
+            if self.in_use(subject):
+                self.note_evidence(subject, now_ns)
+            elif self.level(subject) is Level.FUSED or self.current(subject) is None:
+                self.forget(subject, now_ns)
+
+    # -- verdicts ----------------------------------------------------------------------------------
 
     def evaluate(
         self, subjects: Collection[str], now_ns: int, alive: Collection[str], leads: bool
@@ -273,50 +273,102 @@ class DecisionCoordinator:
         :param leads: whether this robot is the leader.
         :returns: commands for the log, and decisions to publish.
         """
-        proposals: list[Command] = []
-        decisions: list[Decision] = []
-        electorates: dict[Level, Electorate] = {}
-        for subject in tuple(subjects):
-            verdict = self._subjects.verdict(subject, now_ns, alive, self._given.get(subject))
-            if verdict is None:
-                continue
-            level = self.level(subject)
-            if verdict.status.answered and (level is Level.FUSED or not self.partial):
-                if level not in electorates:
-                    electorates[level] = self.electorate(level, now_ns)
-                if not electorates[level].settled:
-                    verdict = self._put_to_vote(subject, verdict, electorates[level], now_ns, alive)
-            if verdict is None:
-                continue
-            if verdict.status is Status.UNDECIDED:
-                self._undecided(subject, verdict, now_ns, decisions)
-            elif verdict.status is Status.NO_QUORUM:
-                self._hold(subject, now_ns, leads, decisions)
-            elif level is Level.FUSED:
-                self._decide_fused(subject, verdict, now_ns, decisions)
-            else:
-                self._decide_committed(subject, verdict, now_ns, leads, proposals)
-        return proposals, decisions
+        evaluation = _Evaluation(now_ns, alive, leads)
+        for subject in subjects:
+            if subject in self.subjects.pending:
+                self._evaluate(subject, evaluation)
+            elif subject in self.subjects.open:
+                self.subjects.rest(subject, now_ns)
+        return evaluation.proposals, [answer for answer in evaluation.answers if answer is not None]
+
+    def _evaluate(self, subject: str, evaluation: _Evaluation) -> None:
+        now_ns = evaluation.now_ns
+        policy = self._policies.find(subject)
+        assert policy is not None
+        current = None if policy.level is Level.FUSED else self.current(subject)
+        is_settled = self.subjects.is_settled(subject, now_ns, evaluation.alive)
+        if is_settled or self.subjects.is_late(subject, policy, now_ns):
+            support = self._note_support(subject, policy, now_ns)
+            if current is not None and not self._is_challenged(current, support, policy, now_ns):
+                self._rest(subject, now_ns)
+                return
+        elif current is not None and self.subjects.of_quorum(subject, now_ns) is None:
+            self._rest(subject, now_ns)
+            return
+        verdict = self.subjects.verdict(subject, now_ns, evaluation.alive)
+        if policy.level is Level.AGREED:
+            self._challenge_agreed(subject, verdict, now_ns)
+            return
+        if verdict is not None and verdict.status.answered and not self._lacks_evidence(policy):
+            verdict = self._put_to_vote(subject, verdict, current, evaluation)
+        if verdict is None:
+            return
+        if verdict.status is Status.UNDECIDED:
+            evaluation.answers.append(self._undecided(subject, verdict, now_ns))
+        elif policy.level is Level.FUSED:
+            evaluation.answers.append(self._decide_fused(subject, verdict, now_ns))
+        else:
+            self._decide_committed(subject, verdict, evaluation)
+
+    def _lacks_evidence(self, policy: Policy) -> bool:
+        return self.partial and policy.level is Level.COMMITTED
+
+    def _note_support(self, subject: str, policy: Policy, now_ns: int) -> Support | None:
+        """Record and return what the evidence of a quorum says; None without a quorum."""
+        fused = self.subjects.of_quorum(subject, now_ns)
+        if fused is None:
+            return None
+        support = Support(
+            label=policy.labels[fused.best],
+            is_firm=fused.confidence >= policy.confidence and not fused.doubt,
+            confidence=fused.confidence,
+            born_ns=now_ns - fused.oldest_ns,
+        )
+        if not self._lacks_evidence(policy):
+            self.support.note(subject, support)
+        return support
+
+    def _is_challenged(
+        self, current: Decision, support: Support | None, policy: Policy, now_ns: int
+    ) -> bool:
+        """Return whether the evidence would replace a decision, now or at the deadline."""
+        if support is None:
+            return False
+        if current.status is Status.LOW_CONFIDENCE:
+            # Noise must not turn one guess into another: the same label has to stay in front.
+            self.subjects.restart_unless_for(current.subject, support.label, now_ns)
+        return _gives_way(current, support.label, is_firm=support.is_firm, revise=policy.revise)
+
+    def _rest(self, subject: str, now_ns: int) -> None:
+        self._attempts.end(subject)
+        self.subjects.rest(subject, now_ns)
+        if self._agreed is not None:
+            self._agreed.challenge(subject, None, now_ns)
+
+    def _challenge_agreed(self, subject: str, verdict: Verdict | None, now_ns: int) -> None:
+        assert self._agreed is not None
+        if verdict is not None and verdict.status is Status.UNDECIDED:
+            self._rest(subject, now_ns)
+        else:
+            self._agreed.challenge(subject, verdict, now_ns)
 
     def _put_to_vote(
-        self,
-        subject: str,
-        verdict: Verdict,
-        voters: Electorate,
-        now_ns: int,
-        alive: Collection[str],
+        self, subject: str, verdict: Verdict, current: Decision | None, evaluation: _Evaluation
     ) -> Verdict | None:
         """
         Return this robot's verdict as far as a majority of the voters supports it.
 
+        :param current: the committed decision that the verdict would replace.
         :returns: None while a policy requires waiting; a verdict with the status NO_QUORUM if the
             result depends on voters whose policy is unknown; UNDECIDED if a majority is against.
         """
-        own, first_ns = self._subjects.policy(subject), self._subjects.first_ns(subject)
-        assert own is not None and first_ns is not None
-        fused, given = own.level is Level.FUSED, self._given.get(subject)
-        current = None if fused else self._state.ledger.current(subject)
-        if current is not None and not _gives_way(current, verdict, own.revise):
+        now_ns = evaluation.now_ns
+        own = self._policies.find(subject)
+        assert own is not None
+        if own.level not in evaluation.electorates:
+            evaluation.electorates[own.level] = self.electorate(own.level, now_ns)
+        voters = evaluation.electorates[own.level]
+        if voters.settled:
             return verdict
         verdicts: list[tuple[Verdict | None, int]] = []
         for policy, count in voters.tally(subject, own):
@@ -324,200 +376,127 @@ class DecisionCoordinator:
                 # Peers announce the labels of their file, and the log changes them on all robots.
                 policy = replace(policy, labels=own.labels, labels_hash=own.labels_hash)
             if policy is not None and applies_to_pool(policy, own):
-                theirs = self._subjects.verdict(subject, now_ns, alive, given, policy)
-                if theirs is None or current is None or _gives_way(current, theirs, policy.revise):
+                theirs = self.subjects.verdict(subject, now_ns, evaluation.alive, policy)
+                if theirs is None or _replaces(theirs, current, policy):
                     verdicts.append((theirs, count))
-        if (found := carried(verdict, verdicts, voters.carries)) is not None:
-            return found
-        if any(theirs is None for theirs, _ in verdicts) or (fused and voters.pending):
+        supported = carried(verdict, verdicts, voters.carries)
+        if supported is not None and _replaces(supported, current, own):
+            return supported
+        is_fused = own.level is Level.FUSED
+        if any(theirs is None for theirs, _ in verdicts) or (is_fused and voters.pending):
             return None
-        if voters.unknown and not fused and carried(verdict, verdicts, voters.may_carry):
+        if voters.unknown and not is_fused and carried(verdict, verdicts, voters.may_carry):
             return replace(verdict, status=Status.NO_QUORUM)
-        if now_ns - first_ns < own.deadline_ns:
+        if not self.subjects.is_late(subject, own, now_ns):
             return None
         return replace(verdict, status=Status.UNDECIDED, reason=STRICTER)
 
-    def _hold(self, subject: str, now_ns: int, leads: bool, decisions: list[Decision]) -> None:
-        """Keep a verdict out of the log, and report it like a proposal that timed out."""
-        attempt = self._attempt(subject, now_ns, leads)
-        late = now_ns >= attempt.due_ns + self._config.proposal_timeout_ns
-        if late and not attempt.request_id and not attempt.said_no_quorum:
-            attempt.said_no_quorum = True
-            decisions.append(no_answer(subject, Level.COMMITTED, Status.NO_QUORUM, UNCONFIRMED))
-
-    def _attempt(self, subject: str, now_ns: int, leads: bool) -> _Attempt:
-        attempt = self._attempts.get(subject)
-        if attempt is None:
-            patience_ns = 0 if leads else self._config.propose_patience_ns
-            attempt = self._attempts[subject] = _Attempt(now_ns + patience_ns)
-        return attempt
-
-    def _undecided(
-        self, subject: str, verdict: Verdict, now_ns: int, decisions: list[Decision]
-    ) -> None:
-        attempt = self._attempts.pop(subject, None)
-        first_ns = self._subjects.first_ns(subject)
-        self._close(subject, now_ns)
-        if self.current(subject) is not None or (attempt and attempt.said_no_quorum):
-            # The current decision stays valid, or an answer was already published.
-            return
+    def _undecided(self, subject: str, verdict: Verdict, now_ns: int) -> Decision | None:
+        has_answered = self._attempts.end(subject)
+        elapsed_ns = self.subjects.elapsed_ns(subject, now_ns) or 0
+        self.subjects.rest(subject, now_ns)
+        if has_answered or self.current(subject) is not None:
+            return None
         missing = self.sight.missing(subject, verdict.voters)
         reason = f'the deadline passed with {evidence_of(verdict.robots)}{missing}'
-        if verdict.choice:
-            reason += f", '{verdict.choice}' in front with {verdict.confidence:.2f}"
+        reason += _in_front(verdict.choice, verdict.confidence)
         if verdict.reason == STRICTER:
             reason += f'; {STRICTER}'
         answer = no_answer(subject, self.level(subject), Status.UNDECIDED, reason)
-        decisions.append(
-            replace(
-                answer,
-                voters=verdict.voters,
-                latency_s=0.0 if first_ns is None else (now_ns - first_ns) * 1e-9,
-                robots=verdict.robots,
-            )
-        )
+        latency_s = elapsed_ns * 1e-9
+        return replace(answer, voters=verdict.voters, latency_s=latency_s, robots=verdict.robots)
 
-    def _decide_fused(
-        self, subject: str, verdict: Verdict, now_ns: int, decisions: list[Decision]
-    ) -> None:
-        before = self._fused.get(subject)
-        same = before is not None and (
-            before.choice == verdict.choice
-            and (before.voters, before.robots) == (verdict.voters, verdict.robots)
-            and before.status is verdict.status
-        )
-        if before and same and abs(before.confidence - verdict.confidence) < FUSED_CONFIDENCE_STEP:
-            return
-        first_ns = self._subjects.first_ns(subject)
-        decision = Decision(
-            subject=subject,
-            revision=1 if before is None else before.revision + 1,
-            choice=verdict.choice,
-            value=b'',
-            confidence=verdict.confidence,
-            level=Level.FUSED,
-            status=verdict.status,
-            index=0,
-            term=0,
-            proposer=self._config.robot,
-            voters=verdict.voters,
-            latency_s=0.0 if first_ns is None else (now_ns - first_ns) * 1e-9,
+    def _decide_fused(self, subject: str, verdict: Verdict, now_ns: int) -> Decision | None:
+        if self._fused.confirms(subject, verdict):
+            return None
+        has_same_basis = self._fused.has_same_basis(subject, verdict)
+        decision = self._fused.revise(
+            subject,
+            verdict,
             reason=verdict.reason or self._doubt(subject, verdict.status, verdict.voters),
-            robots=verdict.robots,
-            oldest_age_s=verdict.oldest_ns * 1e-9,
-            spread=verdict.spread,
+            latency_ns=self.subjects.elapsed_ns(subject, now_ns) or 0,
         )
-        self._fused[subject] = decision
-        decisions.append(decision)
-        if not same:
+        self.note_evidence(subject, now_ns)
+        if not has_same_basis:
             # With averaging, each robot holds only its own evidence.
             votes = self._votes(subject, verdict.voters or (self._config.robot,), now_ns)
             self._report_evidence(decision, votes, exact=True)
+        return self.support.announce(decision, now_ns)
 
-    def _decide_committed(
-        self, subject: str, verdict: Verdict, now_ns: int, leads: bool, proposals: list[Command]
-    ) -> None:
-        current = self._state.ledger.current(subject)
-        policy = self._subjects.policy(subject)
-        revise = policy is not None and policy.revise
-        if current is not None and not _gives_way(current, verdict, revise):
-            self._attempts.pop(subject, None)
-            self._close(subject, now_ns)
-            return
-        attempt = self._attempt(subject, now_ns, leads)
-        if self.partial or attempt.request_id or (now_ns < attempt.due_ns and not leads):
-            return
-        first_ns = self._subjects.first_ns(subject)
-        attempt.request_id = self._request_ids.new()
-        attempt.verdict, attempt.votes = verdict, self._votes(subject, verdict.voters, now_ns)
-        self._in_flight[attempt.request_id] = subject
-        proposals.append(
-            Command(
-                request_id=attempt.request_id,
-                proposer=self._config.robot,
-                subject=subject,
-                expected_revision=self._state.ledger.revision(subject),
-                status=verdict.status,
-                choice=verdict.choice,
-                value=b'',
-                confidence=verdict.confidence,
-                voters=verdict.voters,
-                elapsed_us=0 if first_ns is None else max(0, now_ns - first_ns) // 1000,
-                acked=self._request_ids.acked,
-                base_index=self._state.index,
-            )
-        )
+    def _decide_committed(self, subject: str, verdict: Verdict, evaluation: _Evaluation) -> None:
+        now_ns = evaluation.now_ns
+        is_due = self._attempts.begin(subject, now_ns, leads=evaluation.leads)
+        if verdict.status is Status.NO_QUORUM:
+            evaluation.answers.append(self._attempts.overdue(subject, UNCONFIRMED, now_ns))
+        elif is_due and not self.partial:
+            votes = self._votes(subject, verdict.voters, now_ns)
+            elapsed_ns = self.subjects.elapsed_ns(subject, now_ns) or 0
+            evaluation.proposals.append(self._attempts.propose(subject, verdict, votes, elapsed_ns))
 
-    def _close(self, subject: str, now_ns: int) -> None:
-        self._subjects.close(subject, now_ns)
-        self._closed.append(subject)
-
-    # -- results from the log ----------------------------------------------------------------------
-
-    def failed(self, request_id: str, status: Status, reason: str, now_ns: int) -> Decision | None:
-        """
-        Record that one of our proposals was not committed.
-
-        :returns: the answer to publish, for the first failure of a round only. The round retries
-            while its evidence is fresh.
-        """
-        subject = self._in_flight.pop(request_id, None)
-        attempt = None if subject is None else self._attempts.get(subject)
-        if subject is None or attempt is None or attempt.request_id != request_id:
-            return None
-        attempt.request_id = ''
-        attempt.due_ns = now_ns + self._config.propose_patience_ns
-        if attempt.said_no_quorum:
-            return None
-        attempt.said_no_quorum = True
-        return no_answer(subject, Level.COMMITTED, status, reason)
-
-    def without_quorum(self, reason: str, now_ns: int) -> list[Decision]:
-        """Return NO_QUORUM, once, for each verdict that has waited too long for the voters."""
-        answers = []
-        for subject, attempt in self._attempts.items():
-            late = now_ns >= attempt.due_ns + self._config.proposal_timeout_ns
-            if late and not attempt.said_no_quorum:
-                attempt.said_no_quorum = True
-                answers.append(no_answer(subject, Level.COMMITTED, Status.NO_QUORUM, reason))
-        return answers
+    # -- results from the log and the agreement ----------------------------------------------------
 
     @property
     def in_flight(self) -> KeysView[str]:
         """Return a live view of the request ids of our in-flight proposals."""
-        return self._in_flight.keys()
+        return self._attempts.in_flight
 
-    def settled(self, request_id: str) -> None:
-        """Record that the log has processed a proposal, ours or a peer's."""
-        self._in_flight.pop(request_id, None)
+    def failed(self, request_id: str, status: Status, reason: str, now_ns: int) -> Decision | None:
+        """Record that one of our proposals was not committed; return the answer to publish."""
+        return self._attempts.failed(request_id, status, reason, now_ns)
 
-    def applied(self, decision: Decision, now_ns: int) -> Decision:
-        """
-        Process a decision from the log.
+    def settled(self, request_id: str, outcome: object, now_ns: int) -> Decision | None:
+        """Record that the log has processed one of our proposals; return the refusal to publish."""
+        return self._attempts.settled(request_id, outcome, now_ns)
 
-        :returns: the decision, with the latency and missing robots as observed locally.
-        """
+    def without_quorum(self, reason: str, now_ns: int) -> list[Decision]:
+        """Return NO_QUORUM, once, for each verdict that has waited too long for the voters."""
+        answers = [self._attempts.overdue(name, reason, now_ns) for name in self.subjects.pending]
+        return [answer for answer in answers if answer is not None]
+
+    def applied(self, decision: Decision, now_ns: int) -> Decision | None:
+        """Process a decision from the log, and return the answer to publish, if any."""
         subject = decision.subject
-        first_ns = self._subjects.first_ns(subject)
-        attempt = self._attempts.pop(subject, None)
-        if attempt and decision.proposer == self._config.robot and _is_of(decision, attempt):
-            self._report_evidence(decision, attempt.votes, exact=True)
-        elif decision.voters and (votes := self._votes(subject, decision.voters, now_ns)):
+        if (votes := self._attempts.votes_of(decision)) is not None:
+            self._report_evidence(decision, votes, exact=True)
+        elif votes := self._votes(subject, decision.voters, now_ns):
             self._report_evidence(decision, votes, exact=False)
-        self._close(subject, now_ns)
+        self._attempts.end(subject)
         reason = decision.reason or self._doubt(subject, decision.status, decision.voters)
-        latency_s = decision.latency_s if first_ns is None else (now_ns - first_ns) * 1e-9
-        return replace(decision, reason=reason, latency_s=latency_s)
+        elapsed_ns = self.subjects.elapsed_ns(subject, now_ns)
+        latency_s = decision.latency_s if elapsed_ns is None else elapsed_ns * 1e-9
+        return self.decided(replace(decision, reason=reason, latency_s=latency_s), now_ns)
+
+    def decided(self, decision: Decision, now_ns: int) -> Decision | None:
+        """Process a new agreed or committed decision, and return the answer to publish, if any."""
+        subject = decision.subject
+        policy = self._policies.find(subject)
+        if policy is None or not policy.labels:
+            return decision
+        if is_proposed(decision):
+            # Only what the sensors see after a proposal may overrule it.
+            self.subjects.close(subject, barred_ns=now_ns)
+        else:
+            self._note_support(subject, policy, now_ns)
+            if self.is_final(subject):
+                self.subjects.close(subject)
+            else:
+                self.subjects.restart(subject, now_ns)
+        return self.support.announce(decision, now_ns)
+
+    # -- explanations ------------------------------------------------------------------------------
 
     def _votes(self, subject: str, robots: Collection[str], now_ns: int) -> tuple[Vote, ...]:
         """Return the valid evidence of the given robots, if `on_evidence` is set."""
         if self.on_evidence is None:
             return ()
-        held = filter(None, [self._subjects.evidence(subject, robot, now_ns) for robot in robots])
-        return tuple([Vote(each.robot, each.log_likelihood, each.weight) for each, _ in held])
+        return tuple(
+            Vote(robot, belief.evidence.log_likelihood, belief.evidence.weight)
+            for robot, belief in self.subjects.beliefs(subject, now_ns).items()
+            if robot in robots
+        )
 
     def _report_evidence(self, decision: Decision, votes: tuple[Vote, ...], *, exact: bool) -> None:
-        policy = self._subjects.policy(decision.subject)
+        policy = self._policies.find(decision.subject)
         assert policy is not None
         if self.on_evidence is not None:
             self.on_evidence(decision, policy.labels, votes, exact)
@@ -527,18 +506,34 @@ class DecisionCoordinator:
         missing = self.sight.missing(subject, voters) if status is Status.LOW_CONFIDENCE else ''
         return evidence_of(len(voters)) + missing if missing else ''
 
+    def _describe(self, subject: str, now_ns: int) -> str:
+        """Describe the present evidence on a subject."""
+        if self.partial and self.level(subject) is Level.COMMITTED:
+            return 'no report of support from the leader'
+        view = self.subjects.view(subject, now_ns)
+        if not view.leading:
+            return 'no evidence' + self.sight.missing(subject, ())
+        # Sums do not name their robots.
+        evidence = evidence_of(len(view.robots)) if view.robots else 'evidence'
+        missing = self.sight.missing(subject, view.robots)
+        return evidence + _in_front(view.leading, view.confidence) + missing
 
-def _is_of(decision: Decision, attempt: _Attempt) -> bool:
-    """Return whether the decision is our latest proposal, not a delayed earlier one."""
-    verdict = attempt.verdict
-    made = (decision.choice, decision.confidence, decision.voters)
-    return verdict is not None and (verdict.choice, verdict.confidence, verdict.voters) == made
+
+def _in_front(label: str, confidence: float) -> str:
+    return f", '{label}' in front with {confidence:.2f}" if label else ''
 
 
-def _gives_way(current: Decision, verdict: Verdict, revise: bool) -> bool:
-    """Return whether a new verdict replaces the current decision."""
-    if current.status is Status.LOW_CONFIDENCE and verdict.status is Status.DECIDED:
+def _replaces(verdict: Verdict, current: Decision | None, policy: Policy) -> bool:
+    if current is None:
+        return True
+    is_firm = verdict.status is Status.DECIDED
+    return _gives_way(current, verdict.choice, is_firm=is_firm, revise=policy.revise)
+
+
+def _gives_way(current: Decision, label: str, *, is_firm: bool, revise: bool) -> bool:
+    """Return whether a verdict for a label replaces the current decision."""
+    if current.status is Status.LOW_CONFIDENCE and is_firm:
         # It was a best guess at the deadline, so a firm verdict replaces it even with the same
         # label.
         return True
-    return revise and current.choice != verdict.choice
+    return revise and current.choice != label

@@ -45,6 +45,7 @@ class OwnBelief:
     :ivar met: label whose evidence met the policy in the last epoch, if the rule counts only
         proposals; '' if there is none.
     :ivar met_until_ns: time until which `met` is proposed; after that it may be stale.
+    :ivar is_challenged: whether the subject's table would replace the decision in force.
     """
 
     evidence: OwnEvidence
@@ -52,6 +53,7 @@ class OwnBelief:
     retry_ns: int = 0
     met: str = ''
     met_until_ns: int = 0
+    is_challenged: bool = False
 
 
 class Beliefs:

@@ -5,15 +5,17 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import TypeVar
 
 from swarm_consensus.core.decisions.electorate import Electorate
 from swarm_consensus.core.decisions.policy import Policy
-from swarm_consensus.core.decisions.rule_names import is_entry_point
-from swarm_consensus.core.decisions.types import Level, Status, Vote
+from swarm_consensus.core.decisions.rule_names import POOLS, is_entry_point
+from swarm_consensus.core.decisions.table import AgreedRule, Leading
+from swarm_consensus.core.decisions.types import Level, RobotEvidence, Status, Vote
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, RequestEnd
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
-from swarm_consensus.features.agreed.protocol.rules import has_evidence, judge
+from swarm_consensus.features.agreed.protocol.rules import Court, has_evidence, judge
 from swarm_consensus.features.agreed.runtime.outcomes import ballot_of
 
 ResultT = TypeVar('ResultT')
@@ -83,6 +85,8 @@ class BallotJudge:
         self._robots = tuple(robots)
         self._weights = tuple(weights)
         self._thresholds = thresholds
+        by_robot = dict(zip(robots, weights, strict=True))
+        self._court = Court(by_robot, thresholds.faults, thresholds.lies)
         self._value_bytes_max = value_bytes_max
 
     def ballot(self, value: bytes) -> Ballot | None:
@@ -109,6 +113,24 @@ class BallotJudge:
             before,
             epoch,
         )
+
+    def weight(self, robot: str) -> float | None:
+        """Return the weight of a robot, or None if it has no vote."""
+        return self._court.weights.get(robot)
+
+    def terms(self, policy: Policy) -> tuple[Policy, AgreedRule | None]:
+        """Return the policy and rule by which a table gives the same result as ballots."""
+        rule = None if policy.fusion in POOLS else partial(self._fuse, policy)
+        return replace(policy, quorum=self._court.quorum(policy), half_life_ns=0), rule
+
+    def _fuse(self, policy: Policy, beliefs: Sequence[RobotEvidence]) -> Leading | None:
+        ballots: dict[str, Ballot | None] = {
+            belief.robot: Ballot(belief.labels_hash, belief.log_likelihood) for belief in beliefs
+        }
+        outcome = self.judged(replace(policy, confidence=0.0), ballots, EpochOutcome(0), epoch=1)
+        if outcome.choice not in policy.labels:
+            return None
+        return policy.labels.index(outcome.choice), outcome.confidence
 
     def votes(self, policy: Policy, ballots: Mapping[str, Ballot | None]) -> list[Vote]:
         """Return the evidence in the ballots of an epoch."""

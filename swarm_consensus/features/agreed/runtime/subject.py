@@ -48,12 +48,14 @@ class OwnBallot:
     :param number: sequence number among this robot's ballots for the subject.
     :param request_id: id of the proposal in the ballot; '' if there is none.
     :param evidence: number of the evidence in the ballot; 0 if there is none.
+    :param begun_ns: when this robot started the epoch or learned of it.
     """
 
     number: int
     request_id: str
     evidence: int
     late: bool
+    begun_ns: int = 0
 
 
 @dataclass(slots=True)
@@ -71,7 +73,9 @@ class AgreedSubject:
     A subject with pending work on this robot.
 
     :ivar belief: this robot's belief; None if it has not observed the subject.
-    :ivar first_ns: local time of the round's first evidence; None if no round is open.
+    :ivar first_ns: when the round's first evidence arrived; None if no round is open.
+    :ivar born_ns: sensor time of that evidence.
+    :ivar is_steady: whether the subject's table gives no reason to replace the decision.
     :ivar opened: time at which we learned of each epoch that still lacks our input.
     :ivar mine: our in-flight ballots, by epoch.
     :ivar reason: why the last epoch was undecided.
@@ -81,6 +85,8 @@ class AgreedSubject:
     policy: Policy
     belief: OwnBelief | None = None
     first_ns: int | None = None
+    born_ns: int = 0
+    is_steady: bool = False
     proposals: dict[str, Proposal] = field(default_factory=dict)
     reads: list[Read] = field(default_factory=list)
     opened: dict[int, int] = field(default_factory=dict)
@@ -103,6 +109,9 @@ class AgreedSubject:
         """Return the currently valid evidence, if any."""
         limit_ns = self.policy.evidence_age_max_ns
         if self.belief is None or is_final(self.policy, outcome):
+            return None
+        if self.is_steady and not self.confirms(outcome):
+            # An epoch may leave out f ballots, and a dissenter could win among the others.
             return None
         evidence = self.belief.evidence
         return None if limit_ns and now_ns - evidence.born_ns > limit_ns else evidence
@@ -171,7 +180,13 @@ class AgreedSubject:
         )
         return said, mine
 
-    # -- end of a round ----------------------------------------------------------------------------
+    # -- rounds ------------------------------------------------------------------------------------
+
+    def open_round(self, now_ns: int) -> None:
+        """Start the deadline for this robot's belief, unless it already runs."""
+        if self.first_ns is None and self.belief is not None:
+            self.first_ns = now_ns
+            self.born_ns = self.belief.evidence.born_ns
 
     def close_round(self) -> None:
         """Close the round; a new belief opens another."""

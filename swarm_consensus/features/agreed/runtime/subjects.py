@@ -6,6 +6,10 @@ peers learn of the epoch and submit their beliefs, or an empty ballot after `set
 evaluates the result identically, using the subject's rule. An undecided epoch is followed by
 another as long as there is new evidence, until the deadline.
 
+**Revisions.** With `revise: on_change`, the robots also keep a table of their newest beliefs
+(core/subjects). It decides nothing, because a liar can give each robot another one. But once there
+is a decision, evidence starts an epoch only while the table challenges that decision.
+
 **Different policies.** The outcome is that of a majority of the robots' policies. A robot that
 cannot tell it yet leaves the epoch open, until it can or until its peers report the outcome.
 
@@ -24,7 +28,15 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.rule_names import MIDDLES, is_entry_point
 from swarm_consensus.core.decisions.subjects import EvidenceResult
-from swarm_consensus.core.decisions.types import Decision, Level, RoundView, Status, no_answer
+from swarm_consensus.core.decisions.table import AgreedRule
+from swarm_consensus.core.decisions.types import (
+    Decision,
+    Level,
+    RoundView,
+    Status,
+    Verdict,
+    no_answer,
+)
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
@@ -34,6 +46,7 @@ from swarm_consensus.core.subjects.messages import (
     DecisionReadRequest,
     ProposeRequest,
 )
+from swarm_consensus.core.subjects.support import Support
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, in_force
@@ -101,6 +114,7 @@ class AgreedSubjects:
         for subject in agreement.settled_subjects:
             _, outcome = agreement.standing(subject)
             self._outcomes[subject] = OUTCOMES.decode(outcome)
+        deciding.attach(self)
 
     # -- current state -----------------------------------------------------------------------------
 
@@ -114,8 +128,8 @@ class AgreedSubjects:
         return in_force(subject, self._outcomes.get(subject, _NOTHING))
 
     def in_force(self) -> list[Decision]:
-        """Return all current decisions, sorted by subject."""
-        found = (self.current(subject) for subject in sorted(self._outcomes))
+        """Return the answers at boot, when no evidence supports them yet, sorted by subject."""
+        found = (self._deciding.answer(subject, 0) for subject in sorted(self._outcomes))
         return [decision for decision in found if decision is not None]
 
     @property
@@ -163,6 +177,54 @@ class AgreedSubjects:
         outcome = self._judge.leading(policy, ballots)
         return RoundView(tuple(sorted(ballots)), outcome.choice, outcome.confidence)
 
+    # -- tables (`AgreedSide`) ---------------------------------------------------------------------
+
+    def weight(self, robot: str) -> float | None:
+        """Return the weight of a robot's ballots; None for a guest or a proven liar."""
+        return self._judge.weight(robot) if self._agreement.heard_of((robot,)) else None
+
+    def terms(self, policy: Policy) -> tuple[Policy, AgreedRule | None]:
+        """Return the policy and rule by which a table gives the same result as ballots."""
+        return self._judge.terms(policy) if policy.level is Level.AGREED else (policy, None)
+
+    def challenge(self, subject: str, verdict: Verdict | None, now_ns: int) -> None:
+        """Keep a round open while the table has a verdict that would replace the decision."""
+        belief = self._beliefs.get(subject)
+        if belief is None:
+            return
+        belief.is_challenged = verdict is not None
+        agreed = self._room(subject) if verdict and self._follows_table(subject) else None
+        if agreed is None or verdict is None:
+            return
+        belief.tried = 0
+        # The table has already waited for the deadline.
+        is_late = verdict.status is Status.LOW_CONFIDENCE
+        agreed.open_round(now_ns - agreed.policy.deadline_ns if is_late else now_ns)
+
+    def _follows_table(self, subject: str) -> bool:
+        """Return whether the table can tell that an epoch would change nothing."""
+        policy = self._policies.find(subject)
+        return (
+            policy is not None
+            and self._deciding.has_table(policy)
+            and self._outcomes.get(subject, _NOTHING).revision > 0
+            # A user's rule may depend on more than the beliefs.
+            and not is_entry_point(policy.fusion)
+            and not self._deciding.policies_differ
+        )
+
+    def _note_support(self, subject: str, policy: Policy, outcome: EpochOutcome) -> None:
+        """Without a table, take the age of a decision's evidence to be the largest allowed."""
+        agreed = self._subjects.get(subject)
+        mine = None if agreed is None else agreed.mine.get(outcome.epoch)
+        if mine is None or not policy.labels or self._deciding.has_table(policy):
+            return
+        if outcome.decided_epoch == outcome.epoch and policy.evidence_age_max_ns:
+            is_firm = outcome.status is Status.DECIDED
+            born_ns = mine.begun_ns - policy.evidence_age_max_ns
+            support = Support(outcome.choice, is_firm, outcome.confidence, born_ns)
+            self._deciding.support.note(subject, support)
+
     # -- inputs ------------------------------------------------------------------------------------
 
     def belief(self, belief: BeliefSeen, now_ns: int) -> bool:
@@ -179,10 +241,9 @@ class AgreedSubjects:
         held = self._beliefs.take(belief, policy, born_ns)
         agreed = self._subject(belief.subject, policy)
         agreed.belief = held
-        if agreed.first_ns is None and not agreed.confirms(
-            self._outcomes.get(belief.subject, _NOTHING)
-        ):
-            agreed.first_ns = born_ns
+        confirms = agreed.confirms(self._outcomes.get(belief.subject, _NOTHING))
+        if not confirms and not self._follows_table(belief.subject):
+            agreed.open_round(now_ns)
         return True
 
     def _belief_objection(self, belief: BeliefSeen, policy: Policy | None) -> str:
@@ -256,6 +317,10 @@ class AgreedSubjects:
             if agreed is None:
                 continue
             outcome = self._outcomes.get(subject, _NOTHING)
+            is_challenged = agreed.belief is not None and agreed.belief.is_challenged
+            agreed.is_steady = not is_challenged and self._follows_table(subject)
+            if agreed.is_steady:
+                agreed.close_round()
             self._join(subject, agreed, outcome, now_ns)
             while agreed.wants_epoch(now_ns, outcome, has_quorum):
                 if room is not None and not _may_begin(agreed, room, now_ns):
@@ -295,8 +360,7 @@ class AgreedSubjects:
     ) -> None:
         ballot, mine = agreed.ballot(now_ns, outcome)
         self._agreement.propose(subject, epoch, BALLOTS.encode(ballot))
-        agreed.opened.pop(epoch, None)
-        agreed.mine[epoch] = mine
+        agreed.mine[epoch] = replace(mine, begun_ns=agreed.opened.pop(epoch, now_ns))
         agreed.put_ns = now_ns
         if mine.request_id:
             agreed.proposals[mine.request_id].epoch = epoch
@@ -374,6 +438,7 @@ class AgreedSubjects:
         data = encode_outcome(outcome, self._agreement.config.outcome_bytes_max)
         self._agreement.settle(ended.subject, ended.epoch, data)
         included = ended.vector[self._robots.index(self._config.robot)] is not None
+        self._note_support(ended.subject, policy, outcome)
         self._apply(ended.subject, OUTCOMES.decode(data), included, now_ns, outputs)
         self._note_evidence(ended.subject, policy, ballots, now_ns)
         if (report := self._deciding.on_evidence) and outcome.decided_epoch > before.decided_epoch:
@@ -447,7 +512,10 @@ class AgreedSubjects:
             # A new decision, or a firmer version of the same one.
             decision = in_force(subject, outcome)
             assert decision is not None
-            outputs.append(DecisionMade(self._with_latency(decision, agreed, now_ns)))
+            self.challenge(subject, None, now_ns)
+            answer = self._deciding.decided(self._with_latency(decision, agreed, now_ns), now_ns)
+            if answer is not None:
+                outputs.append(DecisionMade(answer))
         if agreed is None:
             return
         self._news[subject] = None
@@ -460,7 +528,7 @@ class AgreedSubjects:
                     subject, agreed, mine.request_id, outcome, now_ns, retry_ns, outputs
                 )
             if included:
-                found = in_force(subject, outcome)
+                found = self._deciding.answer(subject, now_ns)
                 self._requests.confirm_reads(agreed, mine.number, found, outputs)
         self._round_ended(agreed, outcome, mine is not None and included, now_ns)
         if agreed.idle:
@@ -474,7 +542,7 @@ class AgreedSubjects:
         begun = [asked_ns for each in agreed.proposals.values() for _, asked_ns in each.waiting]
         begun += list(agreed.opened.values())
         if agreed.first_ns is not None:
-            begun.append(agreed.first_ns)
+            begun.append(min(agreed.first_ns, agreed.born_ns))
         latency_ns = now_ns - min(begun) if begun else 0
         return replace(decision, latency_s=max(0, latency_ns) * 1e-9)
 

@@ -38,7 +38,8 @@ def test_beliefs_of_all_robots_become_one_decision(robots: int, lies: bool, bear
     assert all(len(decisions) == 1 for decisions in made)
     for (decision,) in made:
         assert (decision.status, decision.choice, decision.revision) == (Status.DECIDED, 'cat', 1)
-        assert replace(decision, latency_s=0.0) == replace(made[0][0], latency_s=0.0)
+        measured_locally = {'latency_s': 0.0, 'oldest_age_s': 0.0}
+        assert replace(decision, **measured_locally) == replace(made[0][0], **measured_locally)
         assert 0 <= decision.latency_s < 0.1
     assert len(made[0][0].voters) >= robots - bears
     assert all(is_quiet(swarm, robot) for robot in swarm.robots)

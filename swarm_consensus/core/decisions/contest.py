@@ -1,0 +1,118 @@
+"""
+A pool reduced to the few labels that can win, the *contenders*, and one score for all others.
+
+It serves two purposes, for the rules `log_linear` and `linear`:
+
+**A lower bound of the confidence from summaries.** The leading label gets its lower bound from each
+robot, and all others their upper bounds. In the product, Hoelder's inequality bounds the labels
+that are no contenders: sum_l prod_i p_il^w_i <= prod_i ||p_i||_W^w_i, where W is the sum of the
+weights.
+
+**The test whether a new belief matters.** The pool is a sum S of one vector for each of n robots.
+If robot i has changed by d_i, the true sum is the mean of the n vectors S + n d_i. The sums at
+which a label has at least a given confidence form a convex set. So if no robot finds that S + n d_i
+lowers the confidence by more than a tolerance, all changes together do not either. This method is
+known as geometric monitoring.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Annotated
+
+import numpy as np
+
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.fusion import Floats, normalise
+from swarm_consensus.core.decisions.summary import WHOLE_LABELS_MAX, BeliefBounds, largest
+
+# Unsent beliefs and summaries make the fused confidence at most this much too high.
+CONFIDENCE_TOLERANCE = 0.01
+# The contenders are the leading label, the best labels of the pool, and those of single robots.
+# Without the latter, one dissenter would inflate the bound of all other labels.
+BEST_OF_POOL = 8
+BEST_OF_ROBOTS = 16
+CONTENDERS_MAX = 1 + BEST_OF_POOL + BEST_OF_ROBOTS
+
+
+@value
+class Contest:
+    """
+    The reduced pool of a subject.
+
+    :param contenders: label indexes, the leading label first.
+    :param sums: the weighted sum of the robots' scores for each contender, and then for all other
+        labels together, if there are any.
+    :param weight: sum of the robots' weights.
+    """
+
+    contenders: Annotated[tuple[int, ...], Bounds(length_max=CONTENDERS_MAX)]
+    sums: Annotated[tuple[float, ...], Bounds(length_max=CONTENDERS_MAX + 1)]
+    weight: float
+    robots: int
+
+    def fits(self, labels: int) -> bool:
+        """Return whether a peer's contest is valid for a subject with so many labels."""
+        count = len(self.contenders)
+        return (
+            0 < len(set(self.contenders)) == count
+            and max(self.contenders) < labels
+            and len(self.sums) == min(count + 1, labels)
+            and self.weight > 0.0
+            and self.robots > 0
+        )
+
+    def confidence(self, rule: str) -> float:
+        """Return a lower bound of the fused probability of the leading label."""
+        return float(_shares(rule, np.array(self.sums))[0])
+
+    def scores(self, rule: str, belief: BeliefBounds) -> Floats:
+        """Return what a belief of weight 1 adds to `sums`."""
+        return _scores(rule, belief, list(self.contenders), self.weight)
+
+    def tolerates(self, rule: str, change: Floats) -> bool:
+        """Return whether a robot may keep this change of its weighted scores to itself."""
+        sums = np.array(self.sums)
+        # A peer's sums may overflow. The comparison then fails, and the belief is sent.
+        with np.errstate(all='ignore'):
+            shift = _shares(rule, sums + self.robots * change) - _shares(rule, sums)
+        return bool(np.abs(shift).max() <= CONFIDENCE_TOLERANCE)
+
+
+def contest_of(rule: str, beliefs: Sequence[BeliefBounds], weights: Floats) -> Contest:
+    """Return the contest of at least one belief."""
+    contenders = _contenders(rule, beliefs, weights)
+    weight = float(weights.sum())
+    sums = weights @ np.array([_scores(rule, belief, contenders, weight) for belief in beliefs])
+    return Contest(tuple(contenders), tuple(sums.tolist()), weight, len(beliefs))
+
+
+def _contenders(rule: str, beliefs: Sequence[BeliefBounds], weights: Floats) -> list[int]:
+    listed = np.flatnonzero(np.any([belief.is_exact for belief in beliefs], axis=0))
+    lower = np.array([belief.lower[listed] for belief in beliefs])
+    upper = np.array([belief.upper[listed] for belief in beliefs])
+    if rule == 'linear':
+        lower = np.exp(lower)
+        upper = np.exp(upper)
+    columns = [int((weights @ lower).argmax())]
+    if len(listed) <= WHOLE_LABELS_MAX:
+        columns += range(len(listed))
+    else:
+        columns += largest(weights @ upper, BEST_OF_POOL)
+        columns += largest(lower.max(axis=0), BEST_OF_ROBOTS)
+    return [int(listed[column]) for column in dict.fromkeys(columns)]
+
+
+def _scores(rule: str, belief: BeliefBounds, contenders: list[int], weight: float) -> Floats:
+    has_others = len(contenders) < len(belief.upper)
+    if rule == 'linear':
+        scores: Floats = np.exp(belief.lower[contenders])
+        return np.append(scores, max(0.0, 1.0 - scores.sum())) if has_others else scores
+    scores = belief.upper[contenders]
+    scores[0] = belief.lower[contenders[0]]
+    return np.append(scores, belief.norm_without(contenders, weight)) if has_others else scores
+
+
+def _shares(rule: str, sums: Floats) -> Floats:
+    return np.asarray(sums / sums.sum()) if rule == 'linear' else normalise(sums)

@@ -1,0 +1,219 @@
+"""
+The table of one subject: the newest belief of each robot, and their fusion.
+
+Times are in nanoseconds of the local monotonic clock. A peer's evidence carries its age, so clocks
+are never compared.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Sequence
+from dataclasses import dataclass
+
+import numpy as np
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.contest import Contest, contest_of
+from swarm_consensus.core.decisions.fusion import LOG_RATIO_MIN, Floats, fading, fuse, spread
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.rule_names import POOLS
+from swarm_consensus.core.decisions.summary import BeliefBounds, exact_bounds
+from swarm_consensus.core.decisions.types import Level, RobotEvidence
+
+# Decaying evidence is fused again after at most this fraction of its half-life.
+FADING_STEP = 1 / 256
+
+# The index of the best label, and its probability.
+Leading = tuple[int, float]
+# A rule that only the level AGREED has; None means that it decides nothing.
+AgreedRule = Callable[[Sequence[RobotEvidence]], Leading | None]
+
+
+@value
+class Fused:
+    """
+    The evidence of several robots, fused.
+
+    :param best: index of the most probable label.
+    :param confidence: its probability.
+    :param robots: number of contributing robots.
+    :param voters: sorted names of the contributing robots; () if the names are unknown.
+    :param oldest_ns: age of the oldest evidence.
+    :param spread: disagreement between the robots, 0..1 (fusion.spread); -1 except at level fused.
+    :param doubt: why the requested robustness against lying robots is not guaranteed, or ''.
+    """
+
+    best: int
+    confidence: float
+    robots: int
+    voters: tuple[str, ...]
+    oldest_ns: int
+    spread: float
+    doubt: str = ''
+
+
+@dataclass(slots=True)
+class HeldBelief:
+    """
+    One row of a table.
+
+    :ivar born_ns: when the sensor took the data.
+    :ivar known_bounds: set from the start for a summary, whose `evidence` is only an estimate.
+    """
+
+    evidence: RobotEvidence
+    born_ns: int
+    known_bounds: BeliefBounds | None = None
+
+    @property
+    def bounds(self) -> BeliefBounds:
+        """Return the bounds of each label's log-probability."""
+        if self.known_bounds is None:
+            self.known_bounds = exact_bounds(self.evidence.log_likelihood)
+        return self.known_bounds
+
+    @property
+    def is_summary(self) -> bool:
+        """Return whether only some labels are exact."""
+        return self.known_bounds is not None and bool(self.known_bounds.rest_norms)
+
+    def weight(self, policy: Policy, now_ns: int) -> float:
+        """Return the weight after decay."""
+        return self.evidence.weight * fading(max(0, now_ns - self.born_ns), policy.half_life_ns)
+
+
+@dataclass(slots=True)
+class _Pool:
+    """The unexpired beliefs under one policy, and cached results that hold until `until_ns`."""
+
+    fresh: dict[str, HeldBelief]
+    oldest_born_ns: int
+    until_ns: int | None
+    is_fused: bool = False
+    leading: Leading | None = None
+    spread: float = -1.0
+    contest: Contest | None = None
+
+
+class BeliefTable:
+    """
+    The beliefs on one subject. Queries take a policy, because voters may have different ones.
+
+    :param rule: replaces the policy's fusion rule, if given.
+    """
+
+    def __init__(self, rule: AgreedRule | None = None) -> None:
+        self._rule = rule
+        self._held: dict[str, HeldBelief] = {}
+        self._pools: dict[tuple[str, int, int], _Pool] = {}
+
+    def put(self, belief: HeldBelief) -> bool:
+        """Store a belief unless a newer one of its robot is held; return whether it was stored."""
+        before = self._held.get(belief.evidence.robot)
+        if before is not None and _version(belief.evidence) <= _version(before.evidence):
+            return False
+        self._held[belief.evidence.robot] = belief
+        self._pools.clear()
+        return True
+
+    def remove(self, robots: Collection[str]) -> bool:
+        """Drop the beliefs of these robots, and return whether there were any."""
+        gone = [robot for robot in robots if robot in self._held]
+        for robot in gone:
+            del self._held[robot]
+            self._pools.clear()
+        return bool(gone)
+
+    def fresh(self, policy: Policy, now_ns: int) -> dict[str, HeldBelief]:
+        """Return the unexpired beliefs, sorted by robot; the caller must not change the result."""
+        return self._pool(policy, now_ns).fresh
+
+    def next_expiry_ns(self, policy: Policy, now_ns: int) -> int | None:
+        """Return when the next belief expires, or None if none will."""
+        pool = self._pool(policy, now_ns)
+        if not pool.fresh or not policy.evidence_age_max_ns:
+            return None
+        return pool.oldest_born_ns + policy.evidence_age_max_ns + 1
+
+    def fused(self, policy: Policy, now_ns: int) -> Fused | None:
+        """Return the fusion of the unexpired beliefs, or None if there is none."""
+        pool = self._pool(policy, now_ns)
+        if pool.fresh and not pool.is_fused:
+            self._fuse(pool, policy, now_ns)
+        if pool.leading is None:
+            return None
+        best, confidence = pool.leading
+        return Fused(
+            best=best,
+            confidence=confidence,
+            robots=len(pool.fresh),
+            voters=tuple(pool.fresh),
+            oldest_ns=max(0, now_ns - pool.oldest_born_ns),
+            spread=pool.spread,
+        )
+
+    def contest(self, policy: Policy, now_ns: int) -> Contest | None:
+        """Return the reduced pool; None without beliefs, or if the rule is no pool."""
+        pool = self._pool(policy, now_ns)
+        if pool.contest is None and pool.fresh and policy.fusion in POOLS:
+            bounds = [belief.bounds for belief in pool.fresh.values()]
+            pool.contest = contest_of(policy.fusion, bounds, _weights(pool, policy, now_ns))
+        return pool.contest
+
+    def _pool(self, policy: Policy, now_ns: int) -> _Pool:
+        limit_ns = policy.evidence_age_max_ns
+        key = (policy.fusion, limit_ns, policy.half_life_ns)
+        pool = self._pools.get(key)
+        if pool is not None and (pool.until_ns is None or now_ns <= pool.until_ns):
+            return pool
+        # Sorted, so that robots with the same evidence get bit-identical sums.
+        fresh = {
+            robot: belief
+            for robot, belief in sorted(self._held.items())
+            if not limit_ns or now_ns - belief.born_ns <= limit_ns
+        }
+        oldest_born_ns = min([belief.born_ns for belief in fresh.values()], default=now_ns)
+        ends_ns = [oldest_born_ns + limit_ns] if limit_ns else []
+        if policy.half_life_ns:
+            ends_ns.append(now_ns + int(policy.half_life_ns * FADING_STEP))
+        pool = _Pool(fresh, oldest_born_ns, min(ends_ns, default=None))
+        self._pools[key] = pool
+        return pool
+
+    def _fuse(self, pool: _Pool, policy: Policy, now_ns: int) -> None:
+        beliefs = pool.fresh.values()
+        weights = _weights(pool, policy, now_ns)
+        has_summary = any(belief.is_summary for belief in beliefs)
+        if self._rule is not None:
+            pool.leading = self._rule([belief.evidence for belief in beliefs])
+        elif has_summary and (contest := self.contest(policy, now_ns)) is not None:
+            pool.leading = (contest.contenders[0], contest.confidence(policy.fusion))
+        else:
+            pool.leading = leading_of(fuse(policy.fusion, _rows(pool), weights))
+        # The other levels have no field for the spread, and it costs as much as the fusion.
+        if policy.level is Level.FUSED:
+            pool.spread = spread(_rows(pool), weights)
+        pool.is_fused = True
+
+
+def leading_of(probabilities: Floats) -> Leading:
+    """Return the best label of a distribution and its probability."""
+    best = int(probabilities.argmax())
+    return best, float(probabilities[best])
+
+
+def _version(evidence: RobotEvidence) -> tuple[int, int]:
+    return evidence.incarnation, evidence.sequence
+
+
+def _weights(pool: _Pool, policy: Policy, now_ns: int) -> Floats:
+    weights = [belief.weight(policy, now_ns) for belief in pool.fresh.values()]
+    return np.array(weights, dtype=np.float64)
+
+
+def _rows(pool: _Pool) -> Floats:
+    numbers = [belief.evidence.log_likelihood for belief in pool.fresh.values()]
+    rows = np.array(numbers, dtype=np.float64)
+    rows -= rows.max(axis=1, keepdims=True)
+    np.maximum(rows, LOG_RATIO_MIN, out=rows)
+    return rows

@@ -1,0 +1,251 @@
+"""
+Chooses which beliefs of this robot enter the tables, its own and those of its peers alike.
+
+A belief that matters is sent at once (contest.py). Any other is withheld, and the newest is sent as
+a *renewal* well before the previous one expires. Each message stands alone, and carries the age of
+its own image, so a loss or a restart needs no special repair.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from dataclasses import dataclass
+
+import numpy as np
+
+from swarm_consensus.core.base.units import MILLISECOND
+from swarm_consensus.core.base.values import replace, value
+from swarm_consensus.core.decisions.contest import CONFIDENCE_TOLERANCE, Contest
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.rule_names import POOLS
+from swarm_consensus.core.decisions.subjects import EvidenceResult
+from swarm_consensus.core.decisions.summary import (
+    WHOLE_LABELS_MAX,
+    BeliefSummary,
+    summarize,
+    summary_bounds,
+)
+from swarm_consensus.core.decisions.table import HeldBelief
+from swarm_consensus.core.decisions.timers import SubjectTimers
+from swarm_consensus.core.decisions.types import Gossip, Level, RobotEvidence
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.subjects.coordinator import SUBJECT_CHARACTERS_MAX
+from swarm_consensus.core.subjects.messages import BeliefSeen
+
+# The period of renewals grows with the swarm, from this minimum.
+RENEWAL_NS_MIN = 500 * MILLISECOND
+RENEWAL_NS_PER_ROBOT = 100 * MILLISECOND
+# At least this many periods fit into the rest of a belief's life, so that a renewal may be lost.
+RENEWALS_PER_LIFE = 3
+# A probability that changes by this much is sent even if the other robots outweigh it now.
+PROBABILITY_STEP = 0.2
+# The summary of one image is sent again at most this often, to list new contenders.
+REFINEMENTS_MAX = 3
+
+
+@value
+class OutgoingBelief:
+    """
+    A belief that this robot's table has accepted, and that its peers need.
+
+    :param summary: to be sent instead of the log-likelihoods, if given.
+    :param is_routine: whether it renews the belief of a fast camera, so that the next follows soon.
+    """
+
+    evidence: RobotEvidence
+    summary: BeliefSummary | None
+    is_routine: bool
+
+
+@dataclass(slots=True)
+class _Stream:
+    """
+    This robot's beliefs on one open subject.
+
+    :ivar newest: the whole newest belief.
+    :ivar withheld: number of beliefs since the last one that was sent.
+    :ivar refinements: how often `newest` was sent again.
+    """
+
+    newest: HeldBelief
+    withheld: int = 0
+    refinements: int = 0
+    renewal_ns: int = 0
+
+
+def renewal_period_ns(robots: int, life_ns: int | None) -> int:
+    """Return the time until the renewal of something that expires in `life_ns`, or never."""
+    period_ns = max(RENEWAL_NS_MIN, robots * RENEWAL_NS_PER_ROBOT)
+    return period_ns if life_ns is None else min(period_ns, life_ns // RENEWALS_PER_LIFE)
+
+
+class OwnBeliefs:
+    """
+    The newest belief of this robot on each open subject.
+
+    :param contest: returns the swarm's reduced pool of a subject, given the time.
+    :param send: passes a belief to the peers.
+    """
+
+    def __init__(
+        self,
+        core: Core,
+        *,
+        contest: Callable[[str, int], Contest | None],
+        send: Callable[[OutgoingBelief], None],
+    ) -> None:
+        self._config = core.config
+        self._incarnation = core.incarnation
+        self._deciding = core.deciding
+        self._touched = core.touched
+        self._contest = contest
+        self._send = send
+        # A belief without a hash has the labels of swarm.yaml, also after a model was pushed.
+        self._hashes = {policy.name: policy.labels_hash for policy in core.config.policies}
+        self._streams: dict[str, _Stream] = {}
+        self._renewals = SubjectTimers()
+        self._sequence = 0
+
+    @property
+    def due_ns(self) -> int | None:
+        """Return the time of the next renewal."""
+        return self._renewals.due_ns
+
+    def take(self, belief: BeliefSeen, policy: Policy, now_ns: int) -> None:
+        """Send a new belief, withhold it, or count it as invalid."""
+        deciding = self._deciding
+        if len(belief.subject) > SUBJECT_CHARACTERS_MAX:
+            # Peers would reject a message with such a long subject (docs/wire.md).
+            deciding.dropped['SUBJECT_TOO_LONG'] += 1
+            return
+        is_agreed = policy.level is Level.AGREED
+        agreed_weight = deciding.agreed_weight(self._config.robot) if is_agreed else None
+        evidence = RobotEvidence(
+            robot=self._config.robot,
+            incarnation=self._incarnation,
+            sequence=0,
+            subject=belief.subject,
+            labels_hash=belief.labels_hash or self._hashes[policy.name],
+            log_likelihood=belief.log_likelihood,
+            weight=agreed_weight or deciding.weight,
+            age_us=max(belief.age_ns, 0) // 1000,
+        )
+        if deciding.is_final(belief.subject):
+            result = EvidenceResult.DECIDED
+        else:
+            result = deciding.subjects.check(evidence, now_ns)
+        if result is not EvidenceResult.ACCEPTED:
+            deciding.dropped[result.name] += 1
+            return
+        newest = HeldBelief(evidence, now_ns - evidence.age_us * 1000)
+        stream = self._streams.setdefault(belief.subject, _Stream(newest))
+        stream.newest = newest
+        stream.withheld += 1
+        stream.refinements = 0
+        self._consider(belief.subject, stream, policy, now_ns)
+
+    def step(self, changed: Iterable[str], now_ns: int) -> None:
+        """Send the renewals that are due, and the beliefs that matter since a table has changed."""
+        if not self._streams:
+            return
+        for subject in sorted({*changed, *self._renewals.take_due(now_ns)}):
+            stream = self._streams.get(subject)
+            policy = self._deciding.policy(subject)
+            if stream is None or policy is None:
+                continue
+            if stream.newest.evidence.labels_hash == policy.labels_hash:
+                self._consider(subject, stream, policy, now_ns)
+
+    def close(self, subject: str) -> None:
+        """Drop the belief on a subject that is no longer open."""
+        self._streams.pop(subject, None)
+        self._renewals.cancel(subject)
+
+    def _consider(self, subject: str, stream: _Stream, policy: Policy, now_ns: int) -> None:
+        """Send the newest belief if that is due or matters."""
+        summarizes = self._summarizes(policy)
+        if not stream.withheld and not (summarizes and stream.refinements < REFINEMENTS_MAX):
+            return
+        sent = self._deciding.subjects.beliefs(subject, now_ns).get(self._config.robot)
+        if not self._may_withhold(policy) or (sent is None and not summarizes):
+            self._publish(stream, stream.newest, None, now_ns)
+            return
+        contest = self._contest(subject, now_ns) if policy.gossip is Gossip.EXACT else None
+        contenders = [] if contest is None else list(contest.contenders)
+        if not stream.withheld and (sent is None or sent.bounds.is_exact[contenders].all()):
+            return
+        candidate = stream.newest
+        summary = summarize(candidate.bounds, contenders) if summarizes else None
+        if summary is not None:
+            bounds = summary_bounds(summary, len(policy.labels))
+            candidate = HeldBelief(candidate.evidence, candidate.born_ns, bounds)
+        if sent is None or _matters(candidate, sent, contest, policy, now_ns):
+            self._publish(stream, candidate, summary, now_ns)
+        elif stream.withheld and now_ns >= stream.renewal_ns:
+            self._publish(stream, candidate, summary, now_ns, is_routine=stream.withheld > 1)
+        elif stream.withheld:
+            self._renewals.set(subject, stream.renewal_ns)
+
+    def _may_withhold(self, policy: Policy) -> bool:
+        # Averaging sends sums at its own pace.
+        return policy.gossip is not Gossip.AVERAGING and self._deciding.peers_keep_tables()
+
+    def _summarizes(self, policy: Policy) -> bool:
+        # A final decision is made once, from whole beliefs. Another policy may have another rule.
+        return (
+            len(policy.labels) > WHOLE_LABELS_MAX
+            and policy.follows
+            and policy.fusion in POOLS
+            and policy.gossip is Gossip.EXACT
+            and self._deciding.peers_keep_tables()
+            and not self._deciding.policies_differ
+        )
+
+    def _publish(
+        self,
+        stream: _Stream,
+        belief: HeldBelief,
+        summary: BeliefSummary | None,
+        now_ns: int,
+        *,
+        is_routine: bool = False,
+    ) -> None:
+        subject = belief.evidence.subject
+        age_ns = now_ns - belief.born_ns
+        self._sequence += 1
+        evidence = replace(belief.evidence, sequence=self._sequence, age_us=-(-age_ns // 1000))
+        if summary is not None:
+            evidence = replace(evidence, log_likelihood=belief.bounds.estimate())
+        result = self._deciding.offer(evidence, now_ns, belief.known_bounds)
+        policy = self._deciding.policy(subject)
+        if result is not EvidenceResult.ACCEPTED or policy is None:
+            self.close(subject)
+            return
+        if not stream.withheld:
+            stream.refinements += 1
+        stream.withheld = 0
+        life_ns = policy.evidence_age_max_ns - age_ns if policy.evidence_age_max_ns else None
+        stream.renewal_ns = now_ns + renewal_period_ns(len(self._config.robots), life_ns)
+        self._renewals.cancel(subject)
+        self._touched.add(subject)
+        self._send(OutgoingBelief(evidence, summary, is_routine))
+
+
+def _matters(
+    new: HeldBelief, sent: HeldBelief, contest: Contest | None, policy: Policy, now_ns: int
+) -> bool:
+    """Return whether the tables need a belief that would replace `sent`."""
+    step = np.abs(np.exp(new.bounds.upper) - np.exp(sent.bounds.upper)).max()
+    if step > PROBABILITY_STEP or new.evidence.weight != sent.evidence.weight:
+        return True
+    if contest is not None:
+        after = new.weight(policy, now_ns) * contest.scores(policy.fusion, new.bounds)
+        before = sent.weight(policy, now_ns) * contest.scores(policy.fusion, sent.bounds)
+        return not contest.tolerates(policy.fusion, after - before)
+    if policy.level is Level.AGREED:
+        # The confidence comes from ballots, which carry the whole newest belief.
+        has_new_label = new.bounds.upper.argmax() != sent.bounds.upper.argmax()
+        return bool(has_new_label or step > CONFIDENCE_TOLERANCE)
+    # If no probability changes by more than a factor, neither does a median or a trimmed mean.
+    factor = np.abs(new.bounds.upper - sent.bounds.upper).max()
+    return bool(policy.half_life_ns or factor > CONFIDENCE_TOLERANCE)

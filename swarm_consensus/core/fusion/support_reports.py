@@ -1,0 +1,157 @@
+"""
+The leader's reports to the learners of a large swarm, which hold no tables (evidence_routes.py).
+
+A learner needs the support of each committed decision, to tell its age and let it expire. It also
+needs the reduced pool, to tell whether its own beliefs matter.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+from swarm_consensus.core.decisions.contest import CONFIDENCE_TOLERANCE, Contest
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.timers import SubjectTimers
+from swarm_consensus.core.decisions.types import LIVE_FORMAT, Level
+from swarm_consensus.core.fusion.own_beliefs import RENEWAL_NS_MIN, RENEWALS_PER_LIFE
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.formats import known_format
+from swarm_consensus.core.subjects.support import Support
+from swarm_consensus.core.subjects.support_report import ReportedSupport, SupportReport
+
+
+@dataclass(slots=True)
+class _Reported:
+    """The last report on an open subject, and the newest label with firm support in it."""
+
+    sent_ns: int
+    firm_label: str
+    contest: Contest | None
+
+
+class SupportReports:
+    """Sends reports as the leader, and takes them as a learner."""
+
+    def __init__(self, core: Core) -> None:
+        self._core = core
+        self._deciding = core.deciding
+        self._is_enabled = known_format(core.config) >= LIVE_FORMAT
+        self._reported: dict[str, _Reported] = {}
+        self._timers = SubjectTimers()
+        # The leader's contest of each subject that is open here.
+        self._contests: dict[str, Contest] = {}
+
+    # -- learner -----------------------------------------------------------------------------------
+
+    def receive(self, sender: str, report: SupportReport, now_ns: int) -> None:
+        """Take a report, if it is from a voter and this robot needs it."""
+        deciding = self._deciding
+        if not deciding.partial or sender not in self._core.raft.membership.voters:
+            return
+        policy = self._committed_policy(report.subject)
+        if policy is None or report.labels_hash != policy.labels_hash:
+            deciding.dropped['WRONG_LABELS'] += 1
+            return
+        if report.contest is not None and not report.contest.fits(len(policy.labels)):
+            deciding.dropped['MALFORMED'] += 1
+            return
+        for told in report.supports:
+            born_ns = now_ns - told.age_us * 1000
+            support = Support(told.label, told.is_firm, told.confidence, born_ns)
+            deciding.support.note(report.subject, support)
+        if report.contest is not None and report.subject in deciding.subjects.open:
+            self._contests[report.subject] = report.contest
+            self._core.touched.add(report.subject)
+
+    def contest(self, subject: str, now_ns: int) -> Contest | None:
+        """Return the reduced pool of the swarm's evidence, as far as this robot knows it."""
+        policy = self._deciding.policy(subject)
+        reported = self._contests.get(subject) if self._deciding.partial else None
+        # A pushed model may have changed the labels since the report.
+        if reported is not None and policy is not None and reported.fits(len(policy.labels)):
+            return reported
+        return self._deciding.subjects.contest(subject, now_ns)
+
+    def close(self, subject: str) -> None:
+        """Drop the state of a subject that is no longer open; its last report is still sent."""
+        self._contests.pop(subject, None)
+        self._reported.pop(subject, None)
+
+    # -- leader ------------------------------------------------------------------------------------
+
+    @property
+    def due_ns(self) -> int | None:
+        """Return the time of the next report."""
+        return self._timers.due_ns
+
+    def step(self, judged: Iterable[str], now_ns: int) -> None:
+        """Send the reports that are due, after these subjects were judged."""
+        core = self._core
+        leads = core.raft.leader == core.config.robot
+        if not (leads and core.sender.overlay.large and self._is_enabled):
+            self._timers.take_due(now_ns)
+            return
+        for subject in judged:
+            if (policy := self._committed_policy(subject)) is not None:
+                self._timers.set_earlier(subject, self._next_report_ns(subject, policy, now_ns))
+        for subject in self._timers.take_due(now_ns):
+            self._report(subject, now_ns)
+
+    def _next_report_ns(self, subject: str, policy: Policy, now_ns: int) -> int:
+        # Routine reports on all subjects leave together, in one frame.
+        routine_ns = (now_ns // RENEWAL_NS_MIN + 1) * RENEWAL_NS_MIN
+        if not policy.follows:
+            return routine_ns
+        reported = self._reported.get(subject)
+        if self._firm_label(subject) != ('' if reported is None else reported.firm_label):
+            return now_ns
+        contest = self._deciding.subjects.contest(subject, now_ns)
+        if reported is not None and _has_moved(contest, reported.contest, policy):
+            return min(routine_ns, reported.sent_ns + self._core.config.belief_resend_ns)
+        return routine_ns
+
+    def _report(self, subject: str, now_ns: int) -> None:
+        core = self._core
+        policy = self._committed_policy(subject)
+        supports = self._deciding.support.known(subject)
+        voters = core.raft.membership.voters
+        learners = tuple(robot for robot in core.members.alive(now_ns) if robot not in voters)
+        if policy is None or not supports or not learners:
+            return
+        contest = self._deciding.subjects.contest(subject, now_ns)
+        told = tuple(_as_reported(support, now_ns) for support in supports)
+        report = SupportReport(subject, policy.labels_hash, told, contest)
+        core.sender.offer(report, learners, f'support {subject}')
+        if subject not in self._deciding.subjects.open:
+            return
+        before = self._reported.get(subject)
+        firm_label = self._firm_label(subject)
+        self._reported[subject] = _Reported(now_ns, firm_label, contest)
+        life_ns = supports[-1].born_ns + policy.expires_after_ns - now_ns
+        if policy.expires_after_ns and life_ns > 0:
+            # A lost report would make the decision expire on that learner, so it is repeated.
+            delay_ns = max(life_ns // RENEWALS_PER_LIFE, core.config.tick_ns)
+            if before is None or before.firm_label != firm_label:
+                delay_ns = min(delay_ns, core.config.belief_resend_ns)
+            self._timers.set(subject, now_ns + delay_ns)
+
+    def _firm_label(self, subject: str) -> str:
+        supports = reversed(self._deciding.support.known(subject))
+        return next((support.label for support in supports if support.is_firm), '')
+
+    def _committed_policy(self, subject: str) -> Policy | None:
+        policy = self._deciding.policy(subject)
+        return policy if policy is not None and policy.level is Level.COMMITTED else None
+
+
+def _as_reported(support: Support, now_ns: int) -> ReportedSupport:
+    age_us = max(0, -(-(now_ns - support.born_ns) // 1000))
+    return ReportedSupport(support.label, support.is_firm, min(support.confidence, 1.0), age_us)
+
+
+def _has_moved(contest: Contest | None, before: Contest | None, policy: Policy) -> bool:
+    if contest is None or before is None:
+        return False
+    change = contest.confidence(policy.fusion) - before.confidence(policy.fusion)
+    return contest.contenders[0] != before.contenders[0] or abs(change) > CONFIDENCE_TOLERANCE

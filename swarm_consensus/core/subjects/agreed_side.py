@@ -1,0 +1,25 @@
+"""What the coordinator needs from the level AGREED to follow its subjects with a table."""
+
+from __future__ import annotations
+
+from typing import Protocol
+
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.table import AgreedRule
+from swarm_consensus.core.decisions.types import Decision, Verdict
+
+
+class AgreedSide(Protocol):
+    """At this level a table decides nothing: it gives the support, and says when to vote again."""
+
+    def current(self, subject: str) -> Decision | None:
+        """Return the decision in force, whether or not it has expired."""
+
+    def weight(self, robot: str) -> float | None:
+        """Return the weight of a robot's ballots, or None if they do not count."""
+
+    def terms(self, policy: Policy) -> tuple[Policy, AgreedRule | None]:
+        """Return the policy and rule by which a table gives the same result as ballots."""
+
+    def challenge(self, subject: str, verdict: Verdict | None, now_ns: int) -> None:
+        """Set the verdict of the table that would replace the decision; None if there is none."""

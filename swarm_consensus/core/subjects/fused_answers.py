@@ -1,0 +1,70 @@
+"""The answers of the level FUSED, which each robot keeps in memory."""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+
+from swarm_consensus.core.decisions.types import Decision, Level, Verdict
+
+# An answer is published again when its confidence has changed by this much.
+CONFIDENCE_STEP = 0.01
+# With more answers, the one whose subject has been without a verdict longest is forgotten.
+ANSWERS_MAX = 100_000
+
+
+class FusedAnswers:
+    """The last published answer on each fused subject of one robot."""
+
+    def __init__(self, robot: str) -> None:
+        self._robot = robot
+        # Ordered from least to most recently judged.
+        self._answers: OrderedDict[str, Decision] = OrderedDict()
+
+    def get(self, subject: str) -> Decision | None:
+        """Return the answer on a subject."""
+        return self._answers.get(subject)
+
+    def forget(self, subject: str) -> None:
+        """Drop the answer on a subject."""
+        self._answers.pop(subject, None)
+
+    def has_same_basis(self, subject: str, verdict: Verdict) -> bool:
+        """Return whether a verdict has the label, status and robots of the answer."""
+        answer = self._answers.get(subject)
+        return (
+            answer is not None
+            and (answer.choice, answer.status) == (verdict.choice, verdict.status)
+            and (answer.voters, answer.robots) == (verdict.voters, verdict.robots)
+        )
+
+    def confirms(self, subject: str, verdict: Verdict) -> bool:
+        """Return whether a verdict is too close to the answer to be published."""
+        if not self.has_same_basis(subject, verdict):
+            return False
+        self._answers.move_to_end(subject)
+        return abs(self._answers[subject].confidence - verdict.confidence) < CONFIDENCE_STEP
+
+    def revise(self, subject: str, verdict: Verdict, *, reason: str, latency_ns: int) -> Decision:
+        """Make a verdict the next revision of the answer."""
+        before = self._answers.pop(subject, None)
+        if len(self._answers) >= ANSWERS_MAX:
+            self._answers.popitem(last=False)
+        self._answers[subject] = Decision(
+            subject=subject,
+            revision=1 if before is None else before.revision + 1,
+            choice=verdict.choice,
+            value=b'',
+            confidence=verdict.confidence,
+            level=Level.FUSED,
+            status=verdict.status,
+            index=0,
+            term=0,
+            proposer=self._robot,
+            voters=verdict.voters,
+            latency_s=latency_ns * 1e-9,
+            reason=reason,
+            robots=verdict.robots,
+            oldest_age_s=verdict.oldest_ns * 1e-9,
+            spread=verdict.spread,
+        )
+        return self._answers[subject]

@@ -1,0 +1,238 @@
+"""
+When evidence last supported each decision, and the expiry of decisions without support.
+
+Evidence supports a decision if it has a quorum and the same best label. For the status DECIDED it
+must also be *firm*: it must reach the policy's confidence. Support is as old as the oldest belief
+in that evidence.
+
+All this is local to a robot and its boot. So a robot that is cut off lets a decision expire without
+the log, and after a restart a decision that can expire has expired until evidence supports it.
+"""
+
+from __future__ import annotations
+
+from collections import OrderedDict
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+
+from swarm_consensus.core.base.values import replace, value
+from swarm_consensus.core.decisions.policy import Policies
+from swarm_consensus.core.decisions.timers import SubjectTimers
+from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
+from swarm_consensus.core.subjects.belief_health import seconds
+
+# Number of subjects whose support is remembered. The age of the others' is unknown.
+SUBJECTS_MAX = 20_000
+# Support is also kept for a few other labels, because evidence arrives before its decision.
+SUPPORTS_MAX = 5
+
+
+@value
+class Support:
+    """
+    Evidence of a quorum for one label.
+
+    :param born_ns: sensor time of its oldest belief.
+    """
+
+    label: str
+    is_firm: bool
+    confidence: float
+    born_ns: int
+
+
+@dataclass(slots=True)
+class _Watched:
+    """
+    A decision that can expire, and that subscribers do not know to have expired.
+
+    :ivar until_ns: when subscribers must be told, unless support arrives.
+    :ivar is_published: False while a new decision waits for its evidence to arrive.
+    """
+
+    decision: Decision
+    until_ns: int
+    is_published: bool
+
+
+class DecisionSupport:
+    """
+    The support of one robot's decisions.
+
+    :param grace_ns: how long a new decision waits for its evidence, which the log may overtake.
+    :param decision: returns the decision in force on a subject, whether or not it has expired.
+    :param describe: describes the present evidence on a subject, given the time.
+    """
+
+    def __init__(
+        self,
+        policies: Policies,
+        *,
+        grace_ns: int,
+        decision: Callable[[str], Decision | None],
+        describe: Callable[[str, int], str],
+    ) -> None:
+        self._policies = policies
+        self._grace_ns = grace_ns
+        self._decision = decision
+        self._describe = describe
+        # Both the subjects and their entries are ordered from least to most recently noted.
+        self._supports: OrderedDict[str, list[Support]] = OrderedDict()
+        self._watched: dict[str, _Watched] = {}
+        self._timers = SubjectTimers()
+        self._renewed: dict[str, None] = {}
+        self._forgotten: list[Decision] = []
+
+    def note(self, subject: str, support: Support) -> None:
+        """Record the result of the evidence on a subject."""
+        supports = self._supports.setdefault(subject, [])
+        self._supports.move_to_end(subject)
+        for before in supports:
+            if (before.label, before.is_firm) == (support.label, support.is_firm):
+                supports.remove(before)
+                # A slow robot's belief does not make the support older than it was without it.
+                support = replace(support, born_ns=max(support.born_ns, before.born_ns))
+                break
+        supports.append(support)
+        if len(supports) > SUPPORTS_MAX:
+            decision = self._decision(subject)
+            choice = '' if decision is None else decision.choice
+            supports.remove(next(other for other in supports if other.label != choice))
+        if len(self._supports) > SUBJECTS_MAX:
+            self._supports.popitem(last=False)
+        policy = self._policies.find(subject)
+        if policy is not None and policy.expires_after_ns:
+            self._renewed[subject] = None
+
+    def known(self, subject: str) -> Sequence[Support]:
+        """Return the support for a subject's recent labels, the newest last."""
+        return self._supports.get(subject, ())
+
+    def forget(self, subject: str, now_ns: int) -> None:
+        """Drop all state of a subject. A decision that could still expire does so now."""
+        if (watched := self._watched.get(subject)) is not None:
+            age_s = self.answer(watched.decision, now_ns).oldest_age_s
+            reason = f"'{watched.decision.choice}' was forgotten (keep)"
+            self._forgotten.append(_withdrawn(watched.decision, reason, age_s))
+        self._supports.pop(subject, None)
+        self._unwatch(subject)
+
+    # -- answers -----------------------------------------------------------------------------------
+
+    def answer(self, decision: Decision, now_ns: int) -> Decision:
+        """Return a decision in force with the age of its support, or UNDECIDED if it expired."""
+        if is_proposed(decision):
+            return decision
+        support = self._support_of(decision)
+        age_s = -1.0 if support is None else max(0, now_ns - support.born_ns) * 1e-9
+        lifetime_ns = self._lifetime_ns(decision)
+        if lifetime_ns and (support is None or now_ns - support.born_ns > lifetime_ns):
+            return _withdrawn(decision, self._expiry_reason(decision, support, now_ns), age_s)
+        confidence = decision.confidence
+        policy = self._policies.find(decision.subject)
+        if support is not None and policy is not None and policy.follows:
+            # The age of new evidence must not vouch for the confidence of old evidence.
+            confidence = min(confidence, support.confidence)
+        return replace(decision, confidence=confidence, oldest_age_s=age_s)
+
+    def _support_of(self, decision: Decision) -> Support | None:
+        needs_firm = decision.status is Status.DECIDED
+        for support in reversed(self.known(decision.subject)):
+            if support.label == decision.choice and (support.is_firm or not needs_firm):
+                return support
+        return None
+
+    def _lifetime_ns(self, decision: Decision) -> int:
+        """Return the age of its support at which a decision expires; 0 if it never does."""
+        policy = self._policies.find(decision.subject)
+        return 0 if policy is None or is_proposed(decision) else policy.expires_after_ns
+
+    def _expiry_reason(self, decision: Decision, support: Support | None, now_ns: int) -> str:
+        cause = 'this robot knows of no evidence for it'
+        if support is not None:
+            cause = f'the last evidence for it is {seconds(now_ns - support.born_ns)} old'
+        present = self._describe(decision.subject, now_ns)
+        return f"'{decision.choice}' has expired (expires_after): {cause}; now there is {present}"
+
+    # -- notifications -----------------------------------------------------------------------------
+
+    def announce(self, decision: Decision, now_ns: int) -> Decision | None:
+        """Return a new decision as it is to be published, or None if it waits for its evidence."""
+        answer = self.answer(decision, now_ns)
+        if answer.expired:
+            until_ns = now_ns + self._grace_ns
+            if (before := self._watched.get(decision.subject)) is not None:
+                # Subscribers still hold the previous decision, which must expire in time.
+                until_ns = min(until_ns, before.until_ns)
+            self._watch(_Watched(decision, until_ns, is_published=False))
+            return None
+        if self._lifetime_ns(decision):
+            self._watch_published(decision)
+        else:
+            self._unwatch(decision.subject)
+        # All robots publish a new decision with the same confidence.
+        return replace(answer, confidence=decision.confidence)
+
+    @property
+    def due_ns(self) -> int | None:
+        """Return when `take_changes` must be called next, if no support arrives."""
+        return self._timers.due_ns
+
+    def take_changes(self, now_ns: int) -> list[Decision]:
+        """Return the answers to publish, because a decision has expired or has support again."""
+        if not (self._watched or self._renewed or self._forgotten):
+            return []
+        subjects = dict.fromkeys([*self._renewed, *self._timers.take_due(now_ns)])
+        self._renewed.clear()
+        answers = [*self._forgotten, *[self._review(subject, now_ns) for subject in subjects]]
+        self._forgotten.clear()
+        return [answer for answer in answers if answer is not None]
+
+    def _review(self, subject: str, now_ns: int) -> Decision | None:
+        watched = self._watched.get(subject)
+        decision = self._decision(subject) if watched is None else watched.decision
+        if decision is None or not self._lifetime_ns(decision):
+            return None
+        answer = self.answer(decision, now_ns)
+        if answer.expired:
+            if watched is None or (not watched.is_published and now_ns < watched.until_ns):
+                return None
+            self._unwatch(subject)
+            return answer
+        if watched is not None and not watched.is_published:
+            return self.announce(decision, now_ns)
+        self._watch_published(decision)
+        return replace(answer, latency_s=0.0) if watched is None else None
+
+    def _watch_published(self, decision: Decision) -> None:
+        support = self._support_of(decision)
+        assert support is not None
+        until_ns = support.born_ns + self._lifetime_ns(decision) + 1
+        self._watch(_Watched(decision, until_ns, is_published=True))
+
+    def _watch(self, watched: _Watched) -> None:
+        self._watched[watched.decision.subject] = watched
+        self._timers.set(watched.decision.subject, watched.until_ns)
+
+    def _unwatch(self, subject: str) -> None:
+        self._watched.pop(subject, None)
+        self._timers.cancel(subject)
+
+
+def _withdrawn(decision: Decision, reason: str, age_s: float) -> Decision:
+    """Return the answer without a choice that takes the place of an expired decision."""
+    return replace(
+        no_answer(decision.subject, decision.level, Status.UNDECIDED, reason),
+        revision=decision.revision,
+        index=decision.index,
+        term=decision.term,
+        proposer=decision.proposer,
+        oldest_age_s=age_s,
+    )
+
+
+def is_proposed(decision: Decision) -> bool:
+    """Return whether a decision is a value that a program proposed, not a result of evidence."""
+    if decision.level is Level.AGREED:
+        return bool(decision.proposer)
+    return decision.level is Level.COMMITTED and not decision.voters

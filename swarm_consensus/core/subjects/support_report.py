@@ -1,0 +1,35 @@
+"""The message by which the leader tells learners what its table says (docs/wire.md)."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.contest import Contest
+from swarm_consensus.core.subjects.support import SUPPORTS_MAX
+
+
+@value
+class ReportedSupport:
+    """A `Support`, with the age of its oldest belief at the time of the report."""
+
+    label: str
+    is_firm: bool
+    confidence: Annotated[float, Bounds(minimum=0, maximum=1)]
+    age_us: int
+
+
+@value
+class SupportReport:
+    """
+    The leader's evidence on one committed subject.
+
+    :param supports: the support for the recent labels, the newest last.
+    :param contest: the reduced pool; None if the subject is closed, or its rule is no pool.
+    """
+
+    subject: str
+    labels_hash: int
+    supports: Annotated[tuple[ReportedSupport, ...], Bounds(length_max=SUPPORTS_MAX)]
+    contest: Contest | None
