@@ -193,9 +193,12 @@ class AgreedSubjects:
         if belief is None:
             return
         belief.is_challenged = verdict is not None
-        agreed = self._room(subject) if verdict and self._follows_table(subject) else None
-        if agreed is None or verdict is None:
+        if verdict is None or not self._follows_table(subject):
             return
+        agreed = self._room(subject)
+        if agreed is None:
+            return
+        # An epoch may have left out the ballot that matters, so counted evidence is tried again.
         belief.tried = 0
         # The table has already waited for the deadline.
         is_late = verdict.status is Status.LOW_CONFIDENCE
