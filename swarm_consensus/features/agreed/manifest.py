@@ -2,6 +2,7 @@
 
 from functools import partial
 
+from swarm_consensus.core.decisions.types import LIVE_FORMAT
 from swarm_consensus.core.manifest import (
     Diagnostic,
     Manifest,
@@ -44,12 +45,14 @@ MANIFEST = Manifest(
         _bulk(68, 'protocol.messages:OutcomeNotification', coalescing=('subject',)),
         _bulk(69, 'protocol.messages:StandingsWanted', coalescing=('after',)),
         _bulk(70, 'protocol.messages:Standings', coalescing=('after',)),
+        _bulk(71, 'runtime.retention:InstancesUsed', format=LIVE_FORMAT),
         _bulk(79, 'runtime.accusations:Accusation', coalescing=('first.sender',)),
     ),
     records=(
         RecordKind('said/', 1, 'protocol.effects:SaidKept'),
         RecordKind('input/', 2, 'protocol.effects:InputKept'),
         RecordKind('subject/', 3, 'protocol.effects:SubjectKept'),
+        RecordKind('ages/', 4, 'runtime.retention:AgesKept'),
         RecordKind('accused/', 79, 'runtime.accusations:Accusation'),
     ),
     diagnostics=(

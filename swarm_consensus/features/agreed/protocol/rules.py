@@ -144,7 +144,7 @@ def judge(
         plus = f'{finding.reason}; the proposals of {refused} more do not count'
         finding = replace(finding, reason=plus)
     finding = replace(finding, reason=finding.reason[:REASON_CHARACTERS_MAX])
-    after = _after(before, epoch, finding)
+    after = _after(policy, before, epoch, finding)
     ends = [
         RequestEnd(
             robot,
@@ -337,6 +337,9 @@ def _sure_enough(
             return _Finding(f'{text}, and the deadline has passed')
         status = Status.LOW_CONFIDENCE
     proposers = [vote for vote in votes if vote.proposes and vote.choice == choice]
+    if policy.expires_after_ns and len(proposers) < min(court.honest, court.support(policy)):
+        # A proposed value never expires, so liars alone must not make the decision one.
+        proposers = []
     return _Finding(
         status=status,
         choice=choice,
@@ -388,7 +391,7 @@ def _names(votes: Iterable[_Vote]) -> tuple[str, ...]:
 # -- from a finding to an outcome -----------------------------------------------------------------
 
 
-def _after(before: EpochOutcome, epoch: int, finding: _Finding) -> EpochOutcome:
+def _after(policy: Policy, before: EpochOutcome, epoch: int, finding: _Finding) -> EpochOutcome:
     """Return the outcome of an epoch, without its requests."""
     unchanged = replace(
         before, epoch=epoch, status=finding.status, reason=finding.reason, requests=()
@@ -402,7 +405,10 @@ def _after(before: EpochOutcome, epoch: int, finding: _Finding) -> EpochOutcome:
         and (finding.value == before.value or not (finding.proposer or finding.value))
     )
     firmer = before.decided_status is not Status.DECIDED and finding.status is Status.DECIDED
-    if confirms and not firmer:
+    # A proposal turns a decision that could expire into a proposed value, which does not.
+    is_as_firm = finding.status in (Status.DECIDED, before.decided_status)
+    pins = policy.expires_after_ns and finding.proposer and not before.proposer and is_as_firm
+    if confirms and not firmer and not pins:
         return unchanged
     return replace(
         unchanged,

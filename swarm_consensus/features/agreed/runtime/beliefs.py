@@ -46,6 +46,7 @@ class OwnBelief:
         proposals; '' if there is none.
     :ivar met_until_ns: time until which `met` is proposed; after that it may be stale.
     :ivar is_challenged: whether the subject's table would replace the decision in force.
+    :ivar was_undecided: whether a round has passed its deadline without a first decision.
     """
 
     evidence: OwnEvidence
@@ -54,6 +55,7 @@ class OwnBelief:
     met: str = ''
     met_until_ns: int = 0
     is_challenged: bool = False
+    was_undecided: bool = False
 
 
 class Beliefs:
@@ -73,6 +75,10 @@ class Beliefs:
     def get(self, subject: str) -> OwnBelief | None:
         """Return this robot's belief about a subject."""
         return self._by_subject.get(subject)
+
+    def forget(self, subject: str) -> None:
+        """Drop this robot's belief about a subject."""
+        self._by_subject.pop(subject, None)
 
     def take(self, belief: BeliefSeen, policy: Policy, born_ns: int) -> OwnBelief:
         """Store a newer belief and return the subject's updated entry."""

@@ -14,9 +14,10 @@ from typing import Any
 
 from swarm_consensus.core.base.records import RECORDS_LOST_KEY, Record
 from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.agreed_level import AgreedLevel
 from swarm_consensus.core.runtime.core import Core
-from swarm_consensus.core.runtime.features import NEVER
+from swarm_consensus.core.runtime.features import ticks_until
 from swarm_consensus.core.runtime.wire import MESSAGES, record_codec
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Notice, Output
@@ -36,10 +37,12 @@ from swarm_consensus.features.agreed.protocol.effects import (
 )
 from swarm_consensus.features.agreed.protocol.messages import Message, Piece, Statement
 from swarm_consensus.features.agreed.runtime.accusations import Accusation, Accusations
+from swarm_consensus.features.agreed.runtime.limit import limit_findings
 from swarm_consensus.features.agreed.runtime.outcomes import (
     BALLOT_OVERHEAD_BYTES,
     OUTCOME_OVERHEAD_BYTES,
 )
+from swarm_consensus.features.agreed.runtime.retention import AgesKept, InstancesUsed, Retention
 from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
 from swarm_consensus.features.agreed.settings import AgreedSettings
 
@@ -69,6 +72,7 @@ def agreement_config(config: RuntimeConfig, lost: bool) -> AgreementConfig:
     """
     frame_bytes = batch_bytes_max(TrafficClass.AGREEMENT, config.frame_bytes_max)
     settings = config.of(AgreedSettings)
+    names = [policy.name for policy in config.policies if policy.level is Level.AGREED]
     return AgreementConfig(
         robot=config.robot,
         # A guest gets its own slot in an agreement that never runs.
@@ -85,6 +89,7 @@ def agreement_config(config: RuntimeConfig, lost: bool) -> AgreementConfig:
         piece_bytes=min(PIECE_BYTES_MAX, frame_bytes // 2),
         budgeted=config.bytes_per_second > 0,
         lost=lost,
+        roots=tuple(sorted({name.partition('/')[0] for name in names})),
     )
 
 
@@ -115,6 +120,7 @@ class AgreedFeature(AgreedLevel):
         config = core.config
         kept: list[Kept] = []
         proofs: list[Accusation] = []
+        ages: list[AgesKept] = []
         for record in MANIFEST.own_records(core.records):
             if record.data is not None:
                 found = RECORDS.decode(record.data)
@@ -122,6 +128,9 @@ class AgreedFeature(AgreedLevel):
                     kept.append(found)
                 elif isinstance(found, Accusation):
                     proofs.append(found)
+                elif isinstance(found, AgesKept):
+                    ages.append(found)
+        self._tick_ns = config.tick_ns
         self._raft = core.raft
         self._sender = core.sender
         self._members = core.members
@@ -138,7 +147,10 @@ class AgreedFeature(AgreedLevel):
             agreement_config(config, core.records_lost), coin, core.random, kept, self._serves
         )
         session = f'{config.robot}:{core.incarnation}'
-        self.subjects = AgreedSubjects(config, self.agreement, session, core.deciding)
+        self._retention = Retention(core, self.agreement, ages)
+        self.subjects = AgreedSubjects(
+            config, self.agreement, session, core.deciding, self._retention
+        )
         self.accusations = Accusations(config, core.swarm, self.agreement, MESSAGES, core.verifier)
         for proof in proofs:
             self.accusations.restore(proof)
@@ -175,7 +187,7 @@ class AgreedFeature(AgreedLevel):
 
     @property
     def idle(self) -> bool:
-        """Return whether no timer is pending."""
+        """Return whether no timer is pending, apart from those of `keep`."""
         return self._held is None and self.agreement.idle and not self.subjects.open
 
     @property
@@ -194,6 +206,10 @@ class AgreedFeature(AgreedLevel):
             'agreed_open': self.agreement.under_way,
             'accused': self.accusations.accused,
         }
+
+    def findings(self, now_ns: int) -> Iterable[Finding]:
+        """Report that the stored subjects approach their limit."""
+        return limit_findings(self.agreement)
 
     def look_around(self) -> None:
         """Resynchronize after this robot or a peer was disconnected."""
@@ -250,7 +266,7 @@ class AgreedFeature(AgreedLevel):
     def receive(
         self,
         receipt: Receipt[object],
-        message: Message | Accusation,
+        message: Message | Accusation | InstancesUsed,
         now_ns: int,
         outputs: list[Output],
     ) -> None:
@@ -260,6 +276,9 @@ class AgreedFeature(AgreedLevel):
             return
         if isinstance(message, Accusation):
             self._note_proof(self.accusations.told(sender, message, outputs))
+        elif isinstance(message, InstancesUsed):
+            if self.agreement.heard_of((sender,)):
+                self._retention.receive(message, now_ns)
         elif _evades_proof(message, frame):
             self.agreement.dropped['WRONG_CLASS'] += 1
         else:
@@ -288,8 +307,9 @@ class AgreedFeature(AgreedLevel):
         self.accusations.exclude(self._raft, self._request_ids, self._ticks)
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return 1 if a timer is pending, otherwise NEVER."""
-        return NEVER if self.idle else 1
+        """Return 1 if a timer is pending, otherwise the ticks until `keep` needs a check."""
+        due_ns = self._retention.due_ns if self.used else None
+        return ticks_until(due_ns, now_ns, self._tick_ns) if self.idle else 1
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Evaluate the subjects of this level and execute the resulting effects."""
@@ -299,7 +319,12 @@ class AgreedFeature(AgreedLevel):
             before = len(outputs)
             self.subjects.retry(now_ns, outputs)
             self._tell_waiting(outputs, before)
+            for kept in self._retention.inspect(now_ns):
+                self._records.append(Record(kept.key, RECORDS.encode(kept) if kept.ages else None))
         self._carry_out(now_ns, outputs)
+        # Vote after the effects, so that the timers reflect every settled epoch.
+        while not self.held and self._retention.vote(now_ns):
+            self._carry_out(now_ns, outputs)
         if self.held:
             return
         subjects = self.subjects
@@ -355,9 +380,11 @@ class AgreedFeature(AgreedLevel):
             for accusation, to in self._tell:
                 self._sender.offer(accusation, to)
             self._tell.clear()
+            before = len(outputs)
+            for subject in effects.forgotten:
+                self.subjects.forgotten(subject, now_ns, outputs)
             for opened in effects.opened:
                 self.subjects.opened(opened.subject, opened.epoch, now_ns)
-            before = len(outputs)
             for news in effects.caught_up:
                 self.subjects.caught_up(news, now_ns, outputs)
             for decided in effects.decided:

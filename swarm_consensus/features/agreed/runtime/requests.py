@@ -24,6 +24,7 @@ from swarm_consensus.core.subjects.messages import (
 )
 from swarm_consensus.core.transport.errors import EncodeError
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, answer, in_force
+from swarm_consensus.features.agreed.protocol.census import life_of
 from swarm_consensus.features.agreed.runtime.outcomes import BALLOTS, REQUEST_ID_BYTES_MAX
 from swarm_consensus.features.agreed.runtime.subject import AgreedSubject, Proposal, Read
 
@@ -32,6 +33,12 @@ WAITING_MAX = 4096
 # Maximum number of responses cached for retries; a later retry is refused as expired.
 ANSWERS_MAX = 1024
 TOO_MANY = 'too many requests are pending on this robot; try again later'
+_MISSED = no_answer(
+    '',
+    Level.AGREED,
+    Status.UNKNOWN,
+    'this robot missed the end of its epoch; read the subject to see what was decided',
+)
 
 
 class AgreedRequests:
@@ -133,27 +140,57 @@ class AgreedRequests:
                 proposal.reason = end.reason or outcome.reason
                 proposal.due_ns = retry_ns
 
-    def epoch_missed(
+    def epochs_missed(
         self,
         subject: str,
         agreed: AgreedSubject,
-        request_id: str,
         outcome: EpochOutcome,
         now_ns: int,
         outputs: list[Output],
     ) -> None:
-        """
-        Handle a proposal whose epoch ended without this robot.
+        """Finish our ballots in the epochs before `outcome`, which ended without this robot."""
+        for epoch in [epoch for epoch in agreed.mine if epoch < outcome.epoch]:
+            request_id = agreed.mine.pop(epoch).request_id
+            if not request_id:
+                continue
+            found = in_force(subject, outcome)
+            if found is None or not _is_its_decision(agreed.proposals[request_id].ballot, found):
+                found = _MISSED
+            self._end(agreed, request_id, found, now_ns, outputs)
+        for epoch in [epoch for epoch in agreed.opened if epoch <= outcome.epoch]:
+            del agreed.opened[epoch]
 
-        :param outcome: outcome of a later epoch.
-        """
-        found = in_force(subject, outcome)
-        if found is None or not _is_its_decision(agreed.proposals[request_id].ballot, found):
-            reason = (
-                'this robot missed the end of its epoch; read the subject to see what was decided'
+    def epochs_forgotten(
+        self, agreed: AgreedSubject, life: int, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Withdraw our ballots from the epochs before a life, and retry their proposals if safe."""
+        for epoch in [epoch for epoch in agreed.mine if life_of(epoch) < life]:
+            mine = agreed.mine.pop(epoch)
+            if not mine.request_id:
+                continue
+            proposal = agreed.proposals[mine.request_id]
+            if 0 < agreed.policy.keep_ns <= now_ns - mine.begun_ns:
+                # There was time to decide the proposal and to forget it again.
+                self._end(agreed, mine.request_id, _MISSED, now_ns, outputs)
+            elif proposal.waiting:
+                proposal.epoch = 0
+            else:
+                self._forget(agreed, mine.request_id)
+
+    def refuse_all(
+        self, agreed: AgreedSubject, reason: str, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Refuse the proposals and reads of a subject that has no epoch and cannot start one."""
+        refusal = no_answer('', Level.AGREED, Status.REFUSED, reason)
+        for request_id, proposal in tuple(agreed.proposals.items()):
+            self._tell(proposal, refusal, now_ns, outputs)
+            self._forget(agreed, request_id)
+        for read in agreed.reads:
+            outputs.append(
+                DecisionReadResponse(read.request.key, Status.REFUSED, reason, 0, '', ())
             )
-            found = no_answer(subject, Level.AGREED, Status.UNKNOWN, reason)
-        self._end(agreed, request_id, found, now_ns, outputs)
+        self._waiting -= len(agreed.reads)
+        agreed.reads.clear()
 
     def _end(
         self,

@@ -9,12 +9,18 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
 
+from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.subjects.messages import DecisionReadRequest, ProposeRequest
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
 from swarm_consensus.features.agreed.runtime.beliefs import OwnBelief, OwnEvidence
+
+# Size of an epoch's first frames, excluding the value.
+BEGIN_BYTES = 1_000
+# Maximum time that a proposal waits for the byte budget before its epoch starts.
+BEGIN_PATIENCE_NS = SECOND
 
 
 @dataclass(slots=True)
@@ -146,6 +152,14 @@ class AgreedSubject:
         new = evidence.number > self.belief.tried or self.late(now_ns) or self._met(now_ns)
         return bool(new) and now_ns >= self.belief.retry_ns
 
+    def may_begin(self, room: int, now_ns: int) -> bool:
+        """Return whether the byte budget allows an epoch to start, or the wait has timed out."""
+        proposal = self.next_proposal()
+        if proposal is None:
+            return room >= BEGIN_BYTES
+        enough = room >= BEGIN_BYTES + len(proposal.ballot.value)
+        return enough or now_ns - max(proposal.due_ns, self.put_ns) >= BEGIN_PATIENCE_NS
+
     def _met(self, now_ns: int) -> str:
         """Return the label for which the swarm's evidence met the policy, or ''."""
         belief = self.belief
@@ -187,6 +201,25 @@ class AgreedSubject:
         if self.first_ns is None and self.belief is not None:
             self.first_ns = now_ns
             self.born_ns = self.belief.evidence.born_ns
+
+    def latency_ns(self, now_ns: int) -> int:
+        """Return the age of the oldest pending evidence, proposal or epoch; 0 if there is none."""
+        begun = [asked_ns for each in self.proposals.values() for _, asked_ns in each.waiting]
+        begun += self.opened.values()
+        if self.first_ns is not None:
+            begun.append(min(self.first_ns, self.born_ns))
+        return max(0, now_ns - min(begun, default=now_ns))
+
+    def epoch_ended(self, outcome: EpochOutcome, retry_ns: int, *, was_counted: bool) -> None:
+        """Close the round if an epoch has an answer, or else record why it has none."""
+        if was_counted and self.belief is not None:
+            # Do not resubmit counted evidence immediately, even if it was outvoted.
+            self.belief.tried = self.belief.evidence.number
+            self.belief.retry_ns = retry_ns
+        if outcome.status.answered:
+            self.close_round()
+        else:
+            self.reason = outcome.reason
 
     def close_round(self) -> None:
         """Close the round; a new belief opens another."""

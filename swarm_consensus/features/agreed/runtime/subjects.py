@@ -6,10 +6,6 @@ peers learn of the epoch and submit their beliefs, or an empty ballot after `set
 evaluates the result identically, using the subject's rule. An undecided epoch is followed by
 another as long as there is new evidence, until the deadline.
 
-**Revisions.** With `revise: on_change`, the robots also keep a table of their newest beliefs
-(core/subjects). It decides nothing, because a liar can give each robot another one. But once there
-is a decision, evidence starts an epoch only while the table challenges that decision.
-
 **Different policies.** The outcome is that of a majority of the robots' policies. A robot that
 cannot tell it yet leaves the epoch open, until it can or until its peers report the outcome.
 
@@ -24,19 +20,10 @@ from collections.abc import Collection
 from dataclasses import replace
 from functools import partial
 
-from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.rule_names import MIDDLES, is_entry_point
 from swarm_consensus.core.decisions.subjects import EvidenceResult
-from swarm_consensus.core.decisions.table import AgreedRule
-from swarm_consensus.core.decisions.types import (
-    Decision,
-    Level,
-    RoundView,
-    Status,
-    Verdict,
-    no_answer,
-)
+from swarm_consensus.core.decisions.types import Decision, Level, RoundView, Status, no_answer
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
@@ -46,13 +33,14 @@ from swarm_consensus.core.subjects.messages import (
     DecisionReadRequest,
     ProposeRequest,
 )
-from swarm_consensus.core.subjects.support import Support
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, in_force
+from swarm_consensus.features.agreed.protocol.census import life_of
 from swarm_consensus.features.agreed.protocol.effects import CaughtUp, Decided
 from swarm_consensus.features.agreed.runtime.beliefs import Beliefs, belief_problem
 from swarm_consensus.features.agreed.runtime.judge import BallotJudge, prevailing, split_outcome
+from swarm_consensus.features.agreed.runtime.limit import limit_reason
 from swarm_consensus.features.agreed.runtime.outcomes import (
     BALLOTS,
     OUTCOMES,
@@ -60,21 +48,18 @@ from swarm_consensus.features.agreed.runtime.outcomes import (
     within_bounds,
 )
 from swarm_consensus.features.agreed.runtime.requests import AgreedRequests
+from swarm_consensus.features.agreed.runtime.retention import Retention
 from swarm_consensus.features.agreed.runtime.subject import AgreedSubject, is_final
+from swarm_consensus.features.agreed.runtime.tables import AgreedTables
 
 _NOTHING = EpochOutcome(epoch=0)
-
-# Size of an epoch's first frames, excluding the value.
-BEGIN_BYTES = 1_000
-# Maximum time that a proposal waits for the byte budget before its epoch starts.
-BEGIN_PATIENCE_NS = SECOND
 
 
 class AgreedSubjects:
     """
     All AGREED subjects of one robot.
 
-    :param agreement: the agreement protocol; only this class submits inputs to it.
+    :param agreement: the agreement protocol; only this class submits the ballots of subjects.
     :param session: prefix of generated request ids, unique to this robot and boot.
     :param deciding: coordinator of the other levels, which tracks the robots that have evidence.
     :ivar dropped: count of rejected evidence, by reason.
@@ -86,6 +71,7 @@ class AgreedSubjects:
         agreement: Agreement,
         session: str,
         deciding: DecisionCoordinator,
+        retention: Retention,
     ) -> None:
         self._config = config
         self._policies = Policies(config.policies)
@@ -93,6 +79,7 @@ class AgreedSubjects:
         self.dropped = deciding.dropped
         self._sight = deciding.sight
         self._deciding = deciding
+        self._retention = retention
         self._subjects: dict[str, AgreedSubject] = {}
         self._outcomes: dict[str, EpochOutcome] = {}
         self._beliefs = Beliefs(config.subjects_open_max)
@@ -114,7 +101,15 @@ class AgreedSubjects:
         for subject in agreement.settled_subjects:
             _, outcome = agreement.standing(subject)
             self._outcomes[subject] = OUTCOMES.decode(outcome)
-        deciding.attach(self)
+        self._tables = AgreedTables(
+            deciding=deciding,
+            agreement=agreement,
+            judge=self._judge,
+            beliefs=self._beliefs,
+            outcome=self._outcome,
+            open_subject=self._room,
+        )
+        deciding.attach(self._tables)
 
     # -- current state -----------------------------------------------------------------------------
 
@@ -123,9 +118,12 @@ class AgreedSubjects:
         policy = self._policies.find(subject)
         return policy is not None and policy.level is Level.AGREED
 
+    def _outcome(self, subject: str) -> EpochOutcome:
+        return self._outcomes.get(subject, _NOTHING)
+
     def current(self, subject: str) -> Decision | None:
         """Return the current decision."""
-        return in_force(subject, self._outcomes.get(subject, _NOTHING))
+        return in_force(subject, self._outcome(subject))
 
     def in_force(self) -> list[Decision]:
         """Return the answers at boot, when no evidence supports them yet, sorted by subject."""
@@ -167,7 +165,7 @@ class AgreedSubjects:
             if (ballot := self._judge.ballot(value)) is not None and ballot.spoke
         }
         if agreed is not None and self._config.robot not in ballots:
-            evidence = agreed.fresh(now_ns, self._outcomes.get(subject, _NOTHING))
+            evidence = agreed.fresh(now_ns, self._outcome(subject))
             if evidence is not None:
                 ballots[self._config.robot] = Ballot(
                     labels_hash=evidence.labels_hash, log_likelihood=evidence.log_likelihood
@@ -176,57 +174,6 @@ class AgreedSubjects:
             return RoundView((), '', 0.0)
         outcome = self._judge.leading(policy, ballots)
         return RoundView(tuple(sorted(ballots)), outcome.choice, outcome.confidence)
-
-    # -- tables (`AgreedSide`) ---------------------------------------------------------------------
-
-    def weight(self, robot: str) -> float | None:
-        """Return the weight of a robot's ballots; None for a guest or a proven liar."""
-        return self._judge.weight(robot) if self._agreement.heard_of((robot,)) else None
-
-    def terms(self, policy: Policy) -> tuple[Policy, AgreedRule | None]:
-        """Return the policy and rule by which a table gives the same result as ballots."""
-        return self._judge.terms(policy) if policy.level is Level.AGREED else (policy, None)
-
-    def challenge(self, subject: str, verdict: Verdict | None, now_ns: int) -> None:
-        """Keep a round open while the table has a verdict that would replace the decision."""
-        belief = self._beliefs.get(subject)
-        if belief is None:
-            return
-        belief.is_challenged = verdict is not None
-        if verdict is None or not self._follows_table(subject):
-            return
-        agreed = self._room(subject)
-        if agreed is None:
-            return
-        # An epoch may have left out the ballot that matters, so counted evidence is tried again.
-        belief.tried = 0
-        # The table has already waited for the deadline.
-        is_late = verdict.status is Status.LOW_CONFIDENCE
-        agreed.open_round(now_ns - agreed.policy.deadline_ns if is_late else now_ns)
-
-    def _follows_table(self, subject: str) -> bool:
-        """Return whether the table can tell that an epoch would change nothing."""
-        policy = self._policies.find(subject)
-        return (
-            policy is not None
-            and self._deciding.has_table(policy)
-            and self._outcomes.get(subject, _NOTHING).revision > 0
-            # A user's rule may depend on more than the beliefs.
-            and not is_entry_point(policy.fusion)
-            and not self._deciding.policies_differ
-        )
-
-    def _note_support(self, subject: str, policy: Policy, outcome: EpochOutcome) -> None:
-        """Without a table, take the age of a decision's evidence to be the largest allowed."""
-        agreed = self._subjects.get(subject)
-        mine = None if agreed is None else agreed.mine.get(outcome.epoch)
-        if mine is None or not policy.labels or self._deciding.has_table(policy):
-            return
-        if outcome.decided_epoch == outcome.epoch and policy.evidence_age_max_ns:
-            is_firm = outcome.status is Status.DECIDED
-            born_ns = mine.begun_ns - policy.evidence_age_max_ns
-            support = Support(outcome.choice, is_firm, outcome.confidence, born_ns)
-            self._deciding.support.note(subject, support)
 
     # -- inputs ------------------------------------------------------------------------------------
 
@@ -244,8 +191,8 @@ class AgreedSubjects:
         held = self._beliefs.take(belief, policy, born_ns)
         agreed = self._subject(belief.subject, policy)
         agreed.belief = held
-        confirms = agreed.confirms(self._outcomes.get(belief.subject, _NOTHING))
-        if not confirms and not self._follows_table(belief.subject):
+        confirms = agreed.confirms(self._outcome(belief.subject))
+        if not confirms and not self._tables.opens_rounds(belief.subject, held):
             agreed.open_round(now_ns)
         return True
 
@@ -254,7 +201,7 @@ class AgreedSubjects:
             return 'NO_POLICY'
         if problem := belief_problem(belief, policy):
             return problem
-        if is_final(policy, self._outcomes.get(belief.subject, _NOTHING)):
+        if is_final(policy, self._outcome(belief.subject)):
             return 'DECIDED'
         if belief.subject not in self._subjects and self._full:
             return 'FULL'
@@ -319,14 +266,15 @@ class AgreedSubjects:
             agreed = self._subjects.get(subject)
             if agreed is None:
                 continue
-            outcome = self._outcomes.get(subject, _NOTHING)
-            is_challenged = agreed.belief is not None and agreed.belief.is_challenged
-            agreed.is_steady = not is_challenged and self._follows_table(subject)
+            outcome = self._outcome(subject)
+            if not self._agreement.has_room(subject):
+                self._requests.refuse_all(agreed, limit_reason(self._agreement), now_ns, outputs)
+            agreed.is_steady = self._tables.is_steady(subject, agreed.belief)
             if agreed.is_steady:
                 agreed.close_round()
             self._join(subject, agreed, outcome, now_ns)
             while agreed.wants_epoch(now_ns, outcome, has_quorum):
-                if room is not None and not _may_begin(agreed, room, now_ns):
+                if room is not None and not agreed.may_begin(room, now_ns):
                     break
                 epoch = self._agreement.free_epoch(subject)
                 if epoch is None:
@@ -393,7 +341,14 @@ class AgreedSubjects:
             # The final ballots at the deadline were undecided, or the evidence is stale.
             if lacking:
                 self._say_no_quorum(subject, agreed, lacking, outputs)
+            elif not self._agreement.has_room(subject):
+                reason = limit_reason(self._agreement)
+                outputs.append(
+                    DecisionMade(no_answer(subject, Level.AGREED, Status.REFUSED, reason))
+                )
             elif not outcome.revision and not agreed.said_no_quorum:
+                if agreed.belief is not None:
+                    agreed.belief.was_undecided = True
                 reason = agreed.reason or 'the deadline passed before enough robots had spoken'
                 told = no_answer(subject, Level.AGREED, Status.UNDECIDED, reason)
                 outputs.append(DecisionMade(told))
@@ -429,7 +384,7 @@ class AgreedSubjects:
             robot: None if value is None else self._judge.ballot(value)
             for robot, value in zip(self._robots, ended.vector, strict=True)
         }
-        before = self._outcomes.get(ended.subject, _NOTHING)
+        before = self._outcome(ended.subject)
         voters = self._deciding.electorate(Level.AGREED, now_ns)
         judged = partial(self._judge.judged, ballots=ballots, before=before, epoch=ended.epoch)
         split = split_outcome(ballots, before, ended.epoch)
@@ -441,7 +396,10 @@ class AgreedSubjects:
         data = encode_outcome(outcome, self._agreement.config.outcome_bytes_max)
         self._agreement.settle(ended.subject, ended.epoch, data)
         included = ended.vector[self._robots.index(self._config.robot)] is not None
-        self._note_support(ended.subject, policy, outcome)
+        if agreed := self._subjects.get(ended.subject):
+            self._tables.note_support(ended.subject, agreed, outcome)
+        if outcome.status.answered or not before.epoch:
+            self._retention.renew(ended.subject, now_ns)
         self._apply(ended.subject, OUTCOMES.decode(data), included, now_ns, outputs)
         self._note_evidence(ended.subject, policy, ballots, now_ns)
         if (report := self._deciding.on_evidence) and outcome.decided_epoch > before.decided_epoch:
@@ -479,26 +437,37 @@ class AgreedSubjects:
         except MalformedError as error:
             # More than f robots reported this outcome, which exceeds the fault tolerance.
             raise AssertionError(f'{news.subject}/{news.epoch}: {error}') from error
+        self._forget_lives_before(life_of(news.epoch), news.subject, now_ns, outputs)
+        self._retention.renew(news.subject, now_ns)
         agreed = self._subjects.get(news.subject)
         if agreed is not None:
-            self._missed(news.subject, agreed, outcome, now_ns, outputs)
+            self._requests.epochs_missed(news.subject, agreed, outcome, now_ns, outputs)
         self._apply(news.subject, outcome, False, now_ns, outputs)
 
-    def _missed(
-        self,
-        subject: str,
-        agreed: AgreedSubject,
-        outcome: EpochOutcome,
-        now_ns: int,
-        outputs: list[Output],
+    def forgotten(self, subject: str, now_ns: int, outputs: list[Output]) -> None:
+        """Drop a subject that a census has removed."""
+        epoch, _ = self._agreement.standing(subject)
+        self._forget_lives_before(life_of(epoch), subject, now_ns, outputs)
+
+    def _forget_lives_before(
+        self, life: int, subject: str, now_ns: int, outputs: list[Output]
     ) -> None:
-        """Finish our ballots in epochs that ended without this robot."""
-        for old in [each for each in agreed.mine if each < outcome.epoch]:
-            request_id = agreed.mine.pop(old).request_id
-            if request_id:
-                self._requests.epoch_missed(subject, agreed, request_id, outcome, now_ns, outputs)
-        for old in [each for each in agreed.opened if each <= outcome.epoch]:
-            del agreed.opened[old]
+        """Drop the outcome and ballots of earlier lives; pending requests move to the new one."""
+        agreed = self._subjects.get(subject)
+        if agreed is not None:
+            self._news[subject] = None
+            self._requests.epochs_forgotten(agreed, life, now_ns, outputs)
+        if subject not in self._outcomes or life_of(self._outcomes[subject].epoch) >= life:
+            return
+        del self._outcomes[subject]
+        self._retention.forget(subject)
+        if agreed is None or agreed.first_ns is None:
+            self._beliefs.forget(subject)
+            if agreed is not None:
+                agreed.belief = None
+        self._deciding.forget(subject, now_ns)
+        # The withdrawal of the old decision must precede a decision of the new life.
+        outputs += map(DecisionMade, self._deciding.support.take_changes(now_ns))
 
     def _apply(
         self,
@@ -508,15 +477,19 @@ class AgreedSubjects:
         now_ns: int,
         outputs: list[Output],
     ) -> None:
-        before = self._outcomes.get(subject, _NOTHING)
+        before = self._outcome(subject)
         self._outcomes[subject] = outcome
         agreed = self._subjects.get(subject)
         if outcome.decided_epoch > before.decided_epoch:
             # A new decision, or a firmer version of the same one.
             decision = in_force(subject, outcome)
             assert decision is not None
-            self.challenge(subject, None, now_ns)
-            answer = self._deciding.decided(self._with_latency(decision, agreed, now_ns), now_ns)
+            self._tables.challenge(subject, None, now_ns)
+            latency_ns = 0 if agreed is None else agreed.latency_ns(now_ns)
+            if life_of(outcome.epoch):
+                # Subscribers take a known revision without latency for a repeat.
+                latency_ns = max(1, latency_ns)
+            answer = self._deciding.decided(replace(decision, latency_s=latency_ns * 1e-9), now_ns)
             if answer is not None:
                 outputs.append(DecisionMade(answer))
         if agreed is None:
@@ -524,43 +497,18 @@ class AgreedSubjects:
         self._news[subject] = None
         mine = agreed.mine.pop(outcome.epoch, None)
         agreed.opened.pop(outcome.epoch, None)
+        retry_ns = now_ns + self._config.belief_resend_ns
         if mine is not None:
             if mine.request_id:
-                retry_ns = now_ns + self._config.belief_resend_ns
                 self._requests.epoch_ended(
                     subject, agreed, mine.request_id, outcome, now_ns, retry_ns, outputs
                 )
             if included:
                 found = self._deciding.answer(subject, now_ns)
                 self._requests.confirm_reads(agreed, mine.number, found, outputs)
-        self._round_ended(agreed, outcome, mine is not None and included, now_ns)
+        agreed.epoch_ended(outcome, retry_ns, was_counted=mine is not None and included)
         if agreed.idle:
             del self._subjects[subject]
-
-    def _with_latency(
-        self, decision: Decision, agreed: AgreedSubject | None, now_ns: int
-    ) -> Decision:
-        if agreed is None:
-            return decision
-        begun = [asked_ns for each in agreed.proposals.values() for _, asked_ns in each.waiting]
-        begun += list(agreed.opened.values())
-        if agreed.first_ns is not None:
-            begun.append(min(agreed.first_ns, agreed.born_ns))
-        latency_ns = now_ns - min(begun) if begun else 0
-        return replace(decision, latency_s=max(0, latency_ns) * 1e-9)
-
-    def _round_ended(
-        self, agreed: AgreedSubject, outcome: EpochOutcome, counted: bool, now_ns: int
-    ) -> None:
-        belief = agreed.belief
-        if counted and belief is not None:
-            # Do not resubmit counted evidence immediately, even if it was outvoted.
-            belief.tried = belief.evidence.number
-            belief.retry_ns = now_ns + self._config.belief_resend_ns
-        if outcome.status.answered:
-            agreed.close_round()
-        else:
-            agreed.reason = outcome.reason
 
     def expire(self, now_ns: int, alive: Collection[str], outputs: list[Output]) -> None:
         """Expire the requests whose deadline has passed; their epochs continue."""
@@ -569,12 +517,3 @@ class AgreedSubjects:
         lacking = '' if self.has_quorum(alive) else self.no_quorum(alive)
         for agreed in self._subjects.values():
             self._requests.expire(agreed, now_ns, lacking, outputs)
-
-
-def _may_begin(agreed: AgreedSubject, room: int, now_ns: int) -> bool:
-    """Return whether the byte budget allows an epoch to start, or the wait has timed out."""
-    proposal = agreed.next_proposal()
-    if proposal is None:
-        return room >= BEGIN_BYTES
-    enough = room >= BEGIN_BYTES + len(proposal.ballot.value)
-    return enough or now_ns - max(proposal.due_ns, agreed.put_ns) >= BEGIN_PATIENCE_NS

@@ -197,6 +197,7 @@ def test_built_in_memory_kinds_and_events_are_reserved():
 # Prefixes in the source of a feature that are no reserved names, by the start of their file's path.
 OTHER_PREFIXES = {
     'agents/': {'swarm_approvals/'},  # The value decides the right; see `rights` in the manifest.
+    'agreed/runtime/retention': {'ages/'},  # Records on the robot's own disk.
     'backup/': {'robots/'},  # Paths in an archive.
     'event_log/client/kafka_topic': {'swarm/'},
     'event_log/node/': {'task/', 'agreed/', 'mission/'},  # Producers in the reserved streams.
