@@ -29,7 +29,7 @@ MANIFEST = Manifest(
         RuntimePart(
             'runtime.feature:ObjectFeature',
             order=90,
-            requests=('messages:ObjectPagesUpdate',),
+            requests=('messages:ObjectPagesUpdate', 'messages:ObjectSubjectsUpdate'),
             needed=lambda core: core.config.objects,
             on_demand=False,
         ),

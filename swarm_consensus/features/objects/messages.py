@@ -22,6 +22,13 @@ class ObjectPagesUpdate(FeatureInput):
 
 
 @value
+class ObjectSubjectsUpdate(FeatureInput):
+    """The subjects of the objects on the map, which `keep` must not forget."""
+
+    subjects: tuple[str, ...]
+
+
+@value
 class ObjectPageNotification(FeatureOutput):
     """
     A peer's page, newer than all earlier pages with the same number and boot.

@@ -391,9 +391,10 @@ class ObjectPart(NodePart):
     async def _read(self, labels: ObjectLabels, subjects: list[str]) -> None:
         for subject in subjects:
             response = await self._ask(partial(decision_request, subject))
-            for decision in () if response is None else response.decisions:
-                if labels.hear(subject, decision):
-                    self._published = self._latched = None
+            if response is None or not response.status.answered:
+                continue
+            if labels.hear(subject, next(iter(response.decisions), None)):
+                self._published = self._latched = None
 
     def _report(self) -> None:
         for matched in self._matched:

@@ -1,7 +1,7 @@
 """
-Exchanges the pages of the shared object map between robots.
+Exchanges the pages of the shared object map between robots, and keeps its objects' subjects.
 
-Their objects are detected and matched outside this loop (features/objects/map), because that takes
+The objects are detected and matched outside this loop (features/objects/map), because that takes
 longer than a step may.
 """
 
@@ -16,8 +16,10 @@ from swarm_consensus.features.objects.messages import (
     WIDE_PAGE_KIND,
     ObjectPageNotification,
     ObjectPagesUpdate,
+    ObjectSubjectsUpdate,
     WidePagesNotification,
 )
+from swarm_consensus.features.objects.settings import ObjectSettings
 
 NAME = 'objects'
 # Format that introduced object pages.
@@ -40,9 +42,23 @@ class ObjectFeature(Feature):
         self._held: dict[int, bytes] = {}
         self._wide_waiting = False
         self._came: list[ObjectPageNotification] = []
+        self._subject_prefix = f'{core.config.of(ObjectSettings).objects_subject}/object_'
+        # None until the map has started; until then, any object may be on it.
+        self._subjects: frozenset[str] | None = None
+        core.deciding.in_use = self._is_on_map
 
-    def handle(self, request: ObjectPagesUpdate, now_ns: int, outputs: list[Output]) -> None:
-        """Queue new pages for the peers."""
+    def _is_on_map(self, subject: str) -> bool:
+        if self._subjects is None:
+            return subject.startswith(self._subject_prefix)
+        return subject in self._subjects
+
+    def handle(
+        self, request: ObjectPagesUpdate | ObjectSubjectsUpdate, now_ns: int, outputs: list[Output]
+    ) -> None:
+        """Queue new pages for the peers, or record the subjects on the map."""
+        if isinstance(request, ObjectSubjectsUpdate):
+            self._subjects = frozenset(request.subjects)
+            return
         self._held.update(request.pages)
         # The relay sends before `step` runs, so pages released there wait for the next wake-up.
         self._release(outputs)

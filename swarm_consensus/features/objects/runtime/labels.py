@@ -7,7 +7,7 @@ decided label replaces the most likely label in the map. A person's answer repla
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 
 import numpy as np
@@ -19,6 +19,7 @@ from swarm_consensus.core.subjects.belief_health import age_limit
 from swarm_consensus.core.subjects.messages import BeliefSeen
 from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.matching import LikelyObjects
+from swarm_consensus.features.objects.messages import ObjectSubjectsUpdate
 from swarm_consensus.features.objects.perception.labels import SCORE_MAX
 from swarm_consensus.features.objects.perception.tracker import Tracks
 
@@ -52,7 +53,7 @@ def label_scores(objects: LikelyObjects, decided: Decided) -> list[dict[str, flo
         objects.identities, objects.beliefs[:, :-1], objects.existence.tolist(), strict=True
     ):
         decision = decided(identity)
-        if decision is not None:
+        if decision is not None and not decision.expired:
             # The subject's fusion may treat robots as independent, so cap its confidence by the
             # map's evidence.
             share = dict(zip(objects.labels, row.tolist(), strict=True)).get(decision.choice, 0.0)
@@ -66,9 +67,15 @@ def label_scores(objects: LikelyObjects, decided: Decided) -> list[dict[str, flo
 def label_status(scores: Mapping[str, float], decision: Decision | None, duplicate: bool) -> Status:
     """Return an object's status. A subject decides the label, but not whether it is a duplicate."""
     if decision is not None and decision.status is not Status.DECIDED:
-        return decision.status
+        return Status.LOW_CONFIDENCE
     sure = decision is not None or max(scores.values(), default=0.0) >= CONFIDENCE
     return Status.DECIDED if sure and not duplicate else Status.LOW_CONFIDENCE
+
+
+def _ids(objects: LikelyObjects | None) -> set[int]:
+    """Return the IDs and aliases of all objects."""
+    identities = () if objects is None else objects.identities
+    return {number for identity in identities for number in (identity.id, *identity.aliases)}
 
 
 class ObjectLabels:
@@ -77,15 +84,19 @@ class ObjectLabels:
 
     :param policy: policy of the subject named in swarm.yaml; it defines the labels. If None,
         there are no beliefs and no decisions.
+    :param restored: IDs of the objects that the previous boot has saved.
     :ivar answers: the committed labels that people gave, by object ID.
     """
 
-    def __init__(self, policy: Policy | None) -> None:
+    def __init__(self, policy: Policy | None, restored: Iterable[int] = ()) -> None:
         self._policy = policy
         self._prefix = '' if policy is None else policy.name
         # Stamp of the last reported observation, by object ID.
         self._told_ns: dict[int, int] = {}
         self._decided: dict[str, Decision] = {}
+        # A map is empty after a restart, but its objects have not left: they return when seen.
+        self._restored = set(restored)
+        self._in_use: set[int] | None = None
         self.answers: Mapping[int, str] = {}
 
     def subject(self, number: int) -> str:
@@ -143,18 +154,35 @@ class ObjectLabels:
 
     def open(self, objects: LikelyObjects | None) -> list[str]:
         """Return the subjects of objects whose label may still change."""
-        if objects is None or self._policy is None:
+        if self._policy is None:
             return []
-        known = {number for each in objects.identities for number in (each.id, *each.aliases)}
+        known = _ids(objects)
         self._decided = {
             name: self._decided[name] for name in map(self.subject, known) if name in self._decided
         }
         return [self.subject(number) for number in sorted(known) if not self._is_final(number)]
 
-    def hear(self, subject: str, decision: Decision) -> bool:
-        """Record the current decision on a subject; return whether it changed."""
-        before = self._decided.get(subject)
-        if not decision.status.answered or decision == before:
+    def in_use(self, objects: LikelyObjects | None) -> ObjectSubjectsUpdate | None:
+        """Return the subjects that `keep` must not forget, or None if they have not changed."""
+        if self._policy is None or not self._policy.keep_ns:
+            return None
+        on_map = _ids(objects)
+        self._restored -= on_map
+        in_use = on_map | self._restored
+        if in_use == self._in_use:
+            return None
+        self._in_use = in_use
+        return ObjectSubjectsUpdate(tuple(map(self.subject, sorted(in_use))))
+
+    def hear(self, subject: str, decision: Decision | None) -> bool:
+        """Record the current decision on a subject, or that it has none; return if that is new."""
+        if decision is None:
+            return self._decided.pop(subject, None) is not None
+        if not decision.status.answered and not decision.expired:
+            return False
+        # These can differ at each read, and the map shows neither.
+        decision = replace(decision, oldest_age_s=-1.0, reason='')
+        if decision == self._decided.get(subject):
             return False
         self._decided[subject] = decision
         return True
@@ -167,13 +195,11 @@ class ObjectLabels:
         return decision is None or decision.status is not Status.DECIDED
 
     def decided(self, identity: Identity) -> Decision | None:
-        """Return the decision for an object under any of its IDs, or None."""
+        """Return the decision for an object under any of its IDs, or None. It may have expired."""
         if label := self.answers.get(identity.id):
             subject = self.subject(identity.id)
             answered = no_answer(subject, Level.COMMITTED, Status.DECIDED, 'a person answered')
             return replace(answered, choice=label, confidence=SCORE_MAX)
-        for number in (identity.id, *identity.aliases):
-            decision = self._decided.get(self.subject(number))
-            if decision is not None:
-                return decision
-        return None
+        subjects = map(self.subject, (identity.id, *identity.aliases))
+        decisions = [self._decided[subject] for subject in subjects if subject in self._decided]
+        return min(decisions, key=lambda decision: decision.expired, default=None)

@@ -205,6 +205,8 @@ class ObjectMapper:
         if now_s >= self._decided_due_s:
             self._decided_due_s = now_s + DECIDED_S
             effects.subjects = sharing.labels.open(objects)
+            if update := sharing.labels.in_use(objects):
+                effects.inputs.append(update)
         return effects
 
     def _localize(

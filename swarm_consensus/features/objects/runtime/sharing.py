@@ -64,7 +64,7 @@ class MapSharing:
     ) -> None:
         self.problems = Problems() if problems is None else problems
         self.map = ObjectMap(settings, boot, remembered, frame, self.problems)
-        self.labels = ObjectLabels(policy)
+        self.labels = ObjectLabels(policy, restored=[saved.id for saved in remembered])
         self.pose: Sequence[float] = ()
         self.latest: tuple[Tracks, int] | None = None
         self.amend: Callable[[Tracks], Tracks] = lambda tracks: tracks

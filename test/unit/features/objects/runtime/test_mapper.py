@@ -13,6 +13,7 @@ from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 from swarm_consensus.core.base.problems import Problems
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionReadResponse
 from swarm_consensus.features.objects.landmarks.filter import rotation
 from swarm_consensus.features.objects.landmarks.slam import SlamSettings
@@ -77,7 +78,9 @@ class Team:
     """Three robots on a link that loses a fifth of the packets."""
 
     def __init__(self, seed: int, odometry_only: bool, subject: Policy = POLICY) -> None:
-        self.swarm = VirtualSwarm(3, seed, Faults(loss=0.2), [subject], objects=True)
+        self.swarm = VirtualSwarm(
+            3, seed, Faults(loss=0.2), [subject], objects=True, objects_subject=subject.name
+        )
         self.robots = {name: Robot(name, seed, odometry_only, subject) for name in NAMES}
         self.inputs = []
         self._inbox = self.swarm.inbox(ObjectPageNotification, DecisionReadResponse)
@@ -174,6 +177,40 @@ def test_beliefs_come_from_tracks_only_if_landmarks_are_too_old(limit_s: int) ->
         assert len(subjects) == 7 and ages == {0}
     else:
         assert len(subjects) == 8 and min(ages) >= 9 * SECOND
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('level', Level)
+def test_keep_forgets_only_the_labels_of_objects_off_the_map(level: Level) -> None:
+    team = Team(1, False, policy(3, level=level, keep_ns=4 * SECOND))
+    swarm = team.swarm
+
+    def decided(numbers: set[int]) -> set[int]:
+        deciding = swarm.runtime('r1')._deciding
+        return {number for number in numbers if deciding.current(f'animal/object_{number}')}
+
+    team.run(10.0, **dict.fromkeys(NAMES, range(3)))
+    on_map = set(team.robots['r1'].objects())
+    for name in NAMES:
+        swarm.believe(name, 0.9, 0.05, 0.05, subject='animal/object_99')
+    team.run(3.0)
+    assert len(decided({99, *on_map})) == 4
+    team.run(20.0)
+    assert decided({99, *on_map}) == on_map
+    if level is Level.FUSED:
+        return  # This level stores nothing.
+    for name in NAMES:
+        swarm.world.crash(name)
+        swarm.run(0.1)
+        saved = team.robots[name].mapper.sharing.map
+        team.robots[name] = Robot(name, 2, False, policy(3, level=level, keep_ns=4 * SECOND))
+        team.robots[name].mapper.start(saved.remembered(), saved.frame)
+    for name in NAMES:
+        swarm.world.start(name)
+    # The maps start late, and then see nothing.
+    swarm.run(15.0)
+    team.run(15.0)
+    assert decided({99, *on_map}) == on_map
 
 
 def test_tracks_wait_for_saved_ids_and_are_shared_without_new_detection() -> None:

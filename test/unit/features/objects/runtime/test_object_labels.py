@@ -80,11 +80,9 @@ def test_a_weak_track_gives_a_weak_belief() -> None:
 
 
 @pytest.mark.parametrize(
-    ('age_max_s', 'quorum', 'too_old'), [(2, 1, True), (30, 1, False), (0, 1, False), (0, 2, True)]
+    ('age_max_s', 'quorum', 'too_old'), [(2, 1, True), (30, 1, False), (0, 1, False), (0, 2, False)]
 )
-def test_the_deadline_also_limits_the_age_if_peers_are_needed(
-    age_max_s: int, quorum: int, too_old: bool
-) -> None:
+def test_only_evidence_age_max_limits_the_age(age_max_s: int, quorum: int, too_old: bool) -> None:
     subject = replace(THING, evidence_age_max_ns=age_max_s * SECOND, quorum=quorum)
     assert ObjectLabels(subject).is_too_old(11.0) == too_old
 
@@ -158,3 +156,33 @@ def test_probable_duplicate_is_not_decided_even_if_its_label_is() -> None:
     doubled = replace(MAP, duplicates=frozenset({3}))
     message = deserialize_message(map_to_serialized(doubled, 'map', 0, labels.decided), ObjectMap)
     assert [each.status for each in message.objects] == [Status.LOW_CONFIDENCE, Status.DECIDED]
+
+
+def test_expired_decision_leaves_the_likeliest_label_with_low_confidence() -> None:
+    labels = ObjectLabels(replace(THING, revise=True))
+    expired = decided('', Status.UNDECIDED)
+
+    def shown() -> tuple[str, int]:
+        serialized = map_to_serialized(MAP, 'map', 0, labels.decided)
+        first = deserialize_message(serialized, ObjectMap).objects[0]
+        return first.labels[0], first.status
+
+    assert labels.hear('thing/object_3', decided('jug'))
+    assert not labels.hear('thing/object_3', replace(decided('jug'), oldest_age_s=2.0))
+    assert labels.hear('thing/object_3', expired)
+    assert not labels.hear('thing/object_3', replace(expired, oldest_age_s=9.0, reason='9 s'))
+    assert shown() == ('cup', Status.LOW_CONFIDENCE)
+    assert labels.is_undecided(MAP.identities[0], 'cup')
+    assert labels.hear('thing/object_7', decided('jug'))
+    assert shown() == ('jug', Status.DECIDED)
+    assert labels.hear('thing/object_7', None)
+    assert shown() == ('cup', Status.LOW_CONFIDENCE)
+
+
+def test_subjects_are_in_use_until_their_objects_leave_the_map() -> None:
+    labels = ObjectLabels(replace(THING, keep_ns=SECOND), restored=[4, 9])
+    assert labels.in_use(None).subjects == ('thing/object_4', 'thing/object_9')
+    assert labels.in_use(MAP).subjects == tuple(map(labels.subject, (3, 4, 7, 9)))
+    assert labels.in_use(MAP) is None
+    assert labels.in_use(None).subjects == ('thing/object_9',)
+    assert ObjectLabels(THING).in_use(MAP) is None
