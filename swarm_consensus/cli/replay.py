@@ -14,6 +14,9 @@ from swarm_consensus.core.cli.arguments import file_name
 from swarm_consensus.core.cli.printing import escaped
 
 if TYPE_CHECKING:
+    from swarm_consensus.core.decisions.types import Decision
+    from swarm_consensus.core.recording.comparer import Divergence
+    from swarm_consensus.core.recording.corrections import Correction
     from swarm_consensus.core.recording.replay import Replayed
 
 GROUP = 'develop'
@@ -49,22 +52,20 @@ def describe(found: Replayed, quiet: bool = False) -> list[str]:
         f'{len(found.decisions)} decisions'
     ]
     if not quiet:
-        lines += [
-            f'  {each.subject} = {each.choice!r}, {each.status.name}, {each.level.name.lower()}'
-            f'{f" at {each.index}" if each.index else ""}'
-            for each in found.decisions
-        ]
+        lines += _decision_lines(found.decisions)
         if found.extracted:
             from swarm_consensus.features.objects.cli.replay import last_map
 
             lines += ['  its final object map:', *last_map(found.extracted)]
+    damage = [f'  DAMAGED after that: {found.damage}'] if found.damage else []
     if found.other_release:
-        damage = [f'  DAMAGED after that: {found.damage}'] if found.damage else []
         return [
             *lines,
             *damage,
             '  READ, NOT RUN AGAIN: only the release that recorded it can replay it',
         ]
+    if found.correction is not None:
+        return [*lines, *_correction_lines(found, found.correction, quiet), *damage]
     if found.damage:
         return [
             *lines,
@@ -72,15 +73,47 @@ def describe(found: Replayed, quiet: bool = False) -> list[str]:
             'there:',
             f'    {found.damage}',
         ]
-    other = found.divergence
-    if other is None:
+    if found.divergence is None:
         return [*lines, '  the replay is identical, to the last frame']
+    return [*lines, *_difference_lines('NOT THE SAME', found.divergence)]
+
+
+def _decision_lines(decisions: Sequence[Decision]) -> list[str]:
+    return [
+        f'  {each.subject} = {each.choice!r}, {each.status.name}, {each.level.name.lower()}'
+        f'{f" at {each.index}" if each.index else ""}'
+        for each in decisions
+    ]
+
+
+def _correction_lines(found: Replayed, correction: Correction, quiet: bool) -> Iterator[str]:
+    from swarm_consensus.core.recording.corrections import CORRECTED_IN
+
+    release = correction.release
+    yield from _difference_lines(f'DIFFERS FROM RELEASE {release}', correction.first)
+    yield f'  probable cause: release {CORRECTED_IN} corrected how evidence is sent and judged'
+    yield f'  later frames and status reports are not compared; only {release} replays them exactly'
+    recorded = _decision_lines(correction.recorded_decisions)
+    if recorded == _decision_lines(found.decisions):
+        yield '  the decisions have the recorded choices and statuses'
+    else:
+        yield f'  THE DECISIONS DIFFER: the robot of {release} published {len(recorded)}'
+        if not quiet:
+            yield from (f'  {line}' for line in recorded)
+    if correction.unexplained:
+        yield '  other outputs differ too, as a consequence or for another reason:'
+    for difference in correction.unexplained:
+        yield from _difference_lines('NOT THE SAME', difference)
+    if found.divergence is not None:
+        yield from _difference_lines('STOPPED', found.divergence)
+
+
+def _difference_lines(heading: str, other: Divergence) -> list[str]:
     begin = len(os.path.commonprefix([other.recorded, other.replayed])) - CONTEXT_CHARACTERS
     shown = slice(max(0, begin), max(0, begin) + SHOWN_CHARACTERS_MAX)
     cut = '... ' if begin > 0 else ''
     return [
-        *lines,
-        f'  NOT THE SAME at call {other.call}, {other.seconds:.3f} s after the beginning, '
+        f'  {heading} at call {other.call}, {other.seconds:.3f} s after the beginning, '
         f'where it {other.what}:',
         f'    recorded: {cut}{other.recorded[shown]}',
         f'    replayed: {cut}{other.replayed[shown]}',
@@ -145,6 +178,6 @@ def run(arguments: argparse.Namespace) -> int:
             worst = 2
             continue
         print('\n'.join(map(escaped, describe(found, arguments.quiet))))
-        differs = found.other_release or found.divergence is not None
+        differs = any((found.other_release, found.divergence, found.correction))
         worst = max(worst, 2 if found.damage else int(differs))
     return worst

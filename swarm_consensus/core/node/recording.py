@@ -97,6 +97,12 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
     :raises ValueError: the settings are invalid in this version.
     :raises KeysError: the keys are missing or do not match.
     """
+    from swarm_consensus.core.recording.corrections import (
+        EvidenceDetector,
+        UncorrectedRobot,
+        gossips_only_now,
+        uncorrected_release,
+    )
     from swarm_consensus.core.recording.replay import OtherRelease
 
     values = {KNOWN_FORMAT: _FORMAT_OF_0_2, 'loss_repair': False, **begun.settings}
@@ -119,6 +125,7 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
                 arguments |= manifest.load(manifest.part.replay)(values)
     except KeyError as error:
         raise OtherRelease(f'the recording has no parameter {error}') from None
+    detector = EvidenceDetector()
 
     def make(clock: Clock, transport: Transport, storage: Storage, random: Random) -> RobotRuntime:
         return RobotRuntime(
@@ -133,9 +140,11 @@ def runtime_maker(begun: Begun, keys_folder: str | None = None) -> Make:
             records_lost=begun.records_lost,
             before=begun.before,
             keys=keys,
+            codec=detector,
             release_format=known,
             replays_older=not values.get(LINK_OUTAGES),
             **arguments,
         )
 
-    return make
+    release = uncorrected_release(known)
+    return UncorrectedRobot(release, detector, make, gossips_only_now(config)) if release else make

@@ -18,21 +18,34 @@ from swarm_consensus.core.base.records import Record
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Decision, Level, Status
+from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Restored
-from swarm_consensus.core.recording.former_names import FORMER_NAMES, FORMER_TEXTS
+from swarm_consensus.core.recording.comparer import (
+    STRING,
+    CallEffects,
+    Diverged,
+    Divergence,
+    compare_frames,
+    compare_outputs,
+    type_of,
+)
+from swarm_consensus.core.recording.corrections import (
+    Correction,
+    CorrectionComparer,
+    UncorrectedRobot,
+)
 from swarm_consensus.core.recording.journal import JournalDamaged, JournalError, read_journal
 from swarm_consensus.core.recording.recorder import FORMAT, VALUES, Make, RecordedCall
 from swarm_consensus.core.recording.tape import Sent, sent
 from swarm_consensus.core.runtime_types.events import Input, Output
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.storage.port import RecordsCopy, Recovered
-from swarm_consensus.core.subjects.messages import DecisionMade, DecisionRepeated
+from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.core.transport.frame import Frame
 
 # Matches a string literal, which is left unchanged, or an Enum member with its number.
-_STRING_OR_MEMBER = re.compile(r"""'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|<\w+\.\w+: (\d+)>""")
-_BEGIN = 'DecisionMade(decision='
+_STRING_OR_MEMBER = re.compile(rf'{STRING}|<\w+\.\w+: (\d+)>')
 
 
 def decision_in(output: str) -> Decision | None:
@@ -41,9 +54,10 @@ def decision_in(output: str) -> Decision | None:
 
     :raises ValueError: if this release cannot parse the decision.
     """
-    if not output.startswith(_BEGIN):
+    if type_of(output) != DecisionMade.__name__:
         return None
-    text = _STRING_OR_MEMBER.sub(lambda found: found[1] or found[0], output[len(_BEGIN) : -1])
+    decision = output.partition('(decision=')[2].removesuffix(')')
+    text = _STRING_OR_MEMBER.sub(lambda found: found[1] or found[0], decision)
     try:
         call = ast.parse(text, mode='eval').body
         if not isinstance(call, ast.Call):
@@ -54,12 +68,6 @@ def decision_in(output: str) -> Decision | None:
     except (SyntaxError, TypeError, KeyError) as error:
         raise ValueError(f'a decision cannot be read: {error}') from None
 
-
-# A quoted string, which is kept, or the class name of a nested value or enum member.
-_NESTED_NAME = re.compile(r"""('(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")|\w+(?=\()|(?<=<)\w+""")
-
-# The text of a `Notice`, which a release may reword.
-_NOTICE_TEXT = re.compile(r"""^Notice\(text=(?:'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*")""")
 
 _INVALID = (ValueError, TypeError, LookupError, RecursionError, msgspec.MsgspecError)
 # The start of each call: its method, clock readings, rejected writes and sent frames.
@@ -83,22 +91,6 @@ class Begun:
 
 
 @value
-class Divergence:
-    """
-    First difference between the replay and the recording.
-
-    :param call: index of the call in the recording, starting at 0.
-    :param seconds: time since the start of the recording.
-    """
-
-    call: int
-    seconds: float
-    what: str
-    recorded: str
-    replayed: str
-
-
-@value
 class Replayed:
     """
     Result of a replay.
@@ -108,12 +100,14 @@ class Replayed:
     :param frames: number of frames sent.
     :param decisions: decisions made before any divergence.
     :param whole: whether the robot shut down cleanly; otherwise the recording is truncated.
-    :param divergence: first difference; None if the replay is identical.
+    :param divergence: the difference at which the replay stopped; None if there is none.
     :param damage: description of the file corruption at which the replay stopped; '' if there is
         none.
     :param extracted: the values that `extract` returned, in order.
     :param other_release: whether the recording is from another release, and was therefore read but
         not run.
+    :param correction: the differences since a result that this release corrects; None if there is
+        no such result.
     """
 
     robot: str
@@ -127,20 +121,11 @@ class Replayed:
     damage: str = ''
     extracted: tuple[Any, ...] = ()
     other_release: bool = False
+    correction: Correction | None = None
 
 
 class OtherRelease(ValueError):
     """The recording is from another release; this one would send different frames."""
-
-
-class _Other(Exception):
-    """The replay diverges from the recording."""
-
-    def __init__(self, what: str, recorded: object, replayed: object) -> None:
-        super().__init__(what)
-        self.what = what
-        self.recorded = str(recorded)
-        self.replayed = str(replayed)
 
 
 class _World:
@@ -166,13 +151,13 @@ class _World:
         """Verify that the call consumed all recorded clock readings."""
         left = sum(1 for _ in self._times)
         if left:
-            raise _Other('reads the clock', f'{left} times more', 'no more')
+            raise Diverged('reads the clock', f'{left} times more', 'no more')
 
     def now_ns(self) -> int:
         try:
             return next(self._times)
         except StopIteration:
-            raise _Other('reads the clock', 'no more', 'once more') from None
+            raise Diverged('reads the clock', 'no more', 'once more') from None
 
     def send(self, frames: Sequence[Frame]) -> None:
         self.sent += [sent(frame) for frame in frames]
@@ -277,6 +262,8 @@ def replay(
     """
     Replay a recording up to its end, the first corruption or the first divergence.
 
+    A corrected result of an earlier release does not stop it; see corrections.py.
+
     :param make: returns the runtime factory for the recording's header. If it raises
         `OtherRelease`, the recording is only read.
     :param extract: returns the values to keep from the inputs and outputs of one step.
@@ -289,6 +276,9 @@ def replay(
         make_runtime = make(calls.begun)
     except OtherRelease:
         return _read(calls)
+    corrections = None
+    if isinstance(make_runtime, UncorrectedRobot):
+        corrections = CorrectionComparer(make_runtime)
     world = _World()
     frames = 0
     decisions: list[Decision] = []
@@ -298,7 +288,8 @@ def replay(
         world.begin(calls.first[1], calls.first[2])
         runtime = make_runtime(world, world, world, Random(calls.begun.seed))
         world.stand_in = runtime.stand_in
-        _compare(world, calls.first)
+        compare_frames(_effects(calls.first).frames, world.sent)
+        world.end()
         previous = RecordedCall.BEGIN
         for call, recorded in calls:
             with calls.naming():
@@ -308,51 +299,77 @@ def replay(
                 )
             # Recordings from earlier releases lack the list of slow writes.
             world.begin(times, full, more[2] if len(more) > 2 else ())
-            outputs: list[Output] = []
-            if call is RecordedCall.STEP:
-                outputs = runtime.step(inputs)
-            elif call is RecordedCall.FLUSH:
-                runtime.flush()
-            elif call is RecordedCall.SLEEP:
-                if previous is RecordedCall.STEP:
-                    # A flush always came between the two. It is not recorded if it sent no frame,
-                    # but it may have queued one.
-                    runtime.flush()
-                runtime.sleep_ns()
-            elif call is RecordedCall.FAREWELL:
-                runtime.farewell()
+            outputs = _run(runtime, call, previous, inputs)
             previous = call
             frames += len(world.sent)
-            if call is RecordedCall.STEP:
-                _compare_outputs(more[1], outputs)
-            _compare(world, recorded)
+            old = _effects(recorded)
+            new = CallEffects([repr(output) for output in outputs], world.sent)
+            if corrections is None:
+                compare_outputs(old.outputs, new.outputs)
+                compare_frames(old.frames, new.frames)
+            else:
+                corrections.compare(calls.number, calls.seconds, inputs, old, new)
+            world.end()
             extracted += extract(calls.begun, (*inputs, *outputs))
             decisions += [each.decision for each in outputs if isinstance(each, DecisionMade)]
-    except _Other as other:
-        divergence = Divergence(
-            calls.number, calls.seconds, other.what, other.recorded, other.replayed
-        )
+    except Diverged as diverged:
+        divergence = diverged.at(calls.number, calls.seconds)
     except JournalError:
         raise
     # The inputs are not validated again, so that a replay also repeats a crash of the robot.
     except Exception as error:
-        raise JournalError(
-            f'{path}: the robot crashes in call {calls.number}; it did so when it was recorded, or '
-            f'the file was edited\n{traceback.format_exc().rstrip()}'
-        ) from error
-    return replace(calls.result(frames, decisions), divergence=divergence, extracted=(*extracted,))
+        if corrections is None or corrections.first is None:
+            raise JournalError(
+                f'{path}: the robot crashes in call {calls.number}; it did so when it was '
+                f'recorded, or the file was edited\n{traceback.format_exc().rstrip()}'
+            ) from error
+        # The recorded peers answer frames that the corrected robot has never sent.
+        divergence = Divergence(calls.number, calls.seconds, 'crashes', 'unknown', repr(error))
+    result = replace(
+        calls.result(frames, decisions), divergence=divergence, extracted=(*extracted,)
+    )
+    if corrections is None or corrections.first is None:
+        return result
+    original = _read(_Calls(path))
+    return replace(
+        result, correction=corrections.result(original.decisions), damage=original.damage
+    )
+
+
+def _run(
+    runtime: RobotRuntime, call: RecordedCall, previous: RecordedCall, inputs: Sequence[Input]
+) -> list[Output]:
+    """Repeat one call, and return its outputs."""
+    if call is RecordedCall.STEP:
+        return runtime.step(inputs)
+    if call is RecordedCall.FLUSH:
+        runtime.flush()
+    elif call is RecordedCall.SLEEP:
+        if previous is RecordedCall.STEP:
+            # A flush always came between the two. It is not recorded if it sent no frame, but it
+            # may have queued one.
+            runtime.flush()
+        runtime.sleep_ns()
+    elif call is RecordedCall.FAREWELL:
+        runtime.farewell()
+    return []
+
+
+def _effects(recorded: Any) -> CallEffects:
+    call, _, _, frames, *more = recorded
+    outputs = more[1] if call == RecordedCall.STEP else []
+    return CallEffects(outputs, [tuple(frame) for frame in frames])
 
 
 def _read(calls: _Calls) -> Replayed:
     """Summarize a recording without running it."""
     frames = 0
     decisions: list[Decision] = []
-    for call, recorded in calls:
+    for _, recorded in calls:
         with calls.naming():
-            _, _, _, sent_frames, *more = recorded
-            frames += len(sent_frames)
-            if call is RecordedCall.STEP:
-                decisions += filter(None, map(decision_in, more[1]))
+            effects = _effects(recorded)
+            frames += len(effects.frames)
+            decisions += filter(None, map(decision_in, effects.outputs))
     return replace(calls.result(frames, decisions), other_release=True)
 
 
@@ -376,43 +393,3 @@ def _begun(path: Path, first: Any) -> Begun:
         raise
     except _INVALID as error:
         raise JournalError(f'{path}: its header is invalid: {error}') from None
-
-
-def _compare_outputs(recorded: Sequence[str], outputs: Sequence[Output]) -> None:
-    replayed = [repr(output) for output in outputs]
-    for old, new in zip(recorded, replayed, strict=False):
-        if old != new and _comparable(old) != _comparable(new):
-            raise _Other('tells', old, new)
-    if len(recorded) > len(replayed):
-        raise _Other('tells', recorded[len(replayed)], 'nothing more')
-    if len(replayed) > len(recorded):
-        raise _Other('tells', 'nothing more', replayed[len(recorded)])
-
-
-def _comparable(output: str) -> str:
-    """Return an output with its current name and wording, without log text or nested names."""
-    output = _NOTICE_TEXT.sub('Notice(', output)
-    for former, now in FORMER_TEXTS.items():
-        output = output.replace(former, now)
-    name, bracket, content = output.partition('(')
-    if name == DecisionRepeated.__name__:
-        # Earlier releases did not tell it from a new decision.
-        name = DecisionMade.__name__
-    return FORMER_NAMES.get(name, name) + bracket + _NESTED_NAME.sub(r'\1', content)
-
-
-def _compare(world: _World, recorded: Any) -> None:
-    old = [tuple(each) for each in recorded[3]]
-    if old != world.sent:
-        raise _Other('sends frames', _frames(old), _frames(world.sent))
-    world.end()
-
-
-def _frames(found: Sequence[Sent]) -> str:
-    return (
-        ', '.join(
-            f'#{number} of class {kind} to {to or "all"} ({digest.hex()})'
-            for kind, to, number, digest in found
-        )
-        or 'none'
-    )

@@ -12,7 +12,8 @@ import pytest
 from swarm_consensus.cli.main import main
 from swarm_consensus.cli.replay import describe
 from swarm_consensus.core.decisions.types import Decision, Level, Status
-from swarm_consensus.core.recording.replay import Divergence, Replayed
+from swarm_consensus.core.recording.comparer import Divergence
+from swarm_consensus.core.recording.replay import Replayed
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.features.objects.map.pages import MapPage, TrackReport
 from swarm_consensus.features.objects.messages import ObjectPageNotification

@@ -32,6 +32,7 @@ from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.node.recording import KNOWN_FORMAT, runtime_maker
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Restored
+from swarm_consensus.core.recording.comparer import compare_outputs
 from swarm_consensus.core.recording.former_names import FORMER_NAMES, FORMER_QUALIFIED_NAMES
 from swarm_consensus.core.recording.journal import (
     JournalDamaged,
@@ -46,7 +47,7 @@ from swarm_consensus.core.recording.recorder import (
     RecordedRuntime,
     file_of,
 )
-from swarm_consensus.core.recording.replay import Begun, Replayed, _compare_outputs, replay
+from swarm_consensus.core.recording.replay import Begun, Replayed, replay
 from swarm_consensus.core.recording.values import ValueFormError, Values
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
@@ -722,6 +723,10 @@ def test_frames_sent_during_disk_stall_are_replayed(
     (path,) = [path for path in studio.configs if path.name.startswith(robot)]
     replayed = studio.replay(path)
     assert replayed.whole and replayed.divergence is None
+
+
+def _compare_outputs(recorded: Sequence[str], outputs: Sequence[Output]) -> None:
+    compare_outputs(recorded, [repr(output) for output in outputs])
 
 
 def test_replayed_outputs_may_differ_only_by_known_rewording() -> None:
