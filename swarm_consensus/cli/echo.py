@@ -19,7 +19,7 @@ from swarm_consensus.core.raft.entry import Entry, EntryKind
 from swarm_consensus.core.raft.messages import AppendEntries
 from swarm_consensus.core.runtime.wire import MESSAGES
 from swarm_consensus.core.runtime_types.events import FrameArrived
-from swarm_consensus.core.state.commands import COMMANDS, TimeCommand
+from swarm_consensus.core.state.commands import COMMANDS, ForgetCommand, TimeCommand
 from swarm_consensus.core.state.replicated_type import OperationCommand
 from swarm_consensus.core.transport.codec import Buffer, Codec
 from swarm_consensus.core.transport.compression import Expander
@@ -153,7 +153,7 @@ def _entry(entry: Entry) -> str:
         return _unreadable(entry.data, COMMANDS, error)
     if isinstance(command, Command):
         return f'{command.subject}={command.choice!r} by {command.proposer}'
-    if isinstance(command, (TimeCommand, OperationCommand)):
+    if isinstance(command, (TimeCommand, ForgetCommand, OperationCommand)):
         return _short(command)
     return _short(command.operation)
 

@@ -1,8 +1,9 @@
 """
 Ledger of decisions, by subject and in log order. Equal logs give equal ledgers.
 
-The current decision of each subject is kept forever. The history is bounded and records the log
-index from which it is complete.
+The current decision of a subject stays until the log forgets it (`keep`). A full ledger refuses new
+subjects. The history is bounded, includes forgotten decisions, and records the log index from which
+it is complete.
 """
 
 from __future__ import annotations
@@ -15,9 +16,9 @@ from operator import attrgetter
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import Bounds
-from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.images import ImageError, RowMaker, rows_now
 from swarm_consensus.core.base.reasons import OTHER_REVISION
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.types import (
     ANY_REVISION,
     Command,
@@ -32,6 +33,14 @@ HISTORY_MAX = 10_000
 HISTORY_BYTES_MAX = 8 << 20
 # Bytes counted per decision in addition to its value.
 DECISION_OVERHEAD_BYTES = 500
+# Limits of the decisions in force, likewise. A state from before format 29 may exceed them.
+SUBJECTS_MAX = 200_000
+IN_FORCE_BYTES_MAX = 32 << 20
+FULL_FIX = 'set `keep` for the subjects that have instances, or use fewer subjects'
+# Bytes of a row in addition to its texts and its value.
+_ROW_BYTES = 40
+# In the image of the history, the reason of a forgotten decision; that of all others is empty.
+_FORGOTTEN = 'forgotten'
 # Number of empty slots at the front of the list that triggers compaction.
 _SLACK = 1_000
 
@@ -68,7 +77,10 @@ class Ledger:
     Decisions, indexed by subject and in log order.
 
     :ivar history_from: log index from which `slice` returns every decision.
+    :ivar is_limited: whether `apply` enforces `refusal`, which older releases do not.
     :ivar _history: decisions in log order, starting at `_start`.
+    :ivar _older: the decisions in force that precede the history, in log order.
+    :ivar _forgotten: log indexes of the forgotten decisions in the history.
     """
 
     def __init__(self) -> None:
@@ -77,6 +89,10 @@ class Ledger:
         self._history: list[Decision] = []
         self._start = 0
         self._bytes = 0
+        self.is_limited = False
+        self._older: dict[str, Decision] = {}
+        self._forgotten: set[int] = set()
+        self._in_force_bytes = 0
 
     def current(self, subject: str) -> Decision | None:
         """Return the decision in force for a subject."""
@@ -91,6 +107,60 @@ class Ledger:
         """Return the current decisions of the last HISTORY_MAX subjects, in log order."""
         newest = heapq.nlargest(HISTORY_MAX, self._by_subject.values(), key=attrgetter('index'))
         return tuple(reversed(newest))
+
+    def in_force_after(self, index: int) -> Sequence[Decision]:
+        """Return the current decisions with a higher log index, in log order."""
+        if self._history and self._history[-1].index <= index:
+            return ()
+        low = bisect_left(self._history, index + 1, lo=self._start, key=attrgetter('index'))
+        older = self._older.values() if index + 1 < self.history_from else ()
+        return [
+            decision
+            for decision in itertools.chain(older, self._history[low:])
+            if decision.index > index and self._by_subject.get(decision.subject) is decision
+        ]
+
+    @property
+    def is_full(self) -> bool:
+        """Whether the decisions in force have reached one of their limits."""
+        return len(self._by_subject) >= SUBJECTS_MAX or self._in_force_bytes >= IN_FORCE_BYTES_MAX
+
+    @property
+    def used_share(self) -> float:
+        """The used share of the nearer limit."""
+        return max(len(self._by_subject) / SUBJECTS_MAX, self._in_force_bytes / IN_FORCE_BYTES_MAX)
+
+    @property
+    def usage(self) -> str:
+        """The use of both limits. Outcomes store this text, so it must not change."""
+        return (
+            f'the committed decisions take {len(self._by_subject)} of {SUBJECTS_MAX} subjects and '
+            f'{self._in_force_bytes >> 20} of {IN_FORCE_BYTES_MAX >> 20} MiB'
+        )
+
+    def is_addition(self, command: Command) -> bool:
+        """Return whether a command has a new subject, or a larger value than the current one."""
+        current = self._by_subject.get(command.subject)
+        return current is None or len(command.value) > len(current.value)
+
+    def refusal(self, command: Command) -> str:
+        """Return why there is no room for a command, or ''. A change of label always has room."""
+        if not self.is_full or not self.is_addition(command):
+            return ''
+        if command.subject in self._by_subject and self._in_force_bytes < IN_FORCE_BYTES_MAX:
+            return ''
+        return f'no room for this decision: {self.usage}; {FULL_FIX}'
+
+    def forget(self, subject: str, index: int) -> bool:
+        """Remove a subject's decision if it is that of a log index; return whether it was."""
+        current = self._by_subject.get(subject)
+        if current is None or current.index != index:
+            return False
+        del self._by_subject[subject]
+        self._in_force_bytes -= _row_bytes(current)
+        if self._older.pop(subject, None) is None:
+            self._forgotten.add(index)
+        return True
 
     def revision(self, subject: str) -> int:
         """Return the revision of a subject, or 0 if it is undecided."""
@@ -130,6 +200,8 @@ class Ledger:
                 f'the proposal expected {command.expected_revision}'
             )
             return self.refused(command, reason), False
+        if self.is_limited and (reason := self.refusal(command)):
+            return self.refused(command, reason), False
         decision = Decision(
             subject=command.subject,
             revision=revision + 1,
@@ -146,7 +218,7 @@ class Ledger:
             reason='',
             robots=len(command.voters),
         )
-        self._by_subject[command.subject] = decision
+        self._put(decision)
         self._history.append(decision)
         self._bytes += decision_bytes(decision)
         while (count := len(self._history) - self._start) > 1 and (
@@ -175,8 +247,19 @@ class Ledger:
             robots=0 if current is None else current.robots,
         )
 
+    def _put(self, decision: Decision) -> None:
+        before = self._by_subject.get(decision.subject)
+        if before is not None:
+            self._in_force_bytes -= _row_bytes(before)
+            self._older.pop(decision.subject, None)
+        self._by_subject[decision.subject] = decision
+        self._in_force_bytes += _row_bytes(decision)
+
     def _drop_oldest(self) -> None:
         oldest = self._history[self._start]
+        if self._by_subject.get(oldest.subject) is oldest:
+            self._older[oldest.subject] = oldest
+        self._forgotten.discard(oldest.index)
         self._bytes -= decision_bytes(oldest)
         self.history_from = oldest.index + 1
         self._history[self._start] = _DROPPED
@@ -187,16 +270,14 @@ class Ledger:
 
     # -- images -----------------------------------------------------------------------------------
 
-    def image(self) -> LedgerImage:
+    def image(self, rows: RowMaker = rows_now) -> LedgerImage:
         """Return an image of the ledger."""
-        older = [d for d in self._by_subject.values() if d.index < self.history_from]
-        older.sort(key=attrgetter('index'))
-        history = itertools.islice(self._history, self._start, None)
-        return LedgerImage(
-            self.history_from,
-            tuple([decision_row(decision) for decision in older]),
-            tuple([decision_row(decision) for decision in history]),
-        )
+        history = [
+            replace(decision, reason=_FORGOTTEN) if decision.index in self._forgotten else decision
+            for decision in self._history[self._start :]
+        ]
+        older = rows(decision_row, self._older.values())
+        return LedgerImage(self.history_from, older, rows(decision_row, history))
 
     @classmethod
     def restored(cls, image: LedgerImage, index: int) -> Ledger:
@@ -218,13 +299,27 @@ class Ledger:
             if not in_history and decision.subject in self._by_subject:
                 raise ImageError(f"'{decision.subject}' has two decisions in force")
             before = decision.index
-            self._by_subject[decision.subject] = decision
-            if in_history:
-                self._history.append(decision)
-                self._bytes += decision_bytes(decision)
+            self._restore(decision, in_history=in_history)
         if len(self._history) != len(image.history) or len(self._history) > HISTORY_MAX:
             raise ImageError(f'a history of {len(image.history)} decisions is invalid')
         return self
+
+    def _restore(self, decision: Decision, *, in_history: bool) -> None:
+        self._put(decision)
+        if not in_history:
+            self._older[decision.subject] = decision
+            return
+        if decision.reason == _FORGOTTEN:
+            self.forget(decision.subject, decision.index)
+            decision = replace(decision, reason='')
+        self._history.append(decision)
+        self._bytes += decision_bytes(decision)
+
+
+def _row_bytes(decision: Decision) -> int:
+    """Return about the size of a decision in a snapshot."""
+    texts = ' '.join((decision.subject, decision.choice, decision.proposer, *decision.voters))
+    return _ROW_BYTES + len(texts.encode()) + len(decision.value)
 
 
 def decision_bytes(decision: Decision) -> int:

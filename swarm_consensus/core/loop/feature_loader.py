@@ -100,10 +100,12 @@ class FeatureSet:
                     standby.load().booted()
 
     def add(self, order: int, *features: Feature) -> None:
-        """Add features of the core; call it before `having`."""
+        """Add features of the core; call it before the first step."""
         place = sum(part.order <= order for _, part in self._parts)
         self.all[place:place] = features
         self._parts[place:place] = [(None, RuntimePart('', order))] * len(features)
+        for hook, hooked in self._hooked.items():
+            hooked[:] = self._overriding(hook)
 
     def having(self, hook: str) -> Sequence[Feature]:
         """Return a live list of the features that override a hook; most override only a few."""

@@ -6,12 +6,15 @@ The order is defined in core/raft/effects.py. The log is paused while the disk i
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 
 from swarm_consensus.core.base.reasons import TOO_LARGE
-from swarm_consensus.core.decisions.types import Decision, Status
+from swarm_consensus.core.decisions.types import LIVE_FORMAT, Decision, Status
 from swarm_consensus.core.loop.feature_loader import FeatureSet
+from swarm_consensus.core.loop.forgetting import Forgetting
 from swarm_consensus.core.loop.leadership_transfers import LeadershipTransfers
+from swarm_consensus.core.loop.snapshot_taker import SnapshotTaker
+from swarm_consensus.core.loop.state_limits import StateLimits
 from swarm_consensus.core.loop.voter_changes import VoterChanges
 from swarm_consensus.core.raft.effects import (
     Effects,
@@ -24,15 +27,19 @@ from swarm_consensus.core.raft.entry import Entry, EntryKind, Snapshot
 from swarm_consensus.core.raft.status import Role
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT, Formats
-from swarm_consensus.core.runtime.raft_settings import SNAPSHOT_BYTES_MAX
 from swarm_consensus.core.runtime_types.events import Notice, Output
-from swarm_consensus.core.state.commands import AnyCommand, KeyValueCommand, TimeCommand, format_of
+from swarm_consensus.core.state.commands import (
+    AnyCommand,
+    ForgetCommand,
+    KeyValueCommand,
+    TimeCommand,
+    format_of,
+)
 from swarm_consensus.core.state.replicated import Applied, Event, ReplicatedState
 from swarm_consensus.core.state.snapshots import (
     NewerSnapshotError,
     SnapshotError,
     continues,
-    encode_state,
     restore_state,
 )
 from swarm_consensus.core.storage.errors import StorageFull
@@ -46,6 +53,8 @@ _COMMITTED = ProposalOutcome.COMMITTED
 _LEADER = Role.LEADER
 # Local changes are a series if their commits are at most this many batching delays apart.
 _SERIES_LINGERS = 5
+# Place of the log's own features in the step order (`RuntimePart.order`).
+_FEATURES_ORDER = 20
 
 REFUSALS = {
     Refusal.OVERLOADED: 'OVERLOADED: too many proposals are under way; try again later',
@@ -99,6 +108,11 @@ class RaftDriver:
         self._transfers = transfers
         self._voter_changes = voter_changes
         self._lease_clock = core.lease_clock
+        self._limits = StateLimits(core)
+        self._raft.host.objection = self._limits.objection
+        self._snapshots = SnapshotTaker(core, self._limits, in_steps=formats.known >= LIVE_FORMAT)
+        self._forgetting = Forgetting(core)
+        features.add(_FEATURES_ORDER, self._limits, self._snapshots, self._forgetting)
         self._features = features.all
         self._needs_time = features.having('needs_time')
         self._asked_index, self._time_needed = -1, False
@@ -253,28 +267,14 @@ class RaftDriver:
         for feature in self._features:
             feature.read_failed(read.request_id, status, reason, outputs)
 
-    def _take_snapshot(self, outputs: list[Output]) -> None:
-        """Compact the log into a snapshot."""
-        self._applied_bytes = 0
-        data = encode_state(self._state)
-        if len(data) > SNAPSHOT_BYTES_MAX:
-            outputs.append(
-                Notice(
-                    f'the state has {len(data)} bytes, but a snapshot is limited to '
-                    f'{SNAPSHOT_BYTES_MAX}: the log keeps growing; remove keys, or use fewer '
-                    'subjects',
-                    warning=True,
-                )
-            )
-            return
-        self._raft.snapshot(self._state.index, data)
-
     def _install(self, snapshot: Snapshot, now_ns: int, outputs: list[Output]) -> None:
         """Install a snapshot from a peer and report the resulting changes."""
         before = dict(self._state.ledger.in_force)
         restore_state(self._state, snapshot.data)
         self.outdated = self._formats.outdated
         self._applied_bytes = 0
+        self._limits.measured(len(snapshot.data), self._limits.log_bytes)
+        self._forgetting.forgotten(_forgotten(before, self._state.ledger.in_force), now_ns)
         waiting = (*self._request_ids.open, *self._proposed)
         for request_id in dict.fromkeys(waiting):
             outcome = self._state.outcome(request_id)
@@ -331,12 +331,17 @@ class RaftDriver:
         for entry in entries:
             data, in_force = entry.data, state.format
             self._applied_bytes += len(data)
+            self._limits.log_bytes += len(data)
             command = None
             if entry.kind is _COMMAND:
                 command = (known and known.get(data)) or self._read(entry, in_force, outputs)
             all_local = all_local and type(command) is KeyValueCommand and data in known
             applied = state.apply(entry.index, entry.term, data, command)
-            if applied is not None:
+            if applied is not None and type(command) is ForgetCommand:
+                self._raft.settle(command.request_id, entry.index, entry.term)
+                self._forgetting.command_applied(command, now_ns)
+                self._forgetting.forgotten(applied.forgotten, now_ns)
+            elif applied is not None:
                 changed += applied.events
                 self._tell(entry, applied, now_ns, outputs)
                 if type(command) is not KeyValueCommand or applied.tasks:
@@ -347,7 +352,8 @@ class RaftDriver:
             if self.outdated:
                 break
             if entry.index % every == 0 or self._applied_bytes >= bytes_max:
-                self._take_snapshot(outputs)
+                self._applied_bytes = 0
+                self._snapshots.begin(now_ns)
         # A program that changes keys one after another sends the next change in a moment. A notice
         # of its own would cost each follower a step just when that change needs the CPU.
         in_series = all_local and now_ns < self._series_until_ns
@@ -413,13 +419,22 @@ class RaftDriver:
             status = Status.UNKNOWN
             reason = 'the deadline passed before the outcome was known; it may yet be decided'
         else:
-            status, reason = _status(result.reason), REFUSALS[result.reason]
+            status = _status(result.reason)
+            reason = result.objection or REFUSALS[result.reason]
         self._proposals.failed(result.request_id, status, reason, now_ns, outputs)
         if status is Status.UNKNOWN and not self._raft.status().has_quorum:
             status = Status.NO_QUORUM
         told = self._deciding.failed(result.request_id, status, reason, now_ns)
         if told is not None:
             outputs.append(DecisionMade(told))
+
+
+def _forgotten(before: Mapping[str, Decision], after: Mapping[str, Decision]) -> Iterator[str]:
+    """Yield the subjects that have no decision any more, or whose revisions have started again."""
+    for subject, old in before.items():
+        new = after.get(subject)
+        if new is None or (new.index != old.index and new.revision <= old.revision):
+            yield subject
 
 
 def _status(reason: Refusal) -> Status:

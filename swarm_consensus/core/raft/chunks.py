@@ -22,9 +22,14 @@ DIGEST_BYTES = 16
 PATIENCE_MAX = 8
 
 
+def new_digest(data: bytes = b'') -> blake2b:
+    """Return the hash of `digest_of`, to which more data may be added."""
+    return blake2b(data, digest_size=DIGEST_BYTES)
+
+
 def digest_of(data: bytes) -> bytes:
     """Return the digest used to verify a snapshot's integrity."""
-    return blake2b(data, digest_size=DIGEST_BYTES).digest()
+    return new_digest(data).digest()
 
 
 class SnapshotSource:
@@ -32,11 +37,11 @@ class SnapshotSource:
 
     __slots__ = ('data', 'digest', 'index', 'mark')
 
-    def __init__(self, snapshot: Snapshot) -> None:
+    def __init__(self, snapshot: Snapshot, digest: bytes = b'') -> None:
         self.mark = snapshot.mark
         self.index = snapshot.mark.index
         self.data = snapshot.data
-        self.digest = digest_of(snapshot.data)
+        self.digest = digest or digest_of(snapshot.data)
 
 
 @dataclass(slots=True, eq=False, repr=False)

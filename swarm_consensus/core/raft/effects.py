@@ -28,7 +28,7 @@ from __future__ import annotations
 from enum import Enum, IntEnum
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.raft.entry import Entry, HardState, Snapshot
+from swarm_consensus.core.raft.entry import Entry, HardState, Snapshot, SnapshotPart
 from swarm_consensus.core.raft.messages import Message
 
 
@@ -55,11 +55,14 @@ class Persist:
         discarded. Never older than the stored snapshot.
     :param entries: contiguous log entries. The stored log is first truncated from the first entry's
         index, which is at most one past the stored end.
+    :param snapshot_part: set by the caller, never by Raft. It changes nothing that is restored, but
+        a storage that was given all parts in order need not write the snapshot's data again.
     """
 
     hard_state: HardState | None = None
     entries: tuple[Entry, ...] = ()
     snapshot: Snapshot | None = None
+    snapshot_part: SnapshotPart | None = None
 
     @property
     def end(self) -> tuple[int, int] | None:
@@ -100,6 +103,7 @@ class ProposalResult:
         leader, or 0.
     :param term: term of the entry at `index`.
     :param reason: reason for a refusal.
+    :param objection: instead of `reason`, the text of `RaftHost.objection`.
     """
 
     request_id: str
@@ -107,6 +111,7 @@ class ProposalResult:
     index: int = 0
     term: int = 0
     reason: Refusal = Refusal.NONE
+    objection: str = ''
 
 
 @value

@@ -105,6 +105,15 @@ class SnapshotMark:
 
 
 @value
+class SnapshotPart:
+    """The bytes from `offset` on of the snapshot that will cover the log up to `index`."""
+
+    index: int
+    offset: int
+    data: bytes
+
+
+@value
 class Snapshot:
     """
     The state after an entry, replacing the log up to that entry.

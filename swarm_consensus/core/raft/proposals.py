@@ -95,6 +95,10 @@ class ProposalTracker:
         if request_id in self._proposals:
             return
         self._state.dirty = True
+        if objection := self._host.objection(data):
+            result = ProposalResult(request_id, _REFUSED, objection=objection)
+            self._state.proposal_results.append(result)
+            return
         config, size = self._config, len(data)
         at_once = self._state.role is _LEADER and not self._held and not self._transfer.active
         if at_once:

@@ -341,7 +341,13 @@ class Raft:
         """
         return self._follower.sign_of_life()
 
-    def snapshot(self, index: int, data: bytes) -> None:
+    @property
+    def snapshot_bytes(self) -> int:
+        """Return the size of the newest snapshot; 0 if there is none."""
+        snapshot = self._state.log.snapshot
+        return 0 if snapshot is None else len(snapshot.data)
+
+    def snapshot(self, index: int, data: bytes, digest: bytes = b'') -> None:
         """
         Provide a snapshot of the state at `index`, so that the log can be compacted.
 
@@ -351,11 +357,12 @@ class Raft:
 
         :param index: index of an entry delivered as committed, or of an installed snapshot.
         :param data: the state; must be byte-identical on all robots at this index.
+        :param digest: `digest_of(data)` if it is known; otherwise a transfer computes it.
         :raises InvariantError: `index` has not been delivered, or is older than the current
             snapshot.
         :raises ConfigError: `data` is larger than snapshot_bytes_max; nothing was changed.
         """
-        self._sender.compact(index, data)
+        self._sender.compact(index, data, digest)
 
     # -- effects ------------------------------------------------------------------------------
 

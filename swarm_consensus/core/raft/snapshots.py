@@ -37,11 +37,13 @@ class SnapshotSender:
 
     :ivar due: whether chunks may be due at the next tick; `_flush_due` is set at that tick.
     :ivar _source: the one snapshot being sent to followers; None if there is none.
+    :ivar _digests: the digest of the last local snapshot, or b'', by its index.
     """
 
     def __init__(self, state: RaftState, replicator: LogReplicator) -> None:
         self._state, self._config, self._log = state, state.config, state.log
         self._replicator = replicator
+        self._digests: dict[int, bytes] = {}
         self.on_role_ending()
 
     def on_role_ending(self) -> None:
@@ -59,7 +61,7 @@ class SnapshotSender:
 
     # -- local snapshots ---------------------------------------------------------------------------
 
-    def compact(self, index: int, data: bytes) -> None:
+    def compact(self, index: int, data: bytes, digest: bytes) -> None:
         """Replace the log up to `index` with the state at that entry."""
         state, log = self._state, self._log
         self.check_size(len(data))
@@ -82,6 +84,7 @@ class SnapshotSender:
             )
         mark = SnapshotMark(index, log.term(index), state.memberships.at(index))
         log.compact(Snapshot(mark, data), self._first_to_keep(index))
+        self._digests = {index: digest}
         state.memberships.compact(index)
         state.dirty = True
         # The snapshot being sent may now be too old.
@@ -116,7 +119,8 @@ class SnapshotSender:
                     'a snapshot must cover the entries that were removed from the log'
                 )
             # The in-memory log no longer follows on from the older snapshot.
-            source = self._source = SnapshotSource(snapshot)
+            digest = self._digests.get(snapshot.mark.index, b'')
+            source = self._source = SnapshotSource(snapshot, digest)
         for p in group:
             if p.flow is not Flow.SNAPSHOT or p.outgoing is None or p.outgoing.source is not source:
                 p.send_snapshot(source)

@@ -45,6 +45,7 @@ class RaftHost:
     :ivar leaving: the voters that must be replaced at once, and the learners that cannot do that.
     :ivar usual_voters: the robots that get their votes back once they are stable.
     :ivar on_voters_chosen: is called on the leader when a request changes the voters.
+    :ivar objection: returns why the data of a local proposal is refused, or ''.
     """
 
     in_transit: Callable[[str, bool], bool] = lambda robot, snapshot: False
@@ -58,6 +59,7 @@ class RaftHost:
     leaving: Container[str] = ()
     usual_voters: Collection[str] = ()
     on_voters_chosen: Callable[[tuple[str, ...]], None] = lambda voters: None
+    objection: Callable[[bytes], str] = lambda data: ''
 
 
 class RaftState:

@@ -8,7 +8,7 @@ from swarm_consensus.core.base.records import INDEX_GAP, Record
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import HardState, Membership, Snapshot, SnapshotMark
 from swarm_consensus.core.recovery.generation import GENERATION_FORMAT, Generation, GenerationRecord
-from swarm_consensus.core.runtime.raft_settings import SNAPSHOT_BYTES_MAX
+from swarm_consensus.core.runtime.raft_settings import snapshot_bytes_max
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state
 from swarm_consensus.core.storage.port import Storage
@@ -38,9 +38,9 @@ def found_generation(
     state.skip(INDEX_GAP, TERM_GAP, GENERATION_FORMAT)
     state.new_generation()
     data = encode_state(state)
-    if len(data) > SNAPSHOT_BYTES_MAX:
+    if len(data) > (bytes_max := snapshot_bytes_max(state.format)):
         raise ValueError(
-            f'the state has {len(data)} bytes, but a snapshot is limited to {SNAPSHOT_BYTES_MAX}'
+            f'the state has {len(data)} bytes, but a snapshot is limited to {bytes_max}'
         )
     mark = SnapshotMark(state.index, state.term, membership)
     storage.write(

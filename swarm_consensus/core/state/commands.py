@@ -8,11 +8,12 @@ releases are defined here; a feature declares any further command in its manifes
 from __future__ import annotations
 
 from collections.abc import Iterable
+from enum import IntEnum
 from typing import Annotated, final
 
 from swarm_consensus.core.base.bounds import Bounds, Kinds
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Command
+from swarm_consensus.core.decisions.types import LIVE_FORMAT, Command
 from swarm_consensus.core.manifest import Manifest, check_unique, manifests
 from swarm_consensus.core.state.replicated_type import OperationCommand, ReplicatedType
 from swarm_consensus.core.transport.codec import Codec
@@ -108,6 +109,33 @@ class TimeCommand:
     elapsed_ms: Annotated[int, Bounds(maximum=ELAPSED_MS_MAX)]
 
 
+class ForgetStep(IntEnum):
+    """The steps of core/loop/forgetting.py; only the last changes the state."""
+
+    NOTICE = 1
+    OBJECTION = 2
+    FORGET = 3
+
+
+# subject, log index of its decision, and in an objection the age of the last evidence in ms
+ForgetRow = tuple[str, int, int]
+
+
+@final
+@value
+class ForgetCommand:
+    """
+    Log command that forgets decisions. It names them by index, so no session is needed.
+
+    :param term: the proposer's term. In an entry of another term, the command has no effect.
+    """
+
+    request_id: str
+    term: int
+    step: ForgetStep
+    rows: tuple[ForgetRow, ...]
+
+
 @value
 class MissionCommand:
     """
@@ -189,6 +217,7 @@ AnyCommand = (
     | KeyValueCommand
     | TransactionCommand
     | TimeCommand
+    | ForgetCommand
     | MissionCommand
     | TaskCommand
     | TaskWithDataCommand
@@ -205,6 +234,7 @@ COMMAND_KINDS: dict[int, type[AnyCommand]] = {
     9: TransactionCommand,
     10: TaskWithDataCommand,
     11: ObjectTaskCommand,
+    12: ForgetCommand,
 }
 
 
@@ -229,6 +259,7 @@ COMMANDS: Codec[AnyCommand] = Codec(COMMAND_TABLE)
 PAUSE_FORMAT = 13
 _FORMATS: dict[type, int] = {
     TransactionCommand: 5,
+    ForgetCommand: LIVE_FORMAT,
     TaskWithDataCommand: TASK_DATA_FORMAT,
     ObjectTaskCommand: TASK_OBJECTS_FORMAT,
     **{

@@ -13,20 +13,23 @@ the limits.
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 import hashlib
 import struct
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.images import ImageError, RowMaker, rows_now
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.ledger import Ledger, decision_bytes, decision_row
-from swarm_consensus.core.decisions.types import Command, Decision
+from swarm_consensus.core.decisions.types import LIVE_FORMAT, Command, Decision
 from swarm_consensus.core.state.commands import (
     REPLICATED_TYPES,
     AnyCommand,
+    ForgetCommand,
+    ForgetStep,
     KeyValueCommand,
     MissionCommand,
     ObjectTaskCommand,
@@ -57,11 +60,22 @@ from swarm_consensus.core.state.replicated_type import (
     ReplicatedType,
 )
 from swarm_consensus.core.state.sessions import SessionAdmission
+from swarm_consensus.features.keyvalue.protocol.operations import (
+    RESERVED_PREFIX,
+    Put,
+    Result,
+    ResultStatus,
+)
 from swarm_consensus.features.keyvalue.protocol.operations import Event as Event
-from swarm_consensus.features.keyvalue.protocol.operations import Put, Result, ResultStatus
 from swarm_consensus.features.keyvalue.protocol.store import KeyValueStore
 from swarm_consensus.features.missions.protocol.activity_policy import TASK_STEP_FORMAT
-from swarm_consensus.features.missions.protocol.operations import MissionResult, MissionResultStatus
+from swarm_consensus.features.missions.protocol.operations import (
+    AttemptHeartbeat,
+    BeginMission,
+    MissionResult,
+    MissionResultStatus,
+    Signal,
+)
 from swarm_consensus.features.tasks.protocol.book import TaskBook
 from swarm_consensus.features.tasks.protocol.control_table import ControlTable
 from swarm_consensus.features.tasks.protocol.control_values import AddTaskWithTerms, ControlCommand
@@ -74,7 +88,9 @@ from swarm_consensus.features.tasks.protocol.itinerary_table import (
 )
 from swarm_consensus.features.tasks.protocol.objects import apply_with_keys
 from swarm_consensus.features.tasks.protocol.operations import (
+    AddTask,
     AddTaskAtObject,
+    AddTaskWithData,
     CancelTask,
     Report,
     TaskResult,
@@ -133,10 +149,11 @@ class Applied:
     :param outcome: outcome of the first entry with this request ID: a Decision for a Command, a
         Result for a KeyValueCommand or TransactionCommand, a MissionResult for a MissionCommand, a
         TaskResult for a task command, a type-specific outcome for an OperationCommand, None for a
-        TimeCommand.
+        TimeCommand or a ForgetCommand.
     :param fresh: whether this entry took effect; False if it was refused or a duplicate.
     :param events: key changes, in order.
     :param tasks: changed tasks in their new state, in order.
+    :param forgotten: subjects whose decisions were removed.
     """
 
     request_id: str
@@ -144,6 +161,7 @@ class Applied:
     fresh: bool
     events: Sequence[Event] = ()
     tasks: Sequence[TaskRecord] = ()
+    forgotten: Sequence[str] = ()
 
 
 class ReplicatedState:
@@ -221,6 +239,28 @@ class ReplicatedState:
         """Return `acked` for a command with a client's request id."""
         return self._requests.acked_for(request_id)
 
+    def is_addition(self, command: AnyCommand) -> bool:
+        """Return whether a command adds data or work, so that a full state must refuse it."""
+        match command:
+            case TimeCommand() | ForgetCommand():
+                return False
+            case Command():
+                return self.ledger.is_addition(command)
+            case OperationCommand():
+                return self._further[self._type_of[type(command)]].is_addition(command)
+            case TransactionCommand():
+                return any(map(self._adds, command.operation.operations))
+        return self._adds(command.operation)
+
+    def _adds(self, operation: object) -> bool:
+        if isinstance(operation, Put):
+            before = self.keyvalue.get(operation.key)
+            grows = before is None or len(operation.value) > len(before.value)
+            return grows and not operation.key.startswith(RESERVED_PREFIX)
+        if isinstance(operation, AttemptHeartbeat):
+            return bool(operation.details)
+        return type(operation) in (AddTask, AddTaskWithData, AddTaskAtObject, BeginMission, Signal)
+
     # -- the log ----------------------------------------------------------------------------------
 
     def apply(
@@ -245,6 +285,8 @@ class ReplicatedState:
             return None
         if type(command) is TimeCommand:
             return self._finish(self._elapse(command))
+        if type(command) is ForgetCommand:
+            return self._forget(command)
         admission, outcome = self._requests.admit(
             index, self.format, command.request_id, command.acked, command.base_index
         )
@@ -299,8 +341,16 @@ class ReplicatedState:
     def _take_format(self) -> None:
         """Read the active format from its key."""
         self.format = _format_of(self.keyvalue)
+        self.ledger.is_limited = self.format >= LIVE_FORMAT
         if self._missions is not None:
             self._missions.bounds_each_start = self.format >= BOUNDED_STARTS_FORMAT
+            self._missions.bounds_parents = self.format >= LIVE_FORMAT
+
+    def _forget(self, command: ForgetCommand) -> Applied:
+        takes_effect = command.step is ForgetStep.FORGET and command.term == self.term
+        rows = command.rows if takes_effect else ()
+        forgotten = [subject for subject, index, _ in rows if self.ledger.forget(subject, index)]
+        return Applied(command.request_id, None, bool(forgotten), forgotten=forgotten)
 
     def _elapse(self, command: TimeCommand) -> Applied:
         counted, events = self.keyvalue.elapse(
@@ -392,41 +442,30 @@ class ReplicatedState:
 
     # -- images -----------------------------------------------------------------------------------
 
-    def image(self) -> AnyImage:
-        """Return an image of the entire state."""
-        decided, results, task_results, mission_results = [], [], [], []
-        others: dict[type, list[tuple[int, int, OperationOutcome]]] = {
-            kind.outcome: [] for kind in self.types.values()
-        }
-        for place, sequence, outcome in self._requests.outcomes():
-            if isinstance(outcome, Decision):
-                decided.append((place, sequence, decision_row(outcome)))
-            elif isinstance(outcome, TaskResult):
-                task_results.append(task_row(place, sequence, outcome))
-            elif isinstance(outcome, Result):
-                results.append(result_row(place, sequence, outcome))
-            elif isinstance(outcome, MissionResult):
-                mission_results.append(mission_row(place, sequence, outcome))
-            else:
-                others[type(outcome)].append((place, sequence, outcome))
+    def image(self, rows: RowMaker = rows_now) -> AnyImage:
+        """Return an image of the entire state; `rows` makes those of the largest tables."""
+        outcomes: defaultdict[type, list[Any]] = defaultdict(list)
+        for placed in self._requests.outcomes():
+            outcomes[type(placed[2])].append(placed)
         state = StateImage(
-            self.index,
-            self.term,
-            self._digest,
-            self.ledger.image(),
-            self.keyvalue.image(),
-            self._requests.sessions.given_up_index,
-            self._requests.sessions.rows(),
-            tuple(decided),
-            tuple(results),
-            self.tasks.image(),
-            tuple(task_results),
+            index=self.index,
+            term=self.term,
+            digest=self._digest,
+            ledger=self.ledger.image(rows),
+            keyvalue=self.keyvalue.image(rows),
+            given_up_index=self._requests.sessions.given_up_index,
+            sessions=self._requests.sessions.rows(),
+            decided=rows(lambda placed: (*placed[:2], decision_row(placed[2])), outcomes[Decision]),
+            results=rows(lambda placed: result_row(*placed), outcomes[Result]),
+            tasks=self.tasks.image(),
+            task_results=rows(lambda placed: task_row(*placed), outcomes[TaskResult]),
         )
         image: StateImage | StateImageWithMissions = state
+        mission_results = rows(lambda placed: mission_row(*placed), outcomes[MissionResult])
         if self.missions_used or mission_results:
-            image = StateImageWithMissions(state, self.missions.image(), tuple(mission_results))
+            image = StateImageWithMissions(state, self.missions.image(), mission_results)
         types = [
-            TypeImage(number, self._further[kind].to_image(), tuple(others[kind.outcome]))
+            TypeImage(number, self._further[kind].to_image(), tuple(outcomes[kind.outcome]))
             for number, kind in self.types.items()
         ]
         used = tuple([each for each in types if each.image is not None or each.outcomes])

@@ -66,6 +66,10 @@ class ReplicatedType:
         """
         return self.apply(state.index, state.keyvalue.leases.time_ms, command)
 
+    def is_addition(self, command: Any) -> bool:
+        """Return whether a command adds data or work, so that a full state must refuse it."""
+        return True
+
     def expired(self, index: int) -> OperationOutcome:
         """Return the outcome for a command whose earlier result, if any, has expired."""
         raise NotImplementedError

@@ -15,10 +15,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 import hashlib
-from typing import Annotated, Any
+import io
+import math
+from typing import Annotated, Any, cast
 
 from swarm_consensus.core.base.bounds import Bounds
-from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.images import ImageError, rows_later
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.state.deduplication import ClientIdsImage
 from swarm_consensus.core.state.image import (
@@ -34,6 +36,7 @@ from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.replicated_type import OperationOutcome, ReplicatedType
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
+from swarm_consensus.core.transport.stepwise import Encoded, Steps, advance, encode_in_steps
 
 
 def descends(newer: AnyImage, older: AnyImage) -> bool:
@@ -70,6 +73,9 @@ def _traces(image: AnyImage) -> Iterator[tuple[int, object, object]]:
 VERSION = 3
 # Written while older releases may read the snapshot. They report any other version as newer.
 _VERSION_WITHOUT_CLIENT_IDS = 2
+# The work on a snapshot that one step of a robot's loop does, in the unit of `Steps`.
+STEP_WORK = 10_000
+_HASHED_BYTES_PER_WORK = 256
 
 _MAGIC = b'SWCS'
 _CHECK_BYTES = 16
@@ -80,6 +86,8 @@ _Part = Annotated[bytes, Bounds(length_max=2**31 - 1)]
 
 @value
 class _TypeRow:
+    is_large = True
+
     number: int
     state: _Part
     outcomes: Annotated[tuple[tuple[int, int, _Part], ...], Bounds(length_max=OUTCOME_ROWS_MAX)]
@@ -112,14 +120,37 @@ class NewerSnapshotError(SnapshotError):
 
 
 def encode_state(state: ReplicatedState) -> bytes:
-    """Serialize a state as a snapshot."""
-    image = state.image()
+    """
+    Serialize a state as a snapshot.
+
+    :raises EncodeError: a table exceeds its bounds.
+    """
+    data = advance(encode_state_in_steps(state), math.inf)
+    assert data is not None
+    return data
+
+
+def encode_state_in_steps(state: ReplicatedState) -> Steps[bytes]:
+    """Like `encode_state`. The first step captures the state, which may then change."""
+    image = state.image(rows_later)
     if isinstance(image, StateImageWithClientIds):
-        whole = _ImageWithClientIds(_bytes(image.state, state.types), image.clients)
-        version, body = VERSION, _WITH_CLIENT_IDS.encode(whole)
+        version = VERSION
+        inner = yield from _encode(image.state, state.types)
+        body = yield from encode_in_steps(4, _ImageWithClientIds(_as_part(inner), image.clients))
     else:
-        version, body = _VERSION_WITHOUT_CLIENT_IDS, _bytes(image, state.types)
-    return _MAGIC + bytes((version,)) + _check(body) + body
+        version = _VERSION_WITHOUT_CLIENT_IDS
+        body = yield from _encode(image, state.types)
+    # Unlike a join, the buffer copies in steps, and hands over its bytes without another copy.
+    buffer = io.BytesIO()
+    buffer.seek(_HEADER_BYTES)
+    check = hashlib.blake2b(digest_size=_CHECK_BYTES)
+    for piece in body:
+        buffer.write(piece)
+        check.update(piece)
+        yield 1 + len(piece) // _HASHED_BYTES_PER_WORK
+    buffer.seek(0)
+    buffer.write(_MAGIC + bytes((version,)) + check.digest())
+    return buffer.getvalue()
 
 
 def restore_state(state: ReplicatedState, data: bytes) -> None:
@@ -159,16 +190,26 @@ def _codec_of(kind: type[ReplicatedType]) -> Codec[Any]:
     return _CODECS[kind]
 
 
-def _bytes(image: AnyImage, types: Mapping[int, type[ReplicatedType]]) -> bytes:
+def _encode(image: AnyImage, types: Mapping[int, type[ReplicatedType]]) -> Steps[Encoded]:
     if not isinstance(image, StateImageWithTypes):
-        return _IMAGES.encode(image)
+        return (yield from encode_in_steps(1 if isinstance(image, StateImage) else 2, image))
     rows = []
     for each in image.types:
-        encode = _codec_of(types[each.number]).encode
-        state = b'' if each.image is None else encode(each.image)
-        outcomes = [(place, sequence, encode(one)) for place, sequence, one in each.outcomes]
-        rows.append(_TypeRow(each.number, state, tuple(outcomes)))
-    return _IMAGES.encode(_ImageWithTypes(_IMAGES.encode(image.state), tuple(rows)))
+        row = yield from _type_row(each, _codec_of(types[each.number]))
+        rows.append(row)
+    inner = yield from _encode(image.state, types)
+    return (yield from encode_in_steps(3, _ImageWithTypes(_as_part(inner), tuple(rows))))
+
+
+def _type_row(image: TypeImage, codec: Codec[Any]) -> Steps[_TypeRow]:
+    state = Encoded() if image.image is None else (yield from encode_in_steps(1, image.image))
+    outcomes = rows_later(lambda placed: (*placed[:2], codec.encode(placed[2])), image.outcomes)
+    return _TypeRow(image.number, _as_part(state), outcomes)
+
+
+def _as_part(pieces: Encoded) -> bytes:
+    """Let pieces stand for the bytes of a field, which only `encode_in_steps` may read."""
+    return cast('bytes', pieces)
 
 
 def _opened(

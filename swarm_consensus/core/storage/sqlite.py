@@ -62,6 +62,7 @@ from swarm_consensus.core.storage.rows import (
     snapshot_row,
 )
 from swarm_consensus.core.storage.set_aside import finish_replacing
+from swarm_consensus.core.storage.snapshot_parts import WrittenParts, put_part, with_parts
 from swarm_consensus.core.storage.tail import LogTail
 from swarm_consensus.core.storage.wal import check_wal
 
@@ -94,6 +95,7 @@ class SqliteStorage:
         self._commit_file = CommitFile(self._path)
         self._tail = LogTail(self._path, swarm, robot)
         self._may_use_tail = False
+        self._parts = WrittenParts()
         make_folder(folder)
         self._lock = FolderLock(folder, robot)
         try:
@@ -144,8 +146,7 @@ class SqliteStorage:
         """Return the durable state; see `Storage`."""
         self._alive()
         with self._typed_errors():
-            with damage_in(self._path, 'the snapshot'):
-                snapshot = read_snapshot(self._rows('snapshot'), self._state)
+            snapshot = self._read_snapshot()
             _, records = self._read_records()
             lost = any(record.key == RECORDS_LOST_KEY for record in records)
             entries = (*self._read_entries(), *self._tail.entries)
@@ -192,6 +193,11 @@ class SqliteStorage:
 
     def write(self, persist: Persist, records: Sequence[Record] = ()) -> None:
         """Make a batch durable; see `Storage`."""
+        if (part := persist.snapshot_part) is not None:
+            with self._transaction() as connection:
+                written = put_part(connection, self._parts, part, self._state.mark_index)
+            self._parts = written
+            persist = replace(persist, snapshot_part=None)
         if persist == _NOTHING and not records:
             return
         if not records and self._append_to_tail(persist):
@@ -304,9 +310,13 @@ class SqliteStorage:
         with damage_in(self._path, 'table boot'):
             return read_boot(self._rows('boot'))
 
-    def _read_mark(self) -> SnapshotMark | None:
+    def _read_snapshot(self) -> Snapshot | None:
         with damage_in(self._path, 'the snapshot'):
-            snapshot = read_snapshot(self._rows('snapshot'), self._state)
+            stored = read_snapshot(self._rows('snapshot'), self._state)
+            return None if stored is None else with_parts(self._alive(), stored)
+
+    def _read_mark(self) -> SnapshotMark | None:
+        snapshot = self._read_snapshot()
         return None if snapshot is None else snapshot.mark
 
     def _read_records(self) -> tuple[RecordRows, list[Record]]:
@@ -403,7 +413,7 @@ class SqliteStorage:
     def _put_snapshot(
         self, connection: sqlite3.Connection, state: StateRow, snapshot: Snapshot, stays: bool
     ) -> StateRow:
-        row = snapshot_row(snapshot)
+        row = snapshot_row(self._parts.stored_form(snapshot))
         checksum = row[-1]
         assert isinstance(checksum, int)
         # Delete first, so that the new snapshot can reuse the old one's pages.

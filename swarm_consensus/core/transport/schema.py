@@ -134,6 +134,11 @@ class SchemaBuilder:
         self._done[cls] = schema
         return schema
 
+    def column(self, hint: Any) -> tuple[Any, Change]:
+        """Return the msgspec type of a field, and the conversion of its value for encoding."""
+        column = self._field(hint, repr(hint))
+        return column.wire, column.flatten
+
     def _field(self, hint: Any, path: str, bounds: Bounds = _NONE) -> _Column:
         origin = get_origin(hint)
         if origin is Annotated:

@@ -2,14 +2,21 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+import math
 
-from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.decisions.types import LIVE_FORMAT, Status
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature
+from swarm_consensus.core.runtime.formats import known_format
 from swarm_consensus.core.runtime_types.events import Output
-from swarm_consensus.core.state.snapshots import encode_state
+from swarm_consensus.core.state.snapshots import STEP_WORK, encode_state_in_steps
+from swarm_consensus.core.transport.errors import EncodeError
+from swarm_consensus.core.transport.stepwise import Steps, advance
 from swarm_consensus.features.backup.messages import BackupRequest, BackupResponse
+
+# More than for a snapshot, because a client waits with a timeout.
+_STEP_WORK = 2 * STEP_WORK
 
 
 @dataclass(slots=True)
@@ -27,6 +34,9 @@ class BackupFeature(Feature):
     def __init__(self, core: Core) -> None:
         self._core = core
         self._barriers: dict[str, _Barrier] = {}
+        # The responses whose state is being encoded, in turn; the node limits their number.
+        self._encoding: list[tuple[BackupResponse, Steps[bytes]]] = []
+        self._step_work = _STEP_WORK if known_format(core.config) >= LIVE_FORMAT else math.inf
 
     def handle(self, request: BackupRequest, now_ns: int, outputs: list[Output]) -> None:
         """Respond at once, or start the linearizable read."""
@@ -54,17 +64,33 @@ class BackupFeature(Feature):
 
     def step(self, ticked: bool, now_ns: int, outputs: list[Output]) -> None:
         """Answer the requests whose index is applied, or whose deadline has passed."""
+        if ticked and self._encoding:
+            self._encode(*self._encoding.pop(0), outputs)
         for request_id, barrier in tuple(self._barriers.items()):
             if barrier.index is not None and barrier.index <= self._core.state.index:
                 del self._barriers[request_id]
-                outputs.append(self._response(barrier.request, now_ns))
+                response = self._response(barrier.request, now_ns)
+                self._encode(response, encode_state_in_steps(self._core.state), outputs)
             elif barrier.deadline_ns <= now_ns:
                 reason = 'the robot has no contact with a quorum, or lags behind the leader'
                 self.read_failed(request_id, Status.NO_QUORUM, reason, outputs)
 
     def idle_ticks(self, now_ns: int) -> int:
-        """Return 1 while a read is pending."""
-        return 1 if self._barriers else NEVER
+        """Return 1 while a request is pending."""
+        return 1 if self._barriers or self._encoding else NEVER
+
+    def _encode(self, response: BackupResponse, steps: Steps[bytes], outputs: list[Output]) -> None:
+        """Encode more of a state, and respond if that was all."""
+        try:
+            data = advance(steps, self._step_work)
+        except EncodeError as error:
+            reason = f'the state does not fit into a snapshot: {error}'
+            outputs.append(BackupResponse(response.key, Status.REFUSED, reason))
+            return
+        if data is None:
+            self._encoding.append((response, steps))
+        else:
+            outputs.append(replace(response, state=data))
 
     def _response(self, request: BackupRequest, now_ns: int) -> BackupResponse:
         core = self._core
@@ -73,6 +99,5 @@ class BackupFeature(Feature):
             request.key,
             Status.DECIDED,
             robots=tuple(sorted(robots)),
-            state=encode_state(core.state) if request.replicated_state else b'',
             records=core.storage.copy_records(),
         )

@@ -168,6 +168,10 @@ class DispatchTable(ReplicatedType):
             last = self.journal.rows[-1]
             self.journal.append(JournalRow(JournalKind.GAP, last.index, last.check, RESTORED))
 
+    def is_addition(self, command: DispatchCommand) -> bool:
+        """Return whether a command adds work."""
+        return command.operation is not None
+
     def expired(self, index: int) -> DispatchResult:
         """Return the outcome of a command whose result has expired."""
         return DispatchResult(TaskResultStatus.SESSION_EXPIRED)

@@ -8,7 +8,7 @@ from itertools import chain, islice
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import SIGNED, Bounds
-from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.images import ImageError, RowMaker, rows_now
 from swarm_consensus.core.base.values import value
 from swarm_consensus.features.keyvalue.protocol.leases import Leases
 from swarm_consensus.features.keyvalue.protocol.operations import (
@@ -33,8 +33,7 @@ from swarm_consensus.features.keyvalue.protocol.operations import (
     prefix_end,
 )
 
-# Limits of the whole store; part of the state machine, so equal on every robot. With the sessions
-# and decision history, it stays well below the maximum snapshot size (64 MiB).
+# Limits of the whole store; part of the state machine, so equal on every robot.
 KEYS_MAX = 100_000
 STORE_BYTES_MAX = 32 << 20
 # Bytes charged per key in addition to its name and value.
@@ -289,15 +288,17 @@ class KeyValueStore:
 
     # -- images -----------------------------------------------------------------------------------
 
-    def image(self) -> KeyValueImage:
+    def image(self, rows: RowMaker = rows_now) -> KeyValueImage:
         """Return the state image of the store."""
-        items = self._items
-        rows = [
-            (x.key, x.value, x.version, x.created_index, x.modified_index, x.lease)
-            for x in [items[key] for key in self._keys]
-        ]
+        items = self._items.copy()
+
+        def row_of(key: str) -> ItemRow:
+            x = items[key]
+            return key, x.value, x.version, x.created_index, x.modified_index, x.lease
+
         leases = self.leases
-        return KeyValueImage(leases.time_ms, leases.time_index, tuple(rows), leases.rows())
+        item_rows = rows(row_of, self._keys)
+        return KeyValueImage(leases.time_ms, leases.time_index, item_rows, leases.rows())
 
     @classmethod
     def restored(cls, image: KeyValueImage, index: int) -> KeyValueStore:

@@ -14,8 +14,7 @@ HISTORY_EVENTS_MAX = 20_000
 # Leaves headroom for pending work and compensation; beyond it the mission fails.
 HISTORY_EVENTS_LIMIT = 24_000
 HISTORY_BYTES_LIMIT = 8 << 20
-# Total for all missions. With the keys and sessions, it stays below the maximum snapshot size (64
-# MiB).
+# Total for all missions.
 MISSIONS_BYTES_MAX = 16 << 20
 # Margin above MISSIONS_BYTES_MAX; beyond it, the next mission that changes fails.
 MISSIONS_BYTES_SPARE = 4 << 20

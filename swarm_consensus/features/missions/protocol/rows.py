@@ -28,8 +28,9 @@ from swarm_consensus.features.missions.protocol.events import (
     event_bytes,
 )
 
-# The length is checked only after a whole operation, so a history may overshoot the limit.
-_HISTORY_MAX = HISTORY_EVENTS_LIMIT + 2 * APPEND_EVENTS_MAX + 64
+# The length is checked only after a whole operation, which may add an event for each open step.
+_HISTORY_MAX = 2 * (HISTORY_EVENTS_LIMIT + 2 * APPEND_EVENTS_MAX + 64)
+_LARGE_HISTORY = 100
 
 
 class ActivityState(IntEnum):
@@ -102,6 +103,11 @@ class MissionImage:
     history: Annotated[tuple[Recorded, ...], Bounds(length_max=_HISTORY_MAX)]
     activities: tuple[ActivityRow, ...]
     children: tuple[tuple[int, MissionId], ...]
+
+    @property
+    def is_large(self) -> bool:
+        """Whether a snapshot encodes this mission in several steps."""
+        return len(self.history) > _LARGE_HISTORY
 
 
 @value

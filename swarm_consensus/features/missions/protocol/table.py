@@ -78,6 +78,7 @@ class Missions:
     :ivar tasks: the steps that are tasks.
     :ivar bounds_each_start: whether `schedule_to_start` applies to every attempt (from format 3 on)
         rather than only the first.
+    :ivar bounds_parents: whether the limits apply when a child ends (from format 29 on).
     """
 
     def __init__(self) -> None:
@@ -86,6 +87,7 @@ class Missions:
         self.tasks = TaskSteps(self._end_step)
         self.time_ms = 0
         self.bounds_each_start = False
+        self.bounds_parents = False
         self._rows: dict[str, MissionRow] = {}
         self._open: dict[str, MissionRow] = {}
         self._ended_order: dict[str, None] = {}
@@ -440,6 +442,8 @@ class Missions:
             kind = event.kind if isinstance(event, MissionFailed) else ''
             message = '' if isinstance(event, MissionCompleted) else event.message  # type: ignore[union-attr]
             self.record(parent, ChildEnded(row.parent_number, row.status, result, kind, message))
+            if self.bounds_parents:
+                self._hold_bounds(parent)
         while len(self._ended_order) > bounds.CLOSED_MAX:
             self._drop(next(iter(self._ended_order)))
 

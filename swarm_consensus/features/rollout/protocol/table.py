@@ -132,6 +132,10 @@ class RolloutTable(ReplicatedType):
         for model in self.models:
             self._end_trial(EndTrial(model, 0, 'the swarm was restored or recovered'))
 
+    def is_addition(self, command: RolloutCommand) -> bool:
+        """Return whether a command adds a file."""
+        return isinstance(command.operation, PushFile)
+
     def expired(self, index: int) -> RolloutResult:
         """Return the outcome of a command whose result has expired."""
         return RolloutResult(RolloutStatus.SESSION_EXPIRED)

@@ -54,6 +54,10 @@ class RouteTable(ReplicatedType):
         routes = {name: replace(each, unconfirmed=True) for name, each in self.view.routes.items()}
         self.view = replace(self.view, routes=routes)
 
+    def is_addition(self, command: ops.RouteCommand) -> bool:
+        """Return False: the table is small, and robots must go on driving."""
+        return False
+
     def expired(self, index: int) -> RouteOutcome:
         """Report that the session expired, so the operation may already have been applied."""
         return RouteOutcome(RouteStatus.SESSION_EXPIRED)

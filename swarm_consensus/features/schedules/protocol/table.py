@@ -259,6 +259,12 @@ class ScheduleTable(base.ReplicatedType):
         row = replace(row, spec=asked.spec, from_file=asked.from_file, revision=index)
         self.rows[asked.name] = row
 
+    def is_addition(self, command: ScheduleCommand) -> bool:
+        """Return whether a command adds a schedule or an occurrence."""
+        asked = command.operation
+        occurrences = (ScheduleAction.TRIGGER, ScheduleAction.OCCUR)
+        return isinstance(asked, DefineSchedule) or asked.action in occurrences
+
     def expired(self, index: int) -> ScheduleOutcome:
         """Return the outcome of a command whose result has expired."""
         return ScheduleOutcome(ScheduleStatus.SESSION_EXPIRED)

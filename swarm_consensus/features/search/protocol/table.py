@@ -372,6 +372,10 @@ class SearchTable(ReplicatedType):
 
     # -- images of the state -----------------------------------------------------------------------
 
+    def is_addition(self, command: op.SearchCommand) -> bool:
+        """Return whether a command adds a search, a question or a look."""
+        return isinstance(command.operation, op.StartSearch | op.OpenQuestion | op.AddLook)
+
     def expired(self, index: int) -> op.SearchCommandOutcome:
         """Return the outcome of a command whose result has expired."""
         return op.SearchCommandOutcome(SearchStatus.SESSION_EXPIRED)

@@ -83,6 +83,10 @@ class StopReleases(ReplicatedType):
         self.changes += changed
         return ReleaseOutcome(ReleaseStatus.DONE, command.stops), changed
 
+    def is_addition(self, command: ReleaseStops) -> bool:
+        """Return False: the table is small, and a stop must be releasable."""
+        return False
+
     def expired(self, index: int) -> ReleaseOutcome:
         """Report that the session expired, so the release may already have been applied."""
         return ReleaseOutcome(ReleaseStatus.SESSION_EXPIRED)

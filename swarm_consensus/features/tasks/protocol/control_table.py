@@ -279,6 +279,10 @@ class ControlTable(ReplicatedType):
         """Forget where the robots have arrived, since they may have moved."""
         self._progress.clear()
 
+    def is_addition(self, command: ControlCommand) -> bool:
+        """Return whether a command adds a task, a location or the names of signals."""
+        return isinstance(command.operation, AddTaskWithTerms | SetLocation | MissionSignals)
+
     def expired(self, index: int) -> ControlResult:
         """Return the outcome of a command whose result has expired."""
         return ControlResult(TaskResultStatus.SESSION_EXPIRED, index)

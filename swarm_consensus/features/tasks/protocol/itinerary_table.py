@@ -82,6 +82,10 @@ class ItineraryTable(ReplicatedType):
         if row.carried:
             self.loads[row.carrier] = row.task
 
+    def is_addition(self, command: ItineraryCommand) -> bool:
+        """Return whether a command adds a task."""
+        return isinstance(command.operation, AddTaskWithPlaces)
+
     def expired(self, index: int) -> ItineraryOutcome:
         """Return the outcome of a command whose result has expired."""
         return ItineraryOutcome(TaskResult(TaskResultStatus.SESSION_EXPIRED, index))

@@ -244,6 +244,10 @@ class WorkerRoster(ReplicatedType):
         self.rows[description.robot] = replace(row, description=description)
         return True
 
+    def is_addition(self, command: RosterCommand) -> bool:
+        """Return False: the rows describe robots and tasks that exist already."""
+        return False
+
     def expired(self, index: int) -> RosterOutcome:
         """Return the outcome of a command whose result has expired."""
         return RosterOutcome(False)

@@ -416,6 +416,20 @@ def test_child_mission_lifetime_is_bound_to_parent(log: Log) -> None:
     assert isinstance(log.events('m/1.3')[-1], CancelRequested)
 
 
+@pytest.mark.parametrize('in_force', [28, 29])
+def test_results_of_children_count_against_the_limits_from_format_29(
+    log: Log, in_force: int, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(bounds, 'HISTORY_BYTES_LIMIT', 10_000)
+    log.state.skip(0, 0, in_force)
+    log.append(ChildStarted(1, 'dig', b''), ChildStarted(2, 'dig', b''))
+    for child in ('m/1.1', 'm/1.2'):
+        log.do(ClaimMission(child, 0, 'r2', 2, 0))
+        log.append(MissionCompleted(1, bytes(6_000)), mission=child)
+    assert (log.row().status is MissionStatus.FAILED) == (in_force == 29)
+    restore_state(ReplicatedState(), encode_state(log.state))
+
+
 def test_child_that_cannot_start_is_reported_as_failed(log: Log) -> None:
     name = 'm' * bounds.ID_CHARACTERS_MAX
     log.begin(name)

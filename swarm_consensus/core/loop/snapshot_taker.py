@@ -1,0 +1,126 @@
+"""
+Takes snapshots without holding the loop, and so measures the state.
+
+A small state is done at once. A large one is captured at its entry, and then encoded and written a
+little in each tick, while the log goes on. A snapshot that is due meanwhile is skipped.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+import math
+
+from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.decisions.types import LIVE_FORMAT
+from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.loop.state_limits import StateLimits
+from swarm_consensus.core.raft.chunks import new_digest
+from swarm_consensus.core.raft.effects import Persist
+from swarm_consensus.core.raft.entry import SnapshotPart
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.features import Feature, ticks_until
+from swarm_consensus.core.runtime.raft_settings import snapshot_bytes_max
+from swarm_consensus.core.runtime_types.events import Output
+from swarm_consensus.core.state.snapshots import STEP_WORK, encode_state_in_steps
+from swarm_consensus.core.storage.errors import StorageFull
+from swarm_consensus.core.transport.errors import EncodeError
+from swarm_consensus.core.transport.stepwise import Steps, advance
+
+PART_BYTES = 512 << 10
+# Pause between two measurements of a state that may be full.
+MEASURE_PAUSE_NS = 10 * SECOND
+
+
+class SnapshotTaker(Feature):
+    """
+    Runtime feature that compacts the log.
+
+    :param in_steps: False if the robot behaves like an earlier release, which took no steps.
+    """
+
+    def __init__(self, core: Core, limits: StateLimits, *, in_steps: bool) -> None:
+        self._core = core
+        self._limits = limits
+        self._step_work = STEP_WORK if in_steps else math.inf
+        # The work in progress; its result is the reason for its failure, or ''.
+        self._steps: Steps[str] | None = None
+        self._compacts = False
+        self._measure_from_ns = core.now_ns
+        self._problem = ''
+
+    def begin(self, now_ns: int) -> None:
+        """Begin a snapshot of the present state, unless one is in progress."""
+        # A measurement in progress serves as the snapshot.
+        self._compacts = True
+        if self._steps is None:
+            self._steps = self._take()
+            self._advance(now_ns)
+
+    def on_tick(self, now_ns: int, outputs: list[Output]) -> None:
+        """Take the next step, or begin a measurement."""
+        if self._steps is None and self._limits.is_in_doubt and now_ns >= self._measure_from_ns:
+            self._compacts = False
+            self._steps = self._take()
+        if self._steps is not None and not self._core.log_held():
+            self._advance(now_ns)
+
+    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+        """Abandon the snapshot of an older state."""
+        self._steps = None
+        self._problem = ''
+
+    def idle_ticks(self, now_ns: int) -> int:
+        """Return the number of ticks, at least 1, until there is work."""
+        if self._steps is not None:
+            return 1
+        due_ns = self._measure_from_ns if self._limits.is_in_doubt else None
+        return ticks_until(due_ns, now_ns, self._core.config.tick_ns)
+
+    def findings(self, now_ns: int) -> Iterable[Finding]:
+        """Report that the last snapshot has failed."""
+        if self._problem:
+            yield Finding(
+                code='snapshot-failed',
+                text=f'the log keeps growing, because no snapshot was taken ({self._problem})',
+                fix='free disk space, or make the state smaller: delete keys, or set `keep`',
+                severity=Severity.ERROR,
+            )
+
+    def _advance(self, now_ns: int) -> None:
+        assert self._steps is not None
+        try:
+            problem = advance(self._steps, self._step_work)
+        except (EncodeError, StorageFull) as error:
+            problem = str(error)
+        if problem is not None:
+            self._steps = None
+            self._measure_from_ns = now_ns + MEASURE_PAUSE_NS
+            if self._compacts:
+                self._problem = problem
+
+    def _take(self) -> Steps[str]:
+        state = self._core.state
+        index = state.index
+        in_force = state.format
+        log_bytes = self._limits.log_bytes
+        data = yield from encode_state_in_steps(state)
+        self._limits.measured(len(data), log_bytes)
+        if len(data) > (bytes_max := snapshot_bytes_max(in_force)):
+            return f'the state has {len(data)} bytes, but a snapshot is limited to {bytes_max}'
+        if self._compacts:
+            # Until this format is in force, the robot may return to a release that reads no parts.
+            in_parts = in_force >= LIVE_FORMAT and len(data) > PART_BYTES
+            digest = (yield from self._write_parts(index, data)) if in_parts else b''
+            self._core.raft.snapshot(index, data, digest)
+        return ''
+
+    def _write_parts(self, index: int, data: bytes) -> Steps[bytes]:
+        """Write one part in each step, and return the digest that a transfer needs."""
+        digest = new_digest()
+        for offset in range(0, len(data), PART_BYTES):
+            yield STEP_WORK
+            part = SnapshotPart(index, offset, data[offset : offset + PART_BYTES])
+            self._core.storage.write(Persist(snapshot_part=part))
+            digest.update(part.data)
+        yield STEP_WORK
+        return digest.digest()

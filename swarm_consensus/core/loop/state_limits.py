@@ -1,0 +1,101 @@
+"""
+Refuses this robot's proposals that would fill the replicated state, and warns early.
+
+Each table limits its rows, but all tables together may hold more bytes than a snapshot. So the
+state is measured, and additions stop well before that. A refused command never enters the log, so
+robots need not agree on the measurement, and may run different releases.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from swarm_consensus.core.decisions.ledger import FULL_FIX
+from swarm_consensus.core.decisions.types import LIVE_FORMAT, Command
+from swarm_consensus.core.health.finding import Finding, Severity
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.features import Feature
+from swarm_consensus.core.runtime.raft_settings import snapshot_bytes_max, state_bytes_max
+
+# Shares of the limits from which a finding warns.
+LEDGER_WARNING_SHARE = 0.5
+STATE_WARNING_SHARE = 0.75
+_FIX = 'delete keys, schedules or finished missions, or set `keep` for subjects with instances'
+
+
+class StateLimits(Feature):
+    """
+    Runtime feature that implements `RaftHost.objection`.
+
+    :ivar log_bytes: size of the entries that this boot has applied; the driver adds to it.
+    """
+
+    def __init__(self, core: Core) -> None:
+        self._state = core.state
+        self._codec = core.commands
+        self.log_bytes = 0
+        # The last measured size of the state, and `log_bytes` at that state.
+        self._state_bytes = core.raft.snapshot_bytes
+        self._measured_at_bytes = 0
+
+    def measured(self, state_bytes: int, log_bytes: int) -> None:
+        """Record the size that the state had at a value of `log_bytes`."""
+        self._state_bytes = state_bytes
+        self._measured_at_bytes = log_bytes
+
+    @property
+    def is_in_doubt(self) -> bool:
+        """Whether the state has changed since it was measured, and may be full."""
+        added = self.log_bytes - self._measured_at_bytes
+        return added > 0 and self._state_bytes + added >= state_bytes_max(self._state.format)
+
+    def _is_full(self) -> bool:
+        return self._state_bytes >= state_bytes_max(self._state.format)
+
+    def _may_be_full(self) -> bool:
+        limit = state_bytes_max(self._state.format)
+        # A measurement takes time, during which additions may use half of the reserve.
+        reserve = snapshot_bytes_max(self._state.format) - limit
+        added = self.log_bytes - self._measured_at_bytes
+        return self._state_bytes + max(0, added - reserve // 2) >= limit
+
+    def objection(self, data: bytes) -> str:
+        """Return why a command of this robot must not enter the log, or ''."""
+        state = self._state
+        may_be_full = self._may_be_full()
+        if not may_be_full and not state.ledger.is_full:
+            return ''
+        command = self._codec.decode(data)
+        # A refusal would tell the caller that the original was not applied.
+        if state.knows(command.request_id):
+            return ''
+        if isinstance(command, Command) and (reason := state.ledger.refusal(command)):
+            return reason
+        if not may_be_full or not state.is_addition(command):
+            return ''
+        if self._is_full():
+            return f'the replicated state is full ({self._usage()}): {self._fix()}'
+        return 'OVERLOADED: the replicated state may be full, and is being measured; try again'
+
+    def _usage(self) -> str:
+        limit = state_bytes_max(self._state.format)
+        return f'last measured at {self._state_bytes >> 20} of {limit >> 20} MiB'
+
+    def _fix(self) -> str:
+        return _FIX if self._state.format >= LIVE_FORMAT else f'update all robots, or {_FIX}'
+
+    def findings(self, now_ns: int) -> Iterable[Finding]:
+        """Report the limits that are near or reached."""
+        ledger = self._state.ledger
+        if ledger.is_full:
+            text = f'new subjects are refused: {ledger.usage}'
+            yield Finding('decisions-full', text, FULL_FIX, Severity.ERROR, shared=True)
+        elif ledger.used_share >= LEDGER_WARNING_SHARE:
+            text = f'{ledger.usage}; at either limit, new subjects are refused'
+            yield Finding('decisions-filling', text, FULL_FIX, shared=True)
+        if self._is_full():
+            text = f'the replicated state is full ({self._usage()}), so additions are refused'
+            yield Finding('state-full', text, self._fix(), Severity.ERROR)
+        elif self._state_bytes >= STATE_WARNING_SHARE * state_bytes_max(self._state.format):
+            text = f'the replicated state will refuse additions at its limit ({self._usage()})'
+            yield Finding('state-filling', text, self._fix())
