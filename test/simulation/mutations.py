@@ -163,7 +163,7 @@ def session_table_left_out_of_the_snapshot(patch: pytest.MonkeyPatch) -> None:
     """Omit the sessions from snapshots, so a restored robot forgets applied requests."""
     original = ReplicatedState.image
 
-    def image(state: ReplicatedState) -> StateImage:
+    def image(state: ReplicatedState, *_: object) -> StateImage:
         whole = original(state)
         if isinstance(whole, StateImageWithClientIds):
             whole = whole.state

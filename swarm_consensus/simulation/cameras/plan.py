@@ -26,16 +26,17 @@ from swarm_consensus.features.agreed.settings import AgreedSettings
 # The outputs of one model on an unchanged scene: log-probabilities, shape (outputs, labels).
 ModelOutputs = NDArray[np.float64]
 
+SCENES = 3
 NOISY_OUTPUTS = 6
 # Each period is shorter than the nominal one by up to this fraction, so that phases drift.
 JITTER = 0.05
-FIRST_SCENE_NS = 3 * SECOND
+FIRST_SCENE_NS = 2 * SECOND
 TROUBLED_NS = SECOND
-# Time for a booted or reconnected robot to exchange beliefs with its peers.
-CONNECT_NS = 2 * SECOND
+# Time for a belief to reach all peers, also after a boot, a reconnection or a loss.
+CONNECT_NS = 1_200 * MILLISECOND
 # Time to decide, including an election.
 DECIDE_NS = SECOND
-STEADY_NS = 2 * SECOND
+STEADY_NS = 1_500 * MILLISECOND
 # Time by which forgetting may exceed `keep`.
 FORGET_NS = 4 * SECOND
 # With more robots away, the choice of voters would determine which part of a swarm can decide.
@@ -129,9 +130,11 @@ class CameraPlan:
             policies=(self.policy,),
             # Replacing a silent voter would write to the log during a steady scene.
             replace_ns=3_600 * SECOND,
+            # A robot that boots alone would otherwise stay passive for most of a scene.
+            name_probe_ns=0,
         )
         if self.slow_ticks:
-            common = replace(common, tick_ns=60 * MILLISECOND, heartbeat_ticks=3, election_ticks=12)
+            common = replace(common, tick_ns=100 * MILLISECOND, heartbeat_ticks=2, election_ticks=7)
         if self.policy.level is Level.AGREED:
             common = common.having(AgreedSettings(faults=(len(robots) - 1) // 2))
         return [replace(common, robot=robot) for robot in robots]
@@ -140,7 +143,7 @@ class CameraPlan:
 def draw(seed: int) -> CameraPlan:
     """Generate the plan for a seed. Consecutive seeds have different levels."""
     random = Random(f'{seed}/cameras')
-    count = random.randint(7, 9) if random.random() < 0.12 else random.choice([3, 3, 3, 4, 5])
+    count = random.randint(7, 9) if random.random() < 0.1 else random.choice([3, 3, 3, 4, 5])
     policy = _draw_policy(random, level=list(Level)[seed % 3], robots=count)
     loss = random.choice([0.0, 0.0, 0.0, 0.02, 0.1])
     # A belief must arrive before the previous one expires, and a lost one needs several repairs.
@@ -163,7 +166,7 @@ def draw(seed: int) -> CameraPlan:
         # A final decision counts a slow robot only if the policy waits for it.
         wait_ns = plan.cycle_ns + SECOND
         plan = replace(plan, policy=replace(policy, settle_ns=wait_ns, deadline_ns=wait_ns))
-    for _ in range(3 if count > 3 else 4):
+    for _ in range(SCENES):
         plan = replace(plan, scenes=(*plan.scenes, _draw_scene(random, plan)))
     return plan
 

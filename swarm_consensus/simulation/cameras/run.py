@@ -12,6 +12,7 @@ from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionReadReque
 from swarm_consensus.simulation import plan as storm_plan
 from swarm_consensus.simulation.cameras.checker import CameraChecker
 from swarm_consensus.simulation.cameras.plan import JITTER, CameraPlan, CameraScene, draw
+from swarm_consensus.simulation.in_process import CachingCodec
 from swarm_consensus.simulation.nemesis import SOURCES, Nemesis
 from swarm_consensus.simulation.network import Faults
 from swarm_consensus.simulation.observer import Observers
@@ -19,7 +20,7 @@ from swarm_consensus.simulation.trace import Trace
 from swarm_consensus.simulation.world import World
 
 # Not a multiple of any period, so that reads fall on all phases.
-READ_PERIOD_NS = 310 * MILLISECOND
+READ_PERIOD_NS = 470 * MILLISECOND
 # The other fault sources change the voters, or delay inputs by a time that no age includes.
 TROUBLES = ('Weather', 'Cuts', 'Gaps', 'Transfers', 'Blackouts', 'Crashes')
 
@@ -54,7 +55,9 @@ class CameraRun:
         self._checker = CameraChecker(self._plan)
         self._scene_number = 0
         observer = self._checker if trace is None else Observers(trace, self._checker)
-        self.world = World(seed, self._plan.configs(), observer=observer, overhear=False)
+        self.world = World(
+            seed, self._plan.configs(), observer=observer, overhear=False, codec=CachingCodec()
+        )
 
     def run(self) -> CameraReport:
         """

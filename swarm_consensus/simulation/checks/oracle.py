@@ -9,7 +9,7 @@ from __future__ import annotations
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import ANY_REVISION, Command
 from swarm_consensus.core.raft.entry import Entry, EntryKind
-from swarm_consensus.core.state.commands import COMMANDS, AnyCommand, KeyValueCommand, TimeCommand
+from swarm_consensus.core.state.commands import COMMANDS, AnyCommand, KeyValueCommand
 from swarm_consensus.core.state.sessions import parse_request_id
 from swarm_consensus.simulation.checks.register import UNDECIDED, Register
 
@@ -57,7 +57,7 @@ class Oracle:
             return None
         command = COMMANDS.decode(entry.data)
         question = _question(command)
-        if question is None or isinstance(command, TimeCommand):
+        if question is None or not isinstance(command, Command | KeyValueCommand):
             return None
         if command.request_id in self.effects:
             return None
