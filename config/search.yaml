@@ -32,6 +32,7 @@ subjects:
     settle: 3 s
     deadline: 40 s
     evidence_age_max: 0
+    keep: 600 s           # after the object has left the map
 
 simulation:
   seed: 1

@@ -26,7 +26,8 @@ async def watch(robot: str, goal: str) -> None:
             print(f'goal: {decision.choice} ({decision.status.name})', flush=True)
         async for decision in swarm.decisions():
             stands = f'{decision.level.name.lower()}, index {decision.index}'
-            print(f'{decision.subject}: {decision.choice} ({stands})', flush=True)
+            choice = 'expired' if decision.expired else decision.choice
+            print(f'{decision.subject}: {choice} ({stands})', flush=True)
 
 
 def main(arguments: Sequence[str] | None = None) -> int:

@@ -30,6 +30,9 @@ class Behaviour(Node):
 
     async def on_sign(self, decision: Decision) -> None:
         """Act on a decision. This is a coroutine because it makes a proposal of its own."""
+        if decision.expired:
+            # With `expires_after`: no robot may go on acting on the last sign.
+            self.behaviour.publish(String(data=f'{decision.subject}: expired'))
         if decision.status is not Status.DECIDED:
             # LOW_CONFIDENCE is the best guess at the deadline; a firm answer replaces it.
             return
