@@ -16,6 +16,7 @@ from swarm_consensus.core.cli.arguments import seconds
 GROUP = 'try'
 # The last lines of the robots' log, which a failed demo prints.
 LOG_LINES = 40
+HOLD_MAX_S = 3600
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -29,6 +30,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         '--pace', type=seconds, default=0.1, help='seconds between two signs (default: 0.1)'
     )
+    parser.add_argument(
+        '--hold',
+        type=seconds,
+        default=3.0,
+        help='seconds for which each sign stays in front of the live cameras (default: 3)',
+    )
     add_dashboard_flag(parser)
     parser.add_argument('--seed', type=int, default=1, help='random seed (default: 1)')
     parser.add_argument(
@@ -40,10 +47,13 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the verb; return 0 only if all robots have the same log and nothing was lost."""
+    """Run the verb; return 0 only if the logs are equal and complete, and the live part passed."""
     if not 3 <= arguments.robots <= 20 or arguments.signs < 8 or arguments.pace < 0:
         print('the demo takes 3 to 20 robots, 8 or more signs, and no negative pace',
               file=sys.stderr)  # fmt: skip
+        return 2
+    if not 0 <= arguments.hold <= HOLD_MAX_S:
+        print(f'--hold must be between 0 and {HOLD_MAX_S} s', file=sys.stderr)
         return 2
     # Importing these packages would delay the first decision by seconds.
     for package in ('matplotlib', 'sklearn', 'threadpoolctl'):
@@ -77,6 +87,7 @@ def run(arguments: argparse.Namespace) -> int:
         seed=arguments.seed,
         output=arguments.output.resolve(),
         programs=tuple(programs),
+        hold_s=arguments.hold,
     )
     try:
         with Display(console) as display:

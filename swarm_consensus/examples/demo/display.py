@@ -46,7 +46,9 @@ class Display:
             self._live.__exit__(kind, error, trace)
 
     def say(self, text: str) -> None:
-        """Print a permanent line."""
+        """Print a permanent line. It replaces the table until the next sign."""
+        if self._live is not None:
+            self._live.update('', refresh=True)
         self._console.print(text, highlight=False, soft_wrap=True)
 
     def watch(self, moment: Moment) -> None:

@@ -46,6 +46,11 @@ def rows(outcome: DemoOutcome) -> list[tuple[str, str, str]]:
         )
         slow = f'decisions over {SLOW_S * 1e3:.0f} ms after the kill'
         result.append(('slow decisions', str(outcome.slow_after_kill), slow))
+    if (live := outcome.live) is not None and not live.faults:
+        # The first sign is not a change, and includes the start of the nodes.
+        longest_s = max(live.followed_s[1:])
+        result.append(('live sign changed', f'{longest_s:.2f} s', 'longest time to follow it'))
+        result.append(('lenses covered', f'{live.expired_s:.2f} s', 'until the decision expired'))
     result.append(('log', f'{len(outcome.log)} decisions', f'digest {outcome.digest}'))
     return result
 

@@ -1,5 +1,5 @@
 """
-Demo sequence: train, start, show signs, kill the leader, restart it, compare.
+Demo sequence: train, start, show signs, kill the leader, restart it, run live cameras, compare.
 
 The final check is strict: all robots must have the same log, and it must contain every decision
 that any robot reported.
@@ -7,19 +7,21 @@ that any robot reported.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 import math
 import os
 from pathlib import Path
 import shutil
 import time
+from typing import Any
 
 import numpy as np
 import yaml
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.processes.domains import reserve_domain_id
 from swarm_consensus.core.processes.node_commands import node_commands
@@ -27,9 +29,18 @@ from swarm_consensus.core.processes.supervisor import Supervisor
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.examples.demo.digits import LABELS, TrainedModel, train
+from swarm_consensus.examples.demo.live import (
+    EXPIRES_AFTER_S,
+    SUBJECT,
+    TOPIC,
+    LiveOutcome,
+    LivePart,
+    clearest_signs,
+)
 from swarm_consensus.examples.demo.score import Sign, SignScore, fuse_centrally, guess
 from swarm_consensus.examples.demo.stage import Stage
 from swarm_consensus.examples.demo.views import look, scene_of, view_of
+from swarm_consensus.inference.manifest import INFERENCE_NODE
 
 SWARM = 'digits'
 # Generous timeouts, since the machine may be busy.
@@ -40,6 +51,8 @@ AGAIN_S = 1.0
 SLOW_S = 0.1
 # A sign with less confidence waits for more evidence until the deadline.
 CONFIDENCE = 0.5
+# Runs only during the live part, because a node without images reports a finding.
+LIVE_NODE = 'live_inference_node'
 
 
 @value
@@ -51,6 +64,8 @@ class DemoOptions:
     :param pace: pause between signs in seconds, for viewers.
     :param seed: seed for the data split, the training, the sign order and all views.
     :param programs: further processes to run beside the robots, in their ROS domain.
+    :param hold_s: time for which each sign of the live part stays after its decision; None omits
+        that part.
     """
 
     robots: int
@@ -59,6 +74,7 @@ class DemoOptions:
     seed: int
     output: Path
     programs: tuple[ProcessCommand, ...] = ()
+    hold_s: float | None = None
 
 
 @value
@@ -85,6 +101,7 @@ class DemoOutcome:
     :param killed: (number of the first sign after the kill, robot).
     :param returned: (sign number, robot) when the robot rejoined; None if it never did.
     :param failover: longest decision latency after the kill, in seconds.
+    :param live: result of the live part; None if it did not run.
     :param faults: reasons why the demo failed; empty on success.
     """
 
@@ -95,6 +112,7 @@ class DemoOutcome:
     killed: tuple[int, str] | None = None
     returned: tuple[int, str] | None = None
     failover: float = 0.0
+    live: LiveOutcome | None = None
     faults: list[str] = field(default_factory=list)
 
     @property
@@ -106,7 +124,12 @@ class DemoOutcome:
 
 def swarm_yaml(options: DemoOptions, model: TrainedModel, domain_id: int) -> str:
     """Return the swarm.yaml of the demonstration, as a user would write it."""
-    content = {
+    classifier = {
+        'model': model.path.name,
+        'color': 'gray',
+        'temperature': round(model.temperature, 4),
+    }
+    content: dict[str, Any] = {
         'swarm': SWARM,
         'robots': options.robots,
         # Use UDP, because a process killed with -9 would leak its shared memory.
@@ -114,11 +137,10 @@ def swarm_yaml(options: DemoOptions, model: TrainedModel, domain_id: int) -> str
         'storage': {'folder': 'state'},
         'inference': [
             {
+                'name': INFERENCE_NODE,
                 'subject': 'sign',
                 'subject_from': 'frame_id',
-                'model': model.path.name,
-                'color': 'gray',
-                'temperature': round(model.temperature, 4),
+                **classifier,
                 'rate_max': 100.0,
             }
         ],
@@ -131,9 +153,20 @@ def swarm_yaml(options: DemoOptions, model: TrainedModel, domain_id: int) -> str
                 'settle': 0.3,
                 'deadline': 0.5,
                 'evidence_age_max': 30.0,
+                'keep': 86_400.0,
             }
         },
     }
+    if options.hold_s is not None:
+        camera = {'name': LIVE_NODE, 'subject': SUBJECT, 'topic': TOPIC, 'blind_camera': 'drop'}
+        content['inference'].append(camera | classifier)
+        content['subjects'][SUBJECT] = {
+            'labels': list(LABELS),
+            'confidence': 0.9,
+            'quorum': 'majority',
+            'revise': 'on_change',
+            'expires_after': EXPIRES_AFTER_S,
+        }
     text = yaml.safe_dump(content, sort_keys=False, default_flow_style=None)
     return '# Written by `swarm demo`; try `swarm up` on it.\n' + text
 
@@ -187,11 +220,12 @@ def _perform(
         ) as supervisor,
         Stage({robot.name: robot.namespace for robot in swarm.robots}) as stage,
     ):
-        say(f'starting {len(swarm.robots)} robots as {len(commands)} processes ...')
+        labels = [command.label for command in commands if not command.label.endswith(LIVE_NODE)]
+        say(f'starting {len(swarm.robots)} robots as {len(labels)} processes ...')
         began = time.monotonic()
-        supervisor.start()
+        supervisor.start([*labels, *(program.label for program in options.programs)])
         names = tuple(robot.name for robot in swarm.robots)
-        if not _wait_ready(stage, names, READY_S):
+        if not _wait_ready(lambda: stage.ready(names)):
             raise RuntimeError(
                 f'the robots did not find each other within {READY_S:g} s; see {log.name}'
             )
@@ -234,10 +268,10 @@ def _quiet(folder: Path) -> Mapping[str, str]:
     }
 
 
-def _wait_ready(stage: Stage, robots: Sequence[str], timeout: float) -> bool:
-    deadline = time.monotonic() + timeout
+def _wait_ready(is_ready: Callable[[], bool]) -> bool:
+    deadline = time.monotonic() + READY_S
     while time.monotonic() < deadline:
-        if stage.ready(robots):
+        if is_ready():
             return True
         time.sleep(0.05)
     return False
@@ -268,7 +302,7 @@ class _Course:
         self._back = ''
 
     def run(self) -> DemoOutcome:
-        """Show all signs and compare the logs."""
+        """Show all signs, run the live part and compare the logs."""
         signs = self._options.signs
         kill_at, return_at = signs // 2, signs - signs // 4
         order = self._random.permutation(len(self._outcome.model.signs))
@@ -278,15 +312,29 @@ class _Course:
             if number == return_at and self._outcome.killed is not None:
                 self._back = self._outcome.killed[1]
                 self._say(f'sign {number}: {self._back} is started again')
-                self._supervisor.start([self._back])
+                nodes = (CONSENSUS_NODE, INFERENCE_NODE)
+                self._supervisor.start([f'{self._back}/{node}' for node in nodes])
             self._welcome(number)
             decision = self._sign(number, int(order[number % len(order)]))
             leader = self._stage.leader(self._live)
             self._watch(Moment(self._outcome.score, tuple(self._live), leader, decision))
             time.sleep(self._options.pace)
         self._await_return(signs)
+        if self._options.hold_s is not None:
+            self._run_live_part(self._options.hold_s)
         self._compare()
         return self._outcome
+
+    def _run_live_part(self, hold_s: float) -> None:
+        self._say('live: switching to cameras that run all the time ...')
+        self._supervisor.start([f'{robot}/{LIVE_NODE}' for robot in self._live])
+        self._supervisor.stop([f'{robot}/{INFERENCE_NODE}' for robot in self._live])
+        signs = clearest_signs(self._outcome.model, self._random)
+        if not _wait_ready(lambda: all(map(self._stage.sees_live, self._live))):
+            raise RuntimeError(f'{LIVE_NODE} did not start on all robots within {READY_S:g} s')
+        outcome = LivePart(self._stage, self._live, self._random, self._say).run(signs, hold_s)
+        self._outcome.live = outcome
+        self._outcome.faults += outcome.faults
 
     def _kill(self, number: int) -> None:
         leader = self._stage.leader(self._live)
@@ -306,7 +354,7 @@ class _Course:
             self._back = ''
 
     def _await_return(self, number: int) -> None:
-        if self._back and not _wait_ready(self._stage, (*self._live, self._back), READY_S):
+        if self._back and not _wait_ready(lambda: self._stage.ready(self._robots)):
             self._outcome.faults.append(f'{self._back} did not come back within {READY_S:g} s')
             self._back = ''
         self._welcome(number)

@@ -22,6 +22,7 @@ from swarm_consensus.core.decisions.types import Decision, Status
 from swarm_consensus.core.ros.context import make_context, make_executor
 from swarm_consensus.core.ros.convert import decision_from_message
 from swarm_consensus.core.ros.participant import destroy_last_node
+from swarm_consensus.examples.demo.live import SUBJECT, TOPIC
 from swarm_consensus.examples.demo.views import Image
 from swarm_consensus.msg import Belief, SwarmStatus
 from swarm_consensus.msg import Decision as DecisionMessage
@@ -50,13 +51,18 @@ class Stage:
         self.statuses: dict[str, SwarmStatus] = {}
         self.beliefs: dict[str, dict[str, list[float]]] = {}
         self.decisions: dict[str, dict[str, Decision]] = {}
+        self._live_answers: list[tuple[str, Decision]] = []
         self._cameras = {}
+        self._live_cameras = {}
         self._readers = {}
         sensor = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
         latched = QoSProfile(depth=100, durability=DurabilityPolicy.TRANSIENT_LOCAL)
         for robot, namespace in namespaces.items():
             self._cameras[robot] = self._node.create_publisher(
                 ImageMessage, f'{namespace}/image', sensor
+            )
+            self._live_cameras[robot] = self._node.create_publisher(
+                ImageMessage, f'{namespace}/{TOPIC}', sensor
             )
             self._node.create_subscription(
                 Belief, f'{namespace}/belief', self._keep(self._on_belief, robot), 10
@@ -105,6 +111,8 @@ class Stage:
 
     def _on_decision(self, robot: str, message: DecisionMessage) -> None:
         decision = decision_from_message(message)
+        if decision.subject == SUBJECT:
+            self._live_answers.append((robot, decision))
         if decision.status.answered:
             self.decisions.setdefault(decision.subject, {})[robot] = decision
 
@@ -148,6 +156,24 @@ class Stage:
 
     def show(self, robot: str, picture: Image, frame_id: str) -> None:
         """Publish an image on a robot's camera topic."""
+        self._cameras[robot].publish(self._image_message(picture, frame_id))
+
+    def sees_live(self, robot: str) -> bool:
+        """Return whether a robot subscribes to its live camera."""
+        return bool(self._live_cameras[robot].get_subscription_count() > 0)
+
+    def show_live(self, robot: str, picture: Image) -> None:
+        """See LiveSwarm."""
+        self._live_cameras[robot].publish(self._image_message(picture, 'camera'))
+
+    def take_live_answers(self) -> list[tuple[str, Decision]]:
+        """See LiveSwarm."""
+        with self.changed:
+            answers = self._live_answers
+            self._live_answers = []
+        return answers
+
+    def _image_message(self, picture: Image, frame_id: str) -> ImageMessage:
         message = ImageMessage()
         message.header.stamp = self._node.get_clock().now().to_msg()
         message.header.frame_id = frame_id
@@ -155,7 +181,7 @@ class Stage:
         message.encoding = 'mono8'
         message.step = picture.shape[1]
         message.data = np.ascontiguousarray(picture).tobytes()
-        self._cameras[robot].publish(message)
+        return message
 
     def read_log(self, robot: str) -> tuple[str, list[Decision]]:
         """

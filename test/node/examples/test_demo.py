@@ -20,7 +20,8 @@ def test_short_demo_exits_successfully_and_writes_a_plot(
     demo = processes.start(
         [
             sys.executable, '-m', 'swarm_consensus.cli.main', 'demo',
-            '--robots', '3', '--signs', '8', '--pace', '0.05', '--output', str(output),
+            '--robots', '3', '--signs', '8', '--pace', '0.05', '--hold', '0.2',
+            '--output', str(output),
         ],
         name='demo',
     )  # fmt: skip
@@ -30,6 +31,9 @@ def test_short_demo_exits_successfully_and_writes_a_plot(
         'ready after',
         'the leader, is killed with -9',
         'takes part again',
+        'DECIDED',
+        'all lenses are covered',
+        'UNDECIDED on all robots',
         'all 3 robots hold the same log',
     ):
         demo.wait_for_output(said)
