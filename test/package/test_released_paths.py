@@ -30,6 +30,14 @@ PATHS += """
     features.tasks.worker.nav_worker:main simulation.gazebo.gazebo_node:main
     simulation.node.sim_node:main views.live.view_node:main
 """.split()
+# Added by 0.5.0.
+PATHS += """
+    client:AwaitedSignals client:ControlOutcome client:DispatchOutcome client:FleetListing
+    client:ModelChoice client:ModelListing client:ModelRunner client:PageKind client:PushProgress
+    client:RobotSummary client:RolloutOutcome client:TaskOutlook client:WorkReading
+    core.settings.swarm_file:load_swarm core.storage.files:Folder views.http.node:main
+    features.event_log.store.reading:StreamReader
+""".split()
 
 
 @pytest.mark.parametrize('path', PATHS)

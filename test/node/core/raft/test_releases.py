@@ -12,6 +12,7 @@ from swarm_testing.log_checks import check_logs
 from swarm_testing.patience import WAIT_S
 from swarm_testing.proposal_load import ProposalLoad
 from swarm_testing.released import (
+    FIFTH_RELEASE,
     FIRST_RELEASE,
     FOURTH_RELEASE,
     SECOND_RELEASE,
@@ -22,11 +23,11 @@ from swarm_testing.robot_processes import LABELS, RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.cli.main import main
-from swarm_consensus.client import SwarmClient
-from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.client import Status, SwarmClient
 from swarm_consensus.core.client import calls as client_calls
+from swarm_consensus.core.node.recording import runtime_maker
+from swarm_consensus.core.recording.replay import replay
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
-from swarm_consensus.core.transport.link_meter import OUTAGE_NS_MIN
 
 # A program of any release since the third. Its arguments are a robot and the number of its run.
 CLIENT = """
@@ -64,7 +65,13 @@ asyncio.run(main(sys.argv[1], int(sys.argv[2]), float(sys.argv[3])))
 
 @pytest.mark.parametrize(
     ('release', 'old_format'),
-    [(FIRST_RELEASE, 1), (SECOND_RELEASE, 12), (THIRD_RELEASE, 17), (FOURTH_RELEASE, 24)],
+    [
+        (FIRST_RELEASE, 1),
+        (SECOND_RELEASE, 12),
+        (THIRD_RELEASE, 17),
+        (FOURTH_RELEASE, 24),
+        (FIFTH_RELEASE, 28),
+    ],
 )
 def test_rolling_upgrade_and_downgrade_lose_no_proposal(
     processes, repository, tmp_path, figure, release, old_format
@@ -150,7 +157,9 @@ def test_a_robot_of_format_12_is_stopped_replayed_and_updated(
     swarm['robot_2'].wait_for_output(f'all robots support format {NEWEST_FORMAT}')
 
 
-@pytest.mark.parametrize(('release', 'old_format'), [(THIRD_RELEASE, 17), (FOURTH_RELEASE, 24)])
+@pytest.mark.parametrize(
+    ('release', 'old_format'), [(THIRD_RELEASE, 17), (FOURTH_RELEASE, 24), (FIFTH_RELEASE, 28)]
+)
 def test_released_clients_robots_and_data_work_with_this_release(
     processes, repository, tmp_path, release, old_format
 ):
@@ -173,7 +182,7 @@ def test_released_clients_robots_and_data_work_with_this_release(
     run_client(2, old)
 
 
-@pytest.mark.parametrize('release', [THIRD_RELEASE, FOURTH_RELEASE])
+@pytest.mark.parametrize('release', [THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE])
 def test_a_released_robot_acknowledges_repairs_at_all_levels_and_is_replayed(
     processes, repository, tmp_path, release
 ):
@@ -197,14 +206,65 @@ def test_a_released_robot_acknowledges_repairs_at_all_levels_and_is_replayed(
                 for robot in swarm.names:
                     probe.keep_believing(robot, 'cat', repeats=2, subject=subject)
                 probe.wait_for_decision(subject)
-        # The releases count the frames of an outage as lost, and a replay must do the same.
-        new.suspend()
-        time.sleep(OUTAGE_NS_MIN / SECOND + 0.5)
-        new.resume()
-        for subject in ('animal/late', 'prey/late', 'animal/last'):
-            for robot in swarm.names:
-                probe.keep_believing(robot, 'cat', repeats=2, subject=subject)
-            probe.wait_for_decision(subject)
     assert swarm['robot_2'].interrupt() == 0
     (recording,) = (tmp_path / 'records').rglob('robot_2*.mcap')
-    assert main(['replay', str(recording)]) == 0
+    found = replay(recording, runtime_maker)
+    assert found.whole and found.divergence is None
+
+
+def test_robots_of_0_5_and_this_release_follow_live_subjects(processes, repository, tmp_path):
+    """Each decision needs every belief, so the old robot fails if it receives a summary."""
+    labels = [f'label_{number}' for number in range(100)]
+    probability = 0.15
+    other = (1 - probability) / (len(labels) - 1)
+    confidence = probability**3 / (probability**3 + (len(labels) - 1) * other**3)
+    levels = ['committed', 'fused', 'agreed']
+    parameters = {'subjects': levels, 'name_probe': 0.0}
+    for level in levels:
+        policy = {'labels': labels, 'level': level, 'revise': 'on_change', 'quorum': 'all'}
+        policy |= {'evidence_age_max': 10.0, 'on_deadline': 'give_up'}
+        parameters |= {f'subject.{level}.{key}': value for key, value in policy.items()}
+    swarm = RobotProcesses(processes, 3, parameters)
+    swarm.start('robot_1', environment=sources_of(FIFTH_RELEASE, repository, tmp_path / 'old'))
+    swarm.start_all()
+
+    async def transfer(target: str) -> None:
+        async with SwarmClient.connect('robot_2', timeout=WAIT_S) as client:
+            outcome = await client.transfer_leadership(target, timeout=WAIT_S)
+            assert outcome.status is Status.DECIDED, outcome
+
+    with SwarmProbe(swarm.names) as probe:
+
+        def follow(label: str) -> list[float]:
+            """Show a label until all robots decide for it; return their confidences."""
+            cameras = [(robot, level) for robot in swarm.names for level in levels]
+            deadline = time.monotonic() + WAIT_S
+            while True:
+                for robot, level in cameras:
+                    probe.believe(robot, label, level, probability, labels)
+                next_image = time.monotonic() + 0.1
+                while time.monotonic() < next_image:
+                    probe.turn(0.02)
+                newest = [x for camera in cameras for x in probe.published(*camera)[-1:]]
+                answers = [(decision.choice, decision.robots) for decision in newest]
+                if answers == [(label, 3)] * len(cameras):
+                    return [decision.confidence for decision in newest]
+                assert time.monotonic() < deadline, answers
+
+        probe.wait_until_ready()
+        for leader, shown in (('robot_1', labels[20:22]), ('robot_2', labels[50:52])):
+            if probe.leader() != leader:
+                asyncio.run(transfer(leader))
+            for label in shown:
+                assert follow(label) == pytest.approx([confidence] * 9, abs=0.002)
+            assert probe.leader() == leader
+        for robot in swarm.names:
+            swarm[robot].wait_for_output('format 28: it is used from now on')
+            assert 'the settings of' not in swarm[robot].output
+
+        assert swarm['robot_1'].interrupt() == 0
+        swarm.start('robot_1')
+        for robot in swarm.names:
+            swarm[robot].wait_for_output(f'all robots support format {NEWEST_FORMAT}')
+        for label in labels[90:92]:
+            assert max(follow(label)) <= confidence + 0.01

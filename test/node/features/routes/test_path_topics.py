@@ -10,7 +10,7 @@ import pytest
 from swarm_testing.doctor_fleet import Fleet
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
-from swarm_testing.released import FOURTH_RELEASE, THIRD_RELEASE, sources_of
+from swarm_testing.released import FIFTH_RELEASE, FOURTH_RELEASE, THIRD_RELEASE, sources_of
 
 from swarm_consensus import msg
 from swarm_consensus.client import HeldPath, RoutePhase, SwarmClient
@@ -142,10 +142,11 @@ class Driver:
         await self.routes.report_pose(*self.at, uncertainty=self.uncertainty)
 
 
-def test_a_robot_of_the_last_release_makes_way_for_wide_floor(processes, tmp_path, repository):
+@pytest.mark.parametrize('release', [FOURTH_RELEASE, FIFTH_RELEASE])
+def test_a_released_robot_makes_way_for_wide_floor(processes, tmp_path, repository, release):
     fleet = fleet_of(2, processes, tmp_path, repository)
     fleet.start(1)
-    fleet.start(2, environment=sources_of(FOURTH_RELEASE, repository, tmp_path / 'old'))
+    fleet.start(2, environment=sources_of(release, repository, tmp_path / 'old'))
     fleet.wait()
 
     async def share(new_client, old_client):

@@ -5,10 +5,14 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import replace
+import os
 from pathlib import Path
 from random import Random
+import subprocess
+import sys
 
 import pytest
+from swarm_testing.released import FIFTH_RELEASE, sources_of
 from swarm_testing.seeds import seeds
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
@@ -95,6 +99,7 @@ def sent(monkeypatch: pytest.MonkeyPatch) -> Counter[type]:
             'subjects.path.quorum is 1, not majority',
         ),
         ('0.9', '0.9, level: fused', 'subjects.path.level is fused, not committed'),
+        ('0.9', '0.9, keep: 60', 'subjects.path.keep is 60.0, not 0.0'),
         ('clear, blocked', 'blocked, clear', 'subjects.path.labels has another order'),
         ('  path:', '  way:', 'subjects also has way and lacks path'),
         ('copies: 2', 'copies: 3', 'streams.notes.copies is 3, not 2'),
@@ -109,6 +114,37 @@ def test_settings_mismatch_finding_names_key_and_robot(tmp_path, old, new, named
         (found,) = swarm.status(robot).status.findings
         assert found.code == 'settings-differ'
         assert found.text == f'the settings of r1 differ from those of r2 ({named})'
+
+
+def test_robot_without_an_optional_key_is_reported(tmp_path) -> None:
+    unset = FILE.replace('0.9', '0.9, revise: on_change')
+    given = unset.replace('0.9', '0.9, expires_after: 5')
+    files = {'r1': unset, 'r2': given, 'r3': given}
+    swarm = started([config_of(tmp_path, robot, text) for robot, text in files.items()])
+    for robot in swarm.robots:
+        (found,) = swarm.status(robot).status.findings
+        assert 'r1 differ from those of r2 (subjects.path.expires_after is 0.0, not 5' in found.text
+
+
+PRINT_PROFILES = """
+import dataclasses, sys
+from swarm_consensus.core.runtime_types.profile import encoded
+from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.simulation.robot_settings import settings_of
+
+config = settings_of(load_swarm(sys.argv[1]))[0].config
+print(encoded(dataclasses.replace(config.profile, policies=config.policies)))
+print(encoded(config.policies))
+"""
+
+
+@pytest.mark.slow
+def test_same_file_gives_the_profile_of_the_last_release(repository, tmp_path) -> None:
+    file = tmp_path / 'swarm.yaml'
+    file.write_text(FILE + '  door: {labels: [open, shut], level: agreed, revise: on_change}\n')
+    command = [sys.executable, '-c', PRINT_PROFILES, file]
+    old = os.environ | sources_of(FIFTH_RELEASE, repository, tmp_path / 'old')
+    assert subprocess.check_output(command) == subprocess.check_output(command, env=old)
 
 
 def test_roles_are_compared_but_member_keys_are_not() -> None:
@@ -214,7 +250,8 @@ def test_large_swarm_detects_learner_mismatch_with_neighbor_only_traffic(size, s
 @seeds(8)
 def test_corrupt_profile_is_decoded_or_rejected_cleanly(seed: int) -> None:
     random = Random(seed)
-    whole = Profile('1.0.0', 'abcdef0', {'robots': ('r1',), 'a': 1.5}, {'m': 'ab'}, (policy(3),))
+    policies = policy(3), policy(3, name='sign', expires_after_ns=5, keep_ns=7)
+    whole = Profile('1.0.0', 'abcdef0', {'robots': ('r1',), 'a': 1.5}, {'m': 'ab'}, policies)
     assert decoded(encoded(whole)) == whole
     refused = 0
     for _ in range(200):

@@ -10,7 +10,7 @@ import numpy as np
 from PIL import Image, ImageColor
 import pytest
 from swarm_testing.drawn_sites import both_ways, drawn, site_of, write_graph, write_map, write_swarm
-from swarm_testing.released import FOURTH_RELEASE, sources_of
+from swarm_testing.released import FIFTH_RELEASE, FOURTH_RELEASE, sources_of
 from swarm_testing.sized_fleets import MIR100
 
 from swarm_consensus.cli.main import main
@@ -208,16 +208,19 @@ def test_init_refuses_a_size_without_a_map(capsys):
 
 @pytest.mark.slow
 @pytest.mark.parametrize('world', ['two_rooms', 'warehouse'])
-def test_unchanged_site_has_the_hashes_of_the_last_release(repository, tmp_path, world):
+@pytest.mark.parametrize('release', [FOURTH_RELEASE, FIFTH_RELEASE])
+def test_unchanged_site_has_the_released_hashes(repository, tmp_path, world, release):
     file = repository / 'worlds' / world / 'swarm.yaml'
     program = (
         'import sys\n'
         'from swarm_consensus.core.settings.swarm_file import load_swarm\n'
         'from swarm_consensus.features.site.checks import site_settings\n'
         'site = site_settings(load_swarm(sys.argv[1])).load()\n'
-        'print(site.digest, site.roadmap.digest, hasattr(site, "parking"))'
+        'print(site.digest, site.roadmap.digest, sys.modules[load_swarm.__module__].__file__)'
     )
-    environment = os.environ | sources_of(FOURTH_RELEASE, repository, tmp_path)
+    environment = os.environ | sources_of(release, repository, tmp_path)
     released = subprocess.check_output([sys.executable, '-c', program, file], env=environment)
     site = site_of(file)
-    assert released.decode().split() == [site.digest, site.roadmap.digest, 'False']
+    *digests, source = released.decode().split(maxsplit=2)
+    assert source.startswith(str(tmp_path))
+    assert digests == [site.digest, site.roadmap.digest]
