@@ -25,15 +25,36 @@ import numpy as np
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.fusion import Floats, normalise
-from swarm_consensus.core.decisions.summary import WHOLE_LABELS_MAX, BeliefBounds, largest
+from swarm_consensus.core.decisions.summary import (
+    BEST_LABELS,
+    WHOLE_LABELS_MAX,
+    BeliefBounds,
+    largest,
+)
 
 # Unsent beliefs and summaries make the fused confidence at most this much too high.
 CONFIDENCE_TOLERANCE = 0.01
-# The contenders are the leading label, the best labels of the pool, and those of single robots.
-# Without the latter, one dissenter would inflate the bound of all other labels.
-BEST_OF_POOL = 8
-BEST_OF_ROBOTS = 16
-CONTENDERS_MAX = 1 + BEST_OF_POOL + BEST_OF_ROBOTS
+
+
+@value
+class Detail:
+    """
+    How many labels are looked at one by one.
+
+    :param own: the best labels of a robot, which its summary lists besides the contenders.
+    :param of_pool: the best labels of the pool, which are contenders.
+    :param of_robots: the best labels of any single robot, which are contenders too.
+    """
+
+    own: int
+    of_pool: int
+    of_robots: int
+
+
+NARROW = Detail(own=BEST_LABELS, of_pool=8, of_robots=16)
+# Hoelder's inequality is tight if robots favour the same labels. With a dissenter, it is not.
+WIDE = Detail(own=64, of_pool=32, of_robots=96)
+CONTENDERS_MAX = 1 + WIDE.of_pool + WIDE.of_robots
 
 
 @value
@@ -45,12 +66,19 @@ class Contest:
     :param sums: the weighted sum of the robots' scores for each contender, and then for all other
         labels together, if there are any.
     :param weight: sum of the robots' weights.
+    :param is_wide: whether the summaries need the detail WIDE.
     """
 
     contenders: Annotated[tuple[int, ...], Bounds(length_max=CONTENDERS_MAX)]
     sums: Annotated[tuple[float, ...], Bounds(length_max=CONTENDERS_MAX + 1)]
     weight: float
     robots: int
+    is_wide: bool
+
+    @property
+    def detail(self) -> Detail:
+        """Return the detail that the summaries need."""
+        return WIDE if self.is_wide else NARROW
 
     def fits(self, labels: int) -> bool:
         """Return whether a peer's contest is valid for a subject with so many labels."""
@@ -82,13 +110,37 @@ class Contest:
 
 def contest_of(rule: str, beliefs: Sequence[BeliefBounds], weights: Floats) -> Contest:
     """Return the contest of at least one belief."""
-    contenders = _contenders(rule, beliefs, weights)
+    narrow = _contest(rule, beliefs, weights, NARROW)
+    has_others = len(narrow.sums) > len(narrow.contenders)
+    if rule == 'linear' or not has_others:
+        return narrow
+    sums = np.array(narrow.sums)
+    has_dissent = len({int(belief.lower.argmax()) for belief in beliefs}) > 1
+    others_matter = normalise(sums)[-1] > CONFIDENCE_TOLERANCE
+    has_favourite = normalise(sums[:-1])[0] > 0.5
+    if has_dissent and others_matter and has_favourite:
+        return _contest(rule, beliefs, weights, WIDE)
+    return narrow
+
+
+def _contest(
+    rule: str, beliefs: Sequence[BeliefBounds], weights: Floats, detail: Detail
+) -> Contest:
+    contenders = _contenders(rule, beliefs, weights, detail)
     weight = float(weights.sum())
     sums = weights @ np.array([_scores(rule, belief, contenders, weight) for belief in beliefs])
-    return Contest(tuple(contenders), tuple(sums.tolist()), weight, len(beliefs))
+    return Contest(
+        contenders=tuple(contenders),
+        sums=tuple(sums.tolist()),
+        weight=weight,
+        robots=len(beliefs),
+        is_wide=detail is WIDE,
+    )
 
 
-def _contenders(rule: str, beliefs: Sequence[BeliefBounds], weights: Floats) -> list[int]:
+def _contenders(
+    rule: str, beliefs: Sequence[BeliefBounds], weights: Floats, detail: Detail
+) -> list[int]:
     listed = np.flatnonzero(np.any([belief.is_exact for belief in beliefs], axis=0))
     lower = np.array([belief.lower[listed] for belief in beliefs])
     upper = np.array([belief.upper[listed] for belief in beliefs])
@@ -99,8 +151,8 @@ def _contenders(rule: str, beliefs: Sequence[BeliefBounds], weights: Floats) -> 
     if len(listed) <= WHOLE_LABELS_MAX:
         columns += range(len(listed))
     else:
-        columns += largest(weights @ upper, BEST_OF_POOL)
-        columns += largest(lower.max(axis=0), BEST_OF_ROBOTS)
+        columns += largest(weights @ upper, detail.of_pool)
+        columns += largest(lower.max(axis=0), detail.of_robots)
     return [int(listed[column]) for column in dict.fromkeys(columns)]
 
 

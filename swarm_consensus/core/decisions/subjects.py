@@ -24,9 +24,20 @@ from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.summary import BeliefBounds
 from swarm_consensus.core.decisions.table import AgreedRule, BeliefTable, Fused, HeldBelief
 from swarm_consensus.core.decisions.timers import SubjectTimers
-from swarm_consensus.core.decisions.types import Gossip, RobotEvidence, RoundView, Status, Verdict
+from swarm_consensus.core.decisions.types import (
+    Decision,
+    Gossip,
+    RobotEvidence,
+    RoundView,
+    Status,
+    Verdict,
+)
 
 WEIGHT_MAX = 1_000.0
+# On an ambiguous scene, noise puts two labels in front in turn. So an earlier guess returns only
+# after this many deadlines in front, unless it is twice as likely as all other labels together.
+RETURN_DEADLINES = 10
+CLEAR_LEAD = 2 / 3
 
 
 class EvidenceResult(Enum):
@@ -65,6 +76,7 @@ class _Open:
     :ivar given: the swarm's fused evidence, if robots do not hold each other's (`Policy.gossip`).
     :ivar given_ns: when it was set.
     :ivar under: the wait under the policies of other robots.
+    :ivar guesses: the labels of the LOW_CONFIDENCE decisions since the last firm one.
     """
 
     policy: Policy
@@ -73,6 +85,7 @@ class _Open:
     given_ns: int = 0
     settling: _Settling = field(default_factory=_Settling)
     under: dict[Policy, _Settling] = field(default_factory=dict)
+    guesses: set[str] = field(default_factory=set)
 
 
 @dataclass(slots=True)
@@ -95,7 +108,7 @@ class Subjects:
     The open subjects of one robot.
 
     :param open_max: maximum number of open subjects. Evidence that would open another closes the
-        one that has been at rest longest, or is refused if all are pending.
+        one that was judged first, or is refused if all still wait for a verdict.
     :ivar absences: the robots that verdicts do not wait for.
     :ivar terms: returns the policy by which a table is judged, and a rule that replaces its fusion.
     """
@@ -107,8 +120,9 @@ class Subjects:
         self.terms: Callable[[Policy], tuple[Policy, AgreedRule | None]] = lambda own: (own, None)
         self._open: dict[str, _Open] = {}
         self._pending: dict[str, _Pending] = {}
-        # The subjects at rest, the longest first, and the next expiry of a belief on each.
-        self._resting: dict[str, None] = {}
+        # The subjects without new evidence since their verdict, in the order of these verdicts.
+        self._judged: dict[str, None] = {}
+        # The next expiry of a belief on each subject at rest.
         self._expiries = SubjectTimers()
         self._closed: list[str] = []
         # Evidence from before these times must not reopen the subject.
@@ -170,9 +184,9 @@ class Subjects:
         if subject in self._open:
             return self._open[subject]
         if len(self._open) >= self._open_max:
-            if not self._resting:
+            if not self._judged:
                 return None
-            self.close(next(iter(self._resting)))
+            self.close(next(iter(self._judged)))
         configured = self._policies.find(subject)
         assert configured is not None
         policy, rule = self.terms(configured)
@@ -201,25 +215,39 @@ class Subjects:
         return self._expiries.take_due(now_ns)
 
     def _wake(self, subject: str, born_ns: int, now_ns: int) -> None:
+        self._judged.pop(subject, None)
         pending = self._pending.get(subject)
         if pending is None:
             self._pending[subject] = _Pending(now_ns, born_ns)
-            self._resting.pop(subject, None)
         else:
             pending.first_ns = min(pending.first_ns, born_ns)
 
-    def restart(self, subject: str, now_ns: int) -> None:
-        """Judge an open subject again, with a new deadline."""
-        if subject in self._open:
-            self._pending.pop(subject, None)
-            self._wake(subject, now_ns, now_ns)
+    def decided(self, decision: Decision, now_ns: int) -> None:
+        """Judge an open subject again, against a new decision and with a new deadline."""
+        opened = self._open.get(decision.subject)
+        if opened is None:
+            return
+        if decision.status is Status.LOW_CONFIDENCE:
+            opened.guesses.add(decision.choice)
+        else:
+            opened.guesses.clear()
+        self._pending.pop(decision.subject, None)
+        self._wake(decision.subject, now_ns, now_ns)
 
-    def restart_unless_for(self, subject: str, label: str, now_ns: int) -> None:
-        """Restart the deadline of a pending subject, unless it already runs for this label."""
+    def challenge_guess(self, subject: str, label: str, confidence: float, now_ns: int) -> None:
+        """Let the deadline of a pending subject run only while the same label stays in front."""
+        opened = self._open[subject]
         pending = self._pending[subject]
-        if pending.label != label:
+        since_ns = now_ns
+        if label in opened.guesses and confidence < CLEAR_LEAD:
+            since_ns += (RETURN_DEADLINES - 1) * opened.policy.deadline_ns
+        if pending.label != label or since_ns < pending.since_ns:
             pending.label = label
-            pending.since_ns = now_ns
+            pending.since_ns = since_ns
+
+    def answered(self, subject: str) -> None:
+        """Record that a fused subject has its answer; it stays pending, to follow each expiry."""
+        self._judged.setdefault(subject)
 
     def rest(self, subject: str, now_ns: int) -> None:
         """Put an open subject at rest, or close it if it has no evidence left."""
@@ -232,7 +260,7 @@ class Subjects:
             opened.settling = _Settling()
             opened.under.clear()
         self._pending.pop(subject, None)
-        self._resting.setdefault(subject)
+        self._judged.setdefault(subject)
         if (expiry_ns := opened.table.next_expiry_ns(opened.policy, now_ns)) is not None:
             self._expiries.set(subject, expiry_ns)
 
@@ -244,7 +272,7 @@ class Subjects:
         """
         self._open.pop(subject, None)
         self._pending.pop(subject, None)
-        self._resting.pop(subject, None)
+        self._judged.pop(subject, None)
         self._expiries.cancel(subject)
         self._closed.append(subject)
         if barred_ns is not None:

@@ -22,9 +22,9 @@ from swarm_consensus.core.decisions.fusion import Floats
 
 # A belief with at most this many labels is not longer than its summary.
 WHOLE_LABELS_MAX = 16
-# A summary lists this many of its robot's best labels, besides those that the swarm considers.
+# A summary lists at least this many of its robot's best labels.
 BEST_LABELS = 8
-LISTED_MAX = 64
+LISTED_MAX = 256
 # 1/p for each p-norm of the rest: its maximum, three norms between, and its sum.
 _INVERSE_POWERS = (0.0, 1 / 5, 1 / 3, 1 / 2, 1.0)
 # Below LOG_RATIO_MIN minus the logarithm of any number of labels.
@@ -54,13 +54,14 @@ class BeliefBounds:
     What a summary or a whole belief says about the log-probability of each label.
 
     :param is_exact: for each label, whether it is listed.
-    :param rest_norms: the norms of the other labels; () for a whole belief.
+    :param rest_norms: the norms of the other labels; () if there are none.
     """
 
     lower: Floats
     upper: Floats
     is_exact: NDArray[np.bool_]
     rest_norms: tuple[float, ...] = ()
+    is_summary: bool = False
 
     def estimate(self) -> tuple[float, ...]:
         """Return log-probabilities for display, with the rest spread evenly over its labels."""
@@ -97,19 +98,12 @@ def exact_bounds(log_likelihood: Sequence[float]) -> BeliefBounds:
     return BeliefBounds(lower=row, upper=row, is_exact=np.ones(len(row), dtype=np.bool_))
 
 
-def summarize(belief: BeliefBounds, wanted: Sequence[int]) -> BeliefSummary | None:
-    """
-    Return the summary of a whole belief, or None if it would save nothing.
-
-    :param wanted: labels to list besides the best ones.
-    """
+def summarize(belief: BeliefBounds, *, best: int, wanted: Sequence[int]) -> BeliefSummary:
+    """Return the summary of a whole belief, which lists its `best` labels and those `wanted`."""
     row = belief.upper
-    if len(row) <= WHOLE_LABELS_MAX:
-        return None
-    listed = sorted({*largest(row, BEST_LABELS), *wanted})
+    # One label always remains as the rest. If it is the only one, its bounds are exact.
+    listed = sorted({*largest(row, best), *wanted})[: len(row) - 1]
     rest = np.delete(row, listed)
-    if not len(rest):
-        return None
     norms = [_log_norm(rest, 1.0 / inverse) for inverse in _INVERSE_POWERS[1:]]
     numbers = np.array([*row[listed], rest.min(), rest.max(), *norms], dtype=_FLOAT32)
     return BeliefSummary(tuple(listed), numbers.tobytes())
@@ -135,7 +129,9 @@ def summary_bounds(summary: BeliefSummary, labels: int) -> BeliefBounds | None:
     upper[listed] = exact
     is_exact = np.zeros(labels, dtype=np.bool_)
     is_exact[listed] = True
-    return BeliefBounds(lower=lower, upper=upper, is_exact=is_exact, rest_norms=tuple(norms))
+    if len(listed) == labels - 1:
+        return BeliefBounds(lower, upper, is_exact=np.ones_like(is_exact), is_summary=True)
+    return BeliefBounds(lower, upper, is_exact, rest_norms=tuple(norms), is_summary=True)
 
 
 def largest(numbers: Floats, count: int) -> list[int]:

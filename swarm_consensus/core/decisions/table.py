@@ -75,7 +75,7 @@ class HeldBelief:
     @property
     def is_summary(self) -> bool:
         """Return whether only some labels are exact."""
-        return self.known_bounds is not None and bool(self.known_bounds.rest_norms)
+        return self.known_bounds is not None and self.known_bounds.is_summary
 
     def weight(self, policy: Policy, now_ns: int) -> float:
         """Return the weight after decay."""

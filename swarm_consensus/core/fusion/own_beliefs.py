@@ -10,12 +10,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
+from enum import Enum, auto
 
 import numpy as np
 
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.base.values import replace, value
-from swarm_consensus.core.decisions.contest import CONFIDENCE_TOLERANCE, Contest
+from swarm_consensus.core.decisions.contest import CONFIDENCE_TOLERANCE, NARROW, Contest
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.rule_names import POOLS
 from swarm_consensus.core.decisions.subjects import EvidenceResult
@@ -40,7 +41,7 @@ RENEWALS_PER_LIFE = 3
 # A probability that changes by this much is sent even if the other robots outweigh it now.
 PROBABILITY_STEP = 0.2
 # The summary of one image is sent again at most this often, to list new contenders.
-REFINEMENTS_MAX = 3
+REFINEMENTS_MAX = 4
 
 
 @value
@@ -55,6 +56,14 @@ class OutgoingBelief:
     evidence: RobotEvidence
     summary: BeliefSummary | None
     is_routine: bool
+
+
+class _Form(Enum):
+    """How a belief is sent: whole and in any case, or else only if it is due or matters."""
+
+    ALWAYS_WHOLE = auto()
+    WHOLE = auto()
+    SUMMARY = auto()
 
 
 @dataclass(slots=True)
@@ -163,43 +172,54 @@ class OwnBeliefs:
 
     def _consider(self, subject: str, stream: _Stream, policy: Policy, now_ns: int) -> None:
         """Send the newest belief if that is due or matters."""
-        summarizes = self._summarizes(policy)
-        if not stream.withheld and not (summarizes and stream.refinements < REFINEMENTS_MAX):
+        if not stream.withheld and len(policy.labels) <= WHOLE_LABELS_MAX:
             return
         sent = self._deciding.subjects.beliefs(subject, now_ns).get(self._config.robot)
-        if not self._may_withhold(policy) or (sent is None and not summarizes):
+        if not stream.withheld and not _may_refine(stream, sent):
+            return
+        form = self._form(policy, now_ns, is_first=sent is None)
+        if form is _Form.ALWAYS_WHOLE:
             self._publish(stream, stream.newest, None, now_ns)
             return
-        contest = self._contest(subject, now_ns) if policy.gossip is Gossip.EXACT else None
-        contenders = [] if contest is None else list(contest.contenders)
-        if not stream.withheld and (sent is None or sent.bounds.is_exact[contenders].all()):
-            return
+        contest = self._contest(subject, now_ns) if _is_pooled(policy) else None
         candidate = stream.newest
-        summary = summarize(candidate.bounds, contenders) if summarizes else None
-        if summary is not None:
+        summary = None
+        lacks_detail = False
+        if form is _Form.SUMMARY:
+            best = min((NARROW if contest is None else contest.detail).own, len(policy.labels))
+            wanted = [] if contest is None else list(contest.contenders)
+            if sent is not None:
+                is_exact = sent.bounds.is_exact
+                lacks_detail = not sent.is_summary or int(is_exact.sum()) < best
+                if not stream.withheld and not lacks_detail and is_exact[wanted].all():
+                    return
+            summary = summarize(candidate.bounds, best=best, wanted=wanted)
             bounds = summary_bounds(summary, len(policy.labels))
             candidate = HeldBelief(candidate.evidence, candidate.born_ns, bounds)
-        if sent is None or _matters(candidate, sent, contest, policy, now_ns):
+        if sent is None or lacks_detail or _matters(candidate, sent, contest, policy, now_ns):
             self._publish(stream, candidate, summary, now_ns)
         elif stream.withheld and now_ns >= stream.renewal_ns:
             self._publish(stream, candidate, summary, now_ns, is_routine=stream.withheld > 1)
         elif stream.withheld:
             self._renewals.set(subject, stream.renewal_ns)
 
-    def _may_withhold(self, policy: Policy) -> bool:
+    def _form(self, policy: Policy, now_ns: int, *, is_first: bool) -> _Form:
+        deciding = self._deciding
         # Averaging sends sums at its own pace.
-        return policy.gossip is not Gossip.AVERAGING and self._deciding.peers_keep_tables()
+        if policy.gossip is Gossip.AVERAGING or not deciding.peers_keep_tables():
+            return _Form.ALWAYS_WHOLE
+        has_summary = len(policy.labels) > WHOLE_LABELS_MAX and _is_pooled(policy)
+        if has_summary and deciding.policies_differ and self._has_other_rule(policy, now_ns):
+            return _Form.ALWAYS_WHOLE
+        # Most final decisions are made from the first beliefs, and then have the exact confidence.
+        if has_summary and (policy.follows or not is_first):
+            return _Form.SUMMARY
+        return _Form.ALWAYS_WHOLE if is_first else _Form.WHOLE
 
-    def _summarizes(self, policy: Policy) -> bool:
-        # A final decision is made once, from whole beliefs. Another policy may have another rule.
-        return (
-            len(policy.labels) > WHOLE_LABELS_MAX
-            and policy.follows
-            and policy.fusion in POOLS
-            and policy.gossip is Gossip.EXACT
-            and self._deciding.peers_keep_tables()
-            and not self._deciding.policies_differ
-        )
+    def _has_other_rule(self, own: Policy, now_ns: int) -> bool:
+        """Return whether a voter fuses a subject by a rule that cannot use summaries."""
+        tally = self._deciding.electorate(own.level, now_ns).tally(own.name, own)
+        return any(policy is not None and not _is_pooled(policy) for policy, _ in tally)
 
     def _publish(
         self,
@@ -229,6 +249,14 @@ class OwnBeliefs:
         self._renewals.cancel(subject)
         self._touched.add(subject)
         self._send(OutgoingBelief(evidence, summary, is_routine))
+
+
+def _is_pooled(policy: Policy) -> bool:
+    return policy.fusion in POOLS and policy.gossip is Gossip.EXACT
+
+
+def _may_refine(stream: _Stream, sent: HeldBelief | None) -> bool:
+    return sent is not None and sent.is_summary and stream.refinements < REFINEMENTS_MAX
 
 
 def _matters(

@@ -154,4 +154,5 @@ def _has_moved(contest: Contest | None, before: Contest | None, policy: Policy) 
     if contest is None or before is None:
         return False
     change = contest.confidence(policy.fusion) - before.confidence(policy.fusion)
-    return contest.contenders[0] != before.contenders[0] or abs(change) > CONFIDENCE_TOLERANCE
+    has_new_form = (contest.contenders[0], contest.detail) != (before.contenders[0], before.detail)
+    return has_new_form or abs(change) > CONFIDENCE_TOLERANCE

@@ -123,14 +123,15 @@ class Requests:
         """
         Respond to the callers that wait for this decision.
 
-        A status without an answer completes no request, since evidence may still arrive before the
-        deadline.
+        Of the statuses without an answer, only REFUSED completes a request. After the others,
+        evidence may still arrive before the deadline.
         """
         for key, waiting in tuple(self._decides.items()):
             request = waiting.request
-            if request.subject != decision.subject or not decision.status.answered:
+            if request.subject != decision.subject:
                 continue
-            if decision.revision >= request.revision_min:
+            is_awaited = decision.status.answered and decision.revision >= request.revision_min
+            if is_awaited or decision.status is Status.REFUSED:
                 del self._decides[key]
                 outputs.append(DecideResponse(key, decision))
 

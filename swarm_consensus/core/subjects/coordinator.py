@@ -335,8 +335,8 @@ class DecisionCoordinator:
         if support is None:
             return False
         if current.status is Status.LOW_CONFIDENCE:
-            # Noise must not turn one guess into another: the same label has to stay in front.
-            self.subjects.restart_unless_for(current.subject, support.label, now_ns)
+            subject = current.subject
+            self.subjects.challenge_guess(subject, support.label, support.confidence, now_ns)
         return _gives_way(current, support.label, is_firm=support.is_firm, revise=policy.revise)
 
     def _rest(self, subject: str, now_ns: int) -> None:
@@ -407,6 +407,7 @@ class DecisionCoordinator:
         return replace(answer, voters=verdict.voters, latency_s=latency_s, robots=verdict.robots)
 
     def _decide_fused(self, subject: str, verdict: Verdict, now_ns: int) -> Decision | None:
+        self.subjects.answered(subject)
         if self._fused.confirms(subject, verdict):
             return None
         has_same_basis = self._fused.has_same_basis(subject, verdict)
@@ -480,7 +481,7 @@ class DecisionCoordinator:
             if self.is_final(subject):
                 self.subjects.close(subject)
             else:
-                self.subjects.restart(subject, now_ns)
+                self.subjects.decided(decision, now_ns)
         return self.support.announce(decision, now_ns)
 
     # -- explanations ------------------------------------------------------------------------------

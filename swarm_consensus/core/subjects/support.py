@@ -90,8 +90,10 @@ class DecisionSupport:
         for before in supports:
             if (before.label, before.is_firm) == (support.label, support.is_firm):
                 supports.remove(before)
-                # A slow robot's belief does not make the support older than it was without it.
-                support = replace(support, born_ns=max(support.born_ns, before.born_ns))
+                if before.born_ns > support.born_ns:
+                    # A slow robot's belief does not make the support older than it was without it.
+                    confidence = min(support.confidence, before.confidence)
+                    support = replace(before, confidence=confidence)
                 break
         supports.append(support)
         if len(supports) > SUPPORTS_MAX:

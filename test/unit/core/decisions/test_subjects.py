@@ -165,7 +165,7 @@ def test_expired_evidence_does_not_count() -> None:
 
 
 def test_closed_subject_opens_only_for_newer_evidence() -> None:
-    """Evidence observed before the decision does not start another round."""
+    """Evidence observed before a proposal does not overrule it."""
     s = subjects()
     s.offer(evidence('a', *SURE), 0)
     s.close('animal', 100 * MS)

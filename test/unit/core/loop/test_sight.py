@@ -45,7 +45,7 @@ def test_stale_stamps_warning_gives_age_and_limit(level: Level) -> None:
     swarm = VirtualSwarm(policies=[revised(level=level)])
     swarm.elect()
     believe(swarm, swarm.robots, 6.0, r3=10_000.0)
-    limit = '5.0 s (evidence_age_max)' if level is Level.AGREED else '1.0 s (deadline)'
+    limit = '5.0 s (evidence_age_max)'
     (said,) = warnings(swarm, 'r3')
     assert "stamps of 'animal' are 10 s old" in said and limit in said
     status = swarm.status('r3').status
@@ -57,12 +57,21 @@ def test_stale_stamps_warning_gives_age_and_limit(level: Level) -> None:
 
 
 def test_day_old_stamps_warn_even_if_no_robot_has_valid_evidence() -> None:
-    swarm = VirtualSwarm(policies=[revised(evidence_age_max_ns=0)])
+    swarm = VirtualSwarm(policies=[revised()])
     swarm.elect()
     believe(swarm, swarm.robots, 3.0, age_ms=DAY_MS)
     for robot in swarm.robots:
         (said,) = warnings(swarm, robot)
         assert 'are 24 h old' in said
+
+
+def test_day_old_stamps_count_without_an_age_limit_and_the_answer_tells_their_age() -> None:
+    swarm = VirtualSwarm(policies=[revised(evidence_age_max_ns=0)])
+    swarm.elect()
+    believe(swarm, swarm.robots, 0.4, age_ms=DAY_MS)
+    (decision,) = swarm.decisions('r1')
+    assert decision.choice == 'cat'
+    assert decision.oldest_age_s == pytest.approx(DAY_MS / 1000, abs=0.1)
 
 
 def test_single_late_belief_causes_no_warning() -> None:
