@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
+import math
 
 from swarm_consensus.core.decisions.settings import SUBJECT_PARAMETERS, serving
 from swarm_consensus.core.settings.draft import EntryDraft, SwarmDraft, text, value_of
@@ -79,15 +80,11 @@ def _answers_last(draft: SwarmDraft) -> Iterator[Problem]:
 
 def _age_limit(subject: EntryDraft) -> tuple[str, float]:
     """Return the setting that expires a subject's evidence, and its value in s (0 for never)."""
-    age_max_s, deadline_s, level, gossip, quorum = (
-        value_of(subject.settings, SUBJECT_PARAMETERS, name)
-        for name in ('evidence_age_max', 'deadline', 'level', 'gossip', 'quorum')
-    )
-    # Here the deadline must be long enough for other robots to answer too.
-    together = level != 'agreed' and gossip == 'exact' and quorum != '1'
-    if together and not 0.0 < age_max_s <= deadline_s:
-        return 'deadline', deadline_s
-    return 'evidence_age_max', age_max_s
+    limits = [
+        (name, value_of(subject.settings, SUBJECT_PARAMETERS, name))
+        for name in ('evidence_age_max', 'expires_after')
+    ]
+    return min(limits, key=lambda limit: limit[1] or math.inf)
 
 
 def _follows_frames(node: EntryDraft) -> bool:

@@ -65,7 +65,10 @@ def test_invalid_judge_config_is_rejected(judge: str, problem: str) -> None:
 def test_judge_answers_must_not_expire_before_next_query() -> None:
     text = f'robots: 2\njudges: [{{{JUDGE}}}]\n'
     for subject, problem in (
-        ('{labels: [open, closed]}', 'deadline is 1 s'),
+        (
+            '{labels: [open, closed], level: fused, evidence_age_max: 0, expires_after: 1 s}',
+            'expires_after is 1 s',
+        ),
         ('{labels: [open, closed], deadline: 60 s}', 'evidence_age_max is 2 s'),
         ('{labels: [open, closed], level: agreed, agreed_faults: x}', 'unknown key'),
     ):
