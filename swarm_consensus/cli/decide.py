@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import argparse
+from dataclasses import replace
+import time
 from typing import TYPE_CHECKING, Any
 
 from swarm_consensus.core.cli.asking import add_robot_arguments, ask
@@ -32,7 +34,12 @@ def run(arguments: argparse.Namespace) -> int:
     async def question(client: AsyncioSwarmClient) -> int:
         async def show(decision: Decision) -> int:
             wanted = arguments.why and (decision.answered or decision.expired)
+            begun_s = time.monotonic()
             why = await _explain(client, arguments, decision) if wanted else None
+            if why and decision.oldest_age_s >= 0.0:
+                # The search for the evidence may take seconds.
+                age_s = decision.oldest_age_s + time.monotonic() - begun_s
+                decision = replace(decision, oldest_age_s=age_s)
             return print_decision(decision, arguments.json, why, follows=arguments.follow)
 
         if not arguments.subject:

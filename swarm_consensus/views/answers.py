@@ -14,6 +14,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.changes import has_support_age, may_be_forgotten
 from swarm_consensus.core.decisions.types import Decision, Level
+from swarm_consensus.core.subjects.support import is_proposed
 from swarm_consensus.views.values import RobotDecision
 
 READ_PERIOD_NS = 9 * SECOND // 10
@@ -40,11 +41,9 @@ class _Answer:
     was_read: bool = False
 
 
-def is_proposed(decision: Decision) -> bool:
-    """Return whether an answer is a proposed value, which has no evidence."""
-    if decision.level is Level.FUSED or decision.expired or has_support_age(decision):
-        return False
-    return not decision.voters or (decision.level is Level.AGREED and bool(decision.proposer))
+def is_proposed_value(decision: Decision) -> bool:
+    """Return whether an answer is a proposed value; an expiry has no voters either."""
+    return not decision.expired and is_proposed(decision)
 
 
 class SubjectAnswers:
@@ -95,7 +94,7 @@ class SubjectAnswers:
         answer = self._answers[robot]
         decision = answer.decision
         is_small = len(decision.value) <= READ_VALUE_BYTES_MAX
-        if is_proposed(decision) and not (is_small and may_be_forgotten(decision.subject)):
+        if is_proposed_value(decision) and not (is_small and may_be_forgotten(decision.subject)):
             return None
         if self._read_ns is None:
             # New subjects wait for the overdue ones, so that a flood of them starves none.
@@ -178,6 +177,6 @@ def _row(robot: str, answer: _Answer, now_ns: int) -> RobotDecision:
         voters=decision.voters,
         oldest_age_s=None if supported_ns is None else (now_ns - supported_ns) / SECOND,
         expired=decision.expired,
-        proposed=is_proposed(decision),
+        proposed=is_proposed_value(decision),
         reason=decision.reason,
     )

@@ -9,7 +9,7 @@ import msgspec
 
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.cli.printing import escaped, print_json
-from swarm_consensus.views.answers import is_proposed
+from swarm_consensus.views.answers import is_proposed_value
 from swarm_consensus.views.evidence.explanation import Explanation, age_text, percent
 
 if TYPE_CHECKING:
@@ -43,7 +43,7 @@ def _summary(decision: Decision) -> str:
         source = f'{percent(decision.confidence)} sure, robots: {count}'
     choice = decision.choice or f'<{len(decision.value)} bytes>'
     place = f'{decision.level.name.lower()}, revision {decision.revision}'
-    age = '' if is_proposed(decision) else f', evidence {age_text(decision.oldest_age_s)}'
+    age = '' if is_proposed_value(decision) else f', evidence {age_text(decision.oldest_age_s)}'
     return f'{decision.subject}: {decision.status.name} {choice} ({source}; {place}){age}'
 
 
@@ -56,6 +56,6 @@ def _lines(decision: Decision, why: Explanation | None) -> list[str]:
     ]
     checks = [f'{x.name}: {x.reached or "-"}, policy {x.demanded}' for x in why.checks]
     lines = [why.sentence, *votes, *why.missing, *checks, why.note]
-    if not is_proposed(decision):
+    if not is_proposed_value(decision):
         lines.append(f'The evidence that last supported it is {age_text(decision.oldest_age_s)}.')
     return [f'  {line}' for line in lines]

@@ -12,8 +12,14 @@ import threading
 import time
 
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.loop.subject_requests import SubjectRequests
 from swarm_consensus.core.runtime_types.events import Output, StatusReport
-from swarm_consensus.core.subjects.messages import DecisionMade, DecisionRepeated, DecisionsRestored
+from swarm_consensus.core.subjects.messages import (
+    DecisionMade,
+    DecisionReadRequest,
+    DecisionRepeated,
+    DecisionsRestored,
+)
 from swarm_consensus.features.controls.runtime import ControlFeature
 from swarm_consensus.features.keyvalue.protocol.operations import prefix_end
 from swarm_consensus.features.missions.messages import (
@@ -37,6 +43,7 @@ from swarm_consensus.views.console.scene import SimulationScene
 from swarm_consensus.views.fleet import FleetView
 from swarm_consensus.views.picture import Picture
 from swarm_consensus.views.right_of_way import RightOfWayView, view_of_listing
+from swarm_consensus.views.subjects import SUBJECTS_MAX
 from swarm_consensus.views.values import (
     DutyRow,
     MissionLine,
@@ -63,6 +70,7 @@ class SimulationSource:
         self._tasks = TaskCopy()
         self._missions = MissionCopy()
         self._task_indexes: dict[str, tuple[int, int]] = {}
+        self._reported_ns: dict[str, int] = {}
         swarm.listen(self._hear)
         for robot in swarm.robots:
             swarm.put(robot, MissionWatchRequest(WATCH_KEY, ''))
@@ -79,6 +87,7 @@ class SimulationSource:
             self._scene = scene
             self._picture.tell_work(work)
             self._picture.tell_objects(scene.objects)
+            self._read_answers()
         return self._with_stored(scene)
 
     def look(self) -> SwarmView:
@@ -114,6 +123,27 @@ class SimulationSource:
         shift = tuple((each.key, each.value) for each in items)
         return replace(scene, shift=shift, wall_s=START_S + swarm.now_s)
 
+    def _read_answers(self) -> None:
+        """Read the runtimes directly, because a request would change the run."""
+        world = self._swarm.world
+        for read in self._picture.begin_reads(world.now_ns, SUBJECTS_MAX):
+            runtime = world.runtime(read.robot)
+            if runtime is None or (subjects := runtime.features.loaded(SubjectRequests)) is None:
+                continue
+            request = DecisionReadRequest(
+                key=0,
+                subject=read.known.subject,
+                from_index=1,
+                count_max=1,
+                linearizable=False,
+                timeout_ns=0,
+            )
+            response = subjects.answer_read(request)
+            # The age is that at the runtime's last step, which was not before its last status.
+            dated = replace(read, begun_ns=self._reported_ns[read.robot])
+            found = next(iter(response.decisions), None)
+            self._picture.end_read(dated, found, response.applied_index)
+
     def _read_fleet(self) -> FleetView:
         """List the fleet without expected times, whose path searches would alter a seeded run."""
         world = self._swarm.world
@@ -141,6 +171,7 @@ class SimulationSource:
                 self._task_indexes[record.name] = version
                 self._tasks.add_event(_task_line(record), time.time())
         elif isinstance(output, StatusReport):
+            self._reported_ns[robot] = now_ns
             with self._lock:
                 self._picture.tell_status(output.status, now_ns)
         elif isinstance(output, DecisionMade):

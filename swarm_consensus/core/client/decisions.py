@@ -105,9 +105,9 @@ class FromNow:
         if decision.index > self._past_index:
             return True
         is_in_log = decision.level is Level.COMMITTED and decision.answered
-        if is_in_log and not has_support_age(decision):
+        may_be_return = has_support_age(decision) and not decision.latency_s
+        if is_in_log and not may_be_return:
             return False
-        # An earlier decision may expire or return during the watch.
         return decision.stamp_ns > self._begun_ns or time.monotonic() > self._timed_until
 
 

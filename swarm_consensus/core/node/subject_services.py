@@ -88,9 +88,13 @@ class SubjectServices(NodePart):
             self._decisions.publish(convert.decision_to_message(output.decision, stamp))
         elif isinstance(output, DecisionsRestored):
             # These are no events: they have no time, and the event log, recall and the metrics
-            # must not take them.
+            # must not take them. They see the expired ones, to recognize a return.
             for decision in output.decisions[-self._depth :]:
-                self._decisions.publish_untapped(convert.decision_to_message(decision, Time()))
+                message = convert.decision_to_message(decision, Time())
+                if decision.expired:
+                    self._decisions.publish(message)
+                else:
+                    self._decisions.publish_untapped(message)
         else:
             self._requests.in_turn(self._feedback, output)
 

@@ -148,7 +148,8 @@ class MetricsEndpoint(NodePart):
         if level is Level.COMMITTED and status.answered:
             if boot_index is None or decision.index <= boot_index:
                 return
-        if level is Level.AGREED and not (decision.stamp.sec or decision.stamp.nanosec):
+        has_stamp = decision.stamp.sec or decision.stamp.nanosec
+        if not has_stamp and (level is Level.AGREED or change is DecisionChange.EXPIRED):
             # The decision is from before this boot.
             return
         if change is DecisionChange.EXPIRED:

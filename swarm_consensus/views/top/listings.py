@@ -215,7 +215,7 @@ def decisions(found: Sequence[DecisionLine]) -> Listing:
             'choice': styled(line.choice, 'bold'),
             'p': f'{line.confidence:.2f}' if line.choice else '',
             'status': styled(reason, 'green' if good else 'yellow'),
-            'voters': ', '.join(line.voters) or line.proposer,
+            'voters': '' if line.expired else ', '.join(line.voters) or line.proposer,
             'known': f'by {len(line.known_by)}',
             'level': line.level,
             'index': str(line.index or ''),

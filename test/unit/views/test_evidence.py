@@ -147,7 +147,7 @@ def test_fused_decision_uses_evidence_from_its_own_incarnation():
     assert second.quality is EvidenceQuality.APPROXIMATE and 'of revision 1' in second.note
 
 
-def test_a_record_of_an_older_release_has_no_policy(3):
+def test_a_record_of_an_older_release_has_no_policy():
     old = record()
     del old['policy']
     found = explained({('a', 'evidence'): [(NOW_S, old)]})

@@ -15,7 +15,6 @@ import msgspec
 from rclpy.node import Node
 from rclpy.serialization import deserialize_message, serialize_message
 
-from swarm_consensus.core.decisions.policy import Policies
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.core.ros.definitions import type_name
@@ -41,6 +40,7 @@ from swarm_consensus.features.event_log.node.convert import (
     channel_of,
     response_from_page,
 )
+from swarm_consensus.features.event_log.node.decision_numbers import DecisionNumbers
 from swarm_consensus.features.event_log.node.player import Player
 from swarm_consensus.features.event_log.node.robot_records import PositionRecords, stops_append
 from swarm_consensus.features.event_log.node.trail import evidence_append, steps_append
@@ -183,7 +183,7 @@ class StreamStore:
         self._topics = topics
         self._failed = failed
         self._config = config
-        self._policies = Policies(config.policies)
+        self._decision_numbers = DecisionNumbers(config.policies)
         self._objects = ObjectRecords(incarnation)
         self._positions = PositionRecords(incarnation)
         self._players: list[Player] = []
@@ -242,7 +242,11 @@ class StreamStore:
 
     def keep_message(self, topic: str, kind: type, qos: str, message: Any, time_ns: int) -> None:
         """Queue a message that this node published for writing."""
-        make = partial(self._append, topic, kind, qos, message, time_ns)
+        is_reused = isinstance(message, Decision) and self._decision_numbers.is_reused(message)
+        if is_reused and not (message.stamp.sec or message.stamp.nanosec):
+            # A decision from before this boot is no event.
+            return
+        make = partial(self._append, topic, kind, qos, message, time_ns, numbered=not is_reused)
         for stream in self._topics[topic]:
             self._worker.keep(stream, make)
 
@@ -304,14 +308,11 @@ class StreamStore:
         """Publish the messages of a stream on a topic, until `close`."""
         self._players.append(Player(node, self._worker, stream, topic, speed, self._failed))
 
-    def _append(self, topic: str, kind: type, qos: str, message: Any, time_ns: int) -> RecordAppend:
+    def _append(
+        self, topic: str, kind: type, qos: str, message: Any, time_ns: int, *, numbered: bool
+    ) -> RecordAppend:
         """Build the append for a message; runs in the stream thread."""
-        producer, number = _number(message)
-        if isinstance(message, Decision) and _reuses_number(message, self._policies):
-            if not (message.stamp.sec or message.stamp.nanosec):
-                # A decision from before this boot is no event.
-                return RecordAppend(())
-            producer, number = '', 0
+        producer, number = _number(message) if numbered else ('', 0)
         data = message if isinstance(message, bytes) else serialize_message(message)
         record = NewRecord(data, self._channel(topic, kind, qos), published_ns=time_ns)
         return RecordAppend((record,), producer, number)
@@ -391,18 +392,6 @@ def _begin(request: ReadRecordsRequest) -> Callable[[Stream], int] | None:
 
 def _channel(topic: str, kind: type, qos: str) -> Channel:
     return channel_of(topic, 'cdr', type_name(kind), qos)
-
-
-def _reuses_number(decision: Decision, policies: Policies) -> bool:
-    """Return whether a decision is an event even if its `_number` is not the highest so far."""
-    policy = policies.find(decision.subject)
-    if policy is None or decision.level == Level.FUSED:
-        return False
-    if policy.keep_ns and decision.level == Level.AGREED and decision.subject != policy.name:
-        return True
-    # Such a decision is published only when its support begins or ends, and may be held back.
-    follows_support = decision.oldest_age >= 0.0 or decision.status == Status.UNDECIDED
-    return policy.expires_after_ns > 0 and follows_support
 
 
 def _number(message: Any) -> tuple[str, int]:

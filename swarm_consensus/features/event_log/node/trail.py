@@ -9,6 +9,7 @@ import msgspec
 
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.policy import Policies
+from swarm_consensus.core.decisions.summary import BEST_LABELS, WHOLE_LABELS_MAX
 from swarm_consensus.core.decisions.types import Decision, Level, Vote
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.features.event_log.messages import EvidenceNotification, StepsNotification
@@ -25,8 +26,6 @@ EVIDENCE = Channel('/evidence', 'json')
 STEPS = Channel('/mission_steps', 'json')
 # A model may have a thousand labels; keep only this many of the likeliest, plus the choice.
 LABELS_MAX = 3
-WHOLE_LABELS_MAX = 16
-EXACT_LABELS_MIN = 8
 # Further robots without evidence are only counted.
 MISSING_MAX = 10
 # Exceeds the number of events in any run.
@@ -96,7 +95,7 @@ def _vote(vote: Vote, labels: tuple[str, ...], choice: str, summarized: bool) ->
     total = sum(odds.values())
     ranked = sorted(odds, key=odds.__getitem__, reverse=True)
     # A summary spreads the rest evenly, which is not what the robot believed.
-    exact = ranked[:EXACT_LABELS_MIN] if summarized else ranked
+    exact = ranked[:BEST_LABELS] if summarized else ranked
     kept = [*ranked[:LABELS_MAX], *({choice} & {*exact})]
     return VoteRecord(vote.robot, vote.weight, {x: round(odds[x] / total, 6) for x in kept})
 
