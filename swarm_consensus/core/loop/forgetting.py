@@ -18,7 +18,7 @@ from swarm_consensus.core.decisions.electorate import Electorate
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import LIVE_FORMAT, Level
 from swarm_consensus.core.health.finding import Finding
-from swarm_consensus.core.loop.idle_instances import IdleInstances, Instance
+from swarm_consensus.core.loop.idle_instances import IdleInstances, KeptInstance
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature, ticks_until
 from swarm_consensus.core.runtime_types.events import Output
@@ -127,7 +127,7 @@ class Forgetting(Feature):
         self._read_ledger(now_ns)
         self._instances.seen(subject, now_ns)
 
-    def _present(self, subject: str, now_ns: int) -> Instance | None:
+    def _present(self, subject: str, now_ns: int) -> KeptInstance | None:
         """Return an instance. Its use by a feature, such as the object map, counts as evidence."""
         if self._core.deciding.in_use(subject):
             self._instances.seen(subject, now_ns)

@@ -21,12 +21,12 @@ _CLOCK_KEY = 'keep/clock'
 _PAGE_PREFIX = 'keep/page/'
 # A page is the record of so many log indexes; new decisions leave the old pages unchanged.
 _PAGE_INDEXES = 1_024
-# log index, `Instance.since_ns` or None while it is in use, `Instance.has_evidence`
+# The first three fields of a `KeptInstance`; the time is None while the instance is in use.
 _Row = tuple[int, int | None, bool]
 
 
 @dataclass(slots=True)
-class Instance:
+class KeptInstance:
     """
     A decided instance.
 
@@ -56,8 +56,8 @@ class IdleInstances:
         self._period_ns = period_ns
         self._save_ns = now_ns + period_ns
         self._offset_ns = -now_ns
-        self._instances: dict[str, Instance] = {}
-        self._pages: dict[int, dict[int, Instance]] = {}
+        self._instances: dict[str, KeptInstance] = {}
+        self._pages: dict[int, dict[int, KeptInstance]] = {}
         self._saved: dict[int, bytes] = {}
         for record in records:
             if record.data and record.key == _CLOCK_KEY:
@@ -65,10 +65,10 @@ class IdleInstances:
             elif record.data and record.key.startswith(_PAGE_PREFIX):
                 self._saved[int(record.key.removeprefix(_PAGE_PREFIX))] = record.data
         # The saved instances whose decision this boot has not applied yet.
-        self._restored: dict[int, Instance] = {}
+        self._restored: dict[int, KeptInstance] = {}
         for data in self._saved.values():
             for index, since_ns, has_evidence in msgspec.msgpack.decode(data, type=list[_Row]):
-                self._restored[index] = Instance(
+                self._restored[index] = KeptInstance(
                     index=index,
                     since_ns=now_ns + self._offset_ns if since_ns is None else since_ns,
                     has_evidence=has_evidence,
@@ -81,19 +81,19 @@ class IdleInstances:
         """Whether there is no instance, in memory or on disk."""
         return not self._instances and not self._saved
 
-    def get(self, subject: str) -> Instance | None:
+    def get(self, subject: str) -> KeptInstance | None:
         """Return the instance of a subject."""
         return self._instances.get(subject)
 
-    def idle_ns(self, instance: Instance, now_ns: int) -> int:
+    def idle_ns(self, instance: KeptInstance, now_ns: int) -> int:
         """Return for how long an instance has been idle, at least."""
         return now_ns + self._offset_ns - instance.since_ns
 
-    def decided(self, subject: str, index: int, now_ns: int) -> Instance:
+    def decided(self, subject: str, index: int, now_ns: int) -> KeptInstance:
         """Record the newest decision on a subject."""
         self.remove(subject)
         page = index // _PAGE_INDEXES
-        instance = self._restored.pop(index, None) or Instance(index, now_ns + self._offset_ns)
+        instance = self._restored.pop(index, None) or KeptInstance(index, now_ns + self._offset_ns)
         self._instances[subject] = instance
         self._pages.setdefault(page, {})[index] = instance
         if not instance.is_saved_idle:
