@@ -33,6 +33,7 @@ from swarm_consensus.core.state.sessions import SessionAdmission
 from swarm_consensus.features.agreed.protocol.ballots import EpochOutcome
 from swarm_consensus.features.agreed.protocol.effects import CaughtUp, Decided
 from swarm_consensus.features.agreed.protocol.instance import Instance
+from swarm_consensus.features.agreed.runtime.requests import AgreedRequests
 from swarm_consensus.features.agreed.runtime.subject import AgreedSubject
 from swarm_consensus.features.agreed.runtime.subjects import AgreedSubjects
 
@@ -199,7 +200,7 @@ def agreed_proposal_put_in_again(patch: pytest.MonkeyPatch) -> None:
     """Resubmit a proposal whose epoch ended without its robot, as if it were new."""
 
     def missed(
-        agreed: AgreedSubjects,
+        requests: AgreedRequests,
         subject: str,
         topic: AgreedSubject,
         outcome: EpochOutcome,
@@ -213,7 +214,7 @@ def agreed_proposal_put_in_again(patch: pytest.MonkeyPatch) -> None:
         for old in [each for each in topic.opened if each <= outcome.epoch]:
             del topic.opened[old]
 
-    patch.setattr(AgreedSubjects, '_missed', missed)
+    patch.setattr(AgreedRequests, 'epochs_missed', missed)
 
 
 def agreed_before_what_was_caught_up(patch: pytest.MonkeyPatch) -> None:

@@ -30,6 +30,9 @@ TROUBLED_TRANSIT_NS = 300 * MILLISECOND
 REPORT_NS = SECOND
 # A fused answer is republished when its confidence has changed by this much.
 REPUBLISH_STEP = 0.01
+# Below this confidence, a guess returns to an earlier label only after this many deadlines.
+RETURN_CONFIDENCE = 2 / 3
+RETURN_DEADLINES = 10
 
 
 class AnswerChecker:
@@ -53,8 +56,11 @@ class AnswerChecker:
         self._expected: dict[str, ExpectedAnswer] = {}
         # By robot, the last decision or expiry on its topic since it booted.
         self._published: dict[str, Decision] = {}
+        self._is_firm: dict[str, bool] = {}
         # Robots whose last read differed from their topic.
         self._lagging: set[str] = set()
+        # Labels of the agreed or committed LOW_CONFIDENCE decisions so far, one for each change.
+        self._guesses: list[str] = []
 
     def begin(self, scene: CameraScene) -> None:
         """Compute the expected answers of a new scene."""
@@ -76,7 +82,16 @@ class AnswerChecker:
         """Return whether the beliefs leave no reason for a new decision."""
         if now_ns < self._scene.steady_ns:
             return False
-        return self._expected[robot].strength is not EvidenceStrength.BORDERLINE
+        expected = self._expected[robot]
+        is_weak = expected.strength is EvidenceStrength.WEAK
+        is_close = expected.confidence_min - LESS_SURE_MAX < RETURN_CONFIDENCE
+        if is_weak and is_close and expected.label in self._guesses[:-1]:
+            return now_ns >= self._scene.steady_ns + RETURN_DEADLINES * self._policy.deadline_ns
+        return expected.strength is not EvidenceStrength.BORDERLINE
+
+    def is_firm(self, robot: str) -> bool:
+        """Return whether a robot's last read had the status DECIDED."""
+        return self._is_firm.get(robot, False)
 
     def published(self, now_ns: int, robot: str, answer: Decision) -> None:
         """Check a message on a robot's topic `decision`."""
@@ -87,16 +102,16 @@ class AnswerChecker:
         self._check_claims(now_ns, robot, answer)
         if before is not None:
             self._check_succession(robot, before, answer)
-        if not self.is_steady(now_ns, robot):
-            return
-        expected = self._expected[robot]
-        varies = self._is_fused and expected.confidence_max - expected.confidence_min > 1e-9
-        if not answer.expired and not (varies and _gist(before) == _gist(answer)):
-            self._fail('no flips', robot, answer, f'it follows {_text(before)} in a steady scene')
-        self._check_steady(now_ns, robot, answer)
+        if self.is_steady(now_ns, robot):
+            self._check_no_flip(robot, before, answer)
+            self._check_steady(now_ns, robot, answer)
+        is_guess = answer.status is Status.LOW_CONFIDENCE and not self._is_fused
+        if is_guess and self._guesses[-1:] != [answer.choice]:
+            self._guesses.append(answer.choice)
 
     def read(self, now_ns: int, robot: str, answer: Decision | None) -> None:
         """Check the result of a read; None if the robot has no decision."""
+        self._is_firm[robot] = answer is not None and answer.status is Status.DECIDED
         if answer is not None:
             self._check_claims(now_ns, robot, answer)
         if self.is_steady(now_ns, robot):
@@ -147,6 +162,12 @@ class AnswerChecker:
             self._lagging.add(robot)
 
     # -- in a steady scene -------------------------------------------------------------------------
+
+    def _check_no_flip(self, robot: str, before: Decision | None, answer: Decision) -> None:
+        expected = self._expected[robot]
+        varies = self._is_fused and expected.confidence_max - expected.confidence_min > 1e-9
+        if not answer.expired and not (varies and _gist(before) == _gist(answer)):
+            self._fail('no flips', robot, answer, f'it follows {_text(before)} in a steady scene')
 
     def _check_steady(self, now_ns: int, robot: str, answer: Decision | None) -> None:
         expected = self._expected[robot]

@@ -8,8 +8,10 @@ from collections.abc import Sequence
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.loop.robot import RobotRuntime
-from swarm_consensus.core.raft.entry import Restored
+from swarm_consensus.core.raft.effects import Persist
+from swarm_consensus.core.raft.entry import EntryKind, Restored
 from swarm_consensus.core.runtime_types.events import Output, StatusReport
+from swarm_consensus.core.state.commands import COMMANDS, KeyValueCommand
 from swarm_consensus.core.subjects.messages import DecisionMade, DecisionReadResponse
 from swarm_consensus.simulation.cameras.answers import AnswerChecker
 from swarm_consensus.simulation.cameras.plan import CONNECT_NS, CameraPlan, CameraScene
@@ -37,15 +39,15 @@ class CameraChecker(Observer):
         self._answers = {name: AnswerChecker(plan, name, self.totals) for name in plan.subjects}
         self._kept = {name: RetentionChecker(plan, name, self.totals) for name in plan.subjects}
         self._probes: dict[str, Probe] = {}
-        # By robot and term, the last log index and the sum of the epochs in this steady scene.
-        self._written: dict[tuple[str, int], tuple[int, int]] = {}
+        # By robot, the sum of the epochs in this steady scene.
+        self._epochs: dict[str, int] = {}
         # By robot, the time since which it has run and seen the first subject without a break.
         self._sees_since_ns: dict[str, int] = {}
 
     def begin(self, scene: CameraScene) -> None:
         """Begin a scene."""
         self._scene = scene
-        self._written.clear()
+        self._epochs.clear()
         for answers in self._answers.values():
             answers.begin(scene)
 
@@ -75,26 +77,36 @@ class CameraChecker(Observer):
                 answer = output.decisions[0] if output.decisions else None
                 self._kept[subject].read(now_ns, self._scene, robot, answer)
                 self._answers[subject].read(now_ns, robot, answer)
-                self._check_writes(now_ns, robot)
+                self._check_epochs(now_ns, robot)
             elif isinstance(output, StatusReport):
                 self._check_findings(now_ns, robot, output.status.findings)
 
-    def _check_writes(self, now_ns: int, robot: str) -> None:
-        """Check that a steady scene costs no epoch, and no log entry except for elections."""
+    def wrote(self, now_ns: int, robot: str, persist: Persist) -> None:
+        """Check that a steady scene costs no log entry."""
+        if not self._is_at_rest(now_ns, robot):
+            return
+        for entry in persist.entries:
+            if entry.kind is not EntryKind.COMMAND:
+                continue
+            command = COMMANDS.decode(entry.data)
+            # The swarm stores its format and its voters as keys, whatever the cameras see.
+            if not isinstance(command, KeyValueCommand):
+                raise InvariantBroken('no writes', f'{robot} logs {command} in a steady scene')
+
+    def _check_epochs(self, now_ns: int, robot: str) -> None:
+        # With `revise: never`, epochs repeat until the decision is final (docs/agreed.md).
+        is_firm = all(answers.is_firm(robot) for answers in self._answers.values())
+        if not (self._plan.policy.follows or is_firm) or not self._is_at_rest(now_ns, robot):
+            return
+        epochs = sum(epoch for _, epoch, _ in self._probes[robot].settled())
+        if epochs != self._epochs.setdefault(robot, epochs):
+            raise InvariantBroken('no writes', f'{robot} has ended an epoch in a steady scene')
+
+    def _is_at_rest(self, now_ns: int, robot: str) -> bool:
+        """Return whether no subject gives a robot a reason to write."""
         if not all(answers.is_steady(now_ns, robot) for answers in self._answers.values()):
-            return
-        if any(kept.may_write(self._scene, robot) for kept in self._kept.values()):
-            return
-        probe = self._probes[robot]
-        term, index = probe.end
-        epochs = sum(epoch for _, epoch, _ in probe.settled())
-        index_before, epochs_before = self._written.setdefault((robot, term), (index, epochs))
-        if (index, epochs) != (index_before, epochs_before):
-            raise InvariantBroken(
-                'no writes',
-                f'{robot} has added {index - index_before} log entries and '
-                f'{epochs - epochs_before} epochs in a steady scene',
-            )
+            return False
+        return not any(kept.may_write(self._scene, robot) for kept in self._kept.values())
 
     def _check_findings(self, now_ns: int, robot: str, findings: Sequence[Finding]) -> None:
         """Check that exactly the robots whose period is too long report it."""

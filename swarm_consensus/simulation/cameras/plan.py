@@ -128,8 +128,6 @@ class CameraPlan:
             robot=robots[0],
             robots=robots,
             policies=(self.policy,),
-            # Replacing a silent voter would write to the log during a steady scene.
-            replace_ns=3_600 * SECOND,
             # A robot that boots alone would otherwise stay passive for most of a scene.
             name_probe_ns=0,
         )

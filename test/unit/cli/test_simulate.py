@@ -9,6 +9,7 @@ import pytest
 from swarm_consensus.cli import simulate
 from swarm_consensus.cli.main import main
 from swarm_consensus.simulation.adversary.checks import Validity
+from swarm_consensus.simulation.cameras.history import BeliefHistory
 from swarm_consensus.simulation.checks.invariants import LogMatching
 
 
@@ -88,6 +89,32 @@ def test_simulate_wifi_failure_prints_the_flag_in_the_replay_command(
     monkeypatch.setattr(Validity, 'settled', lambda check, *_: check.broken('made up'))
     assert main(['simulate', *flags.split(), '--seed', '9']) == 1
     assert f'swarm simulate {flags} --seed 9 --trace' in capsys.readouterr().err
+
+
+@pytest.mark.slow
+def test_simulate_cameras_counts_the_checked_answers(capsys: pytest.CaptureFixture[str]) -> None:
+    assert main(['simulate', '--cameras', '--seeds', '1', '--base', '29', '--jobs', '1']) == 0
+    said = capsys.readouterr().out
+    assert '1 seeds from 29: 0 failed' in said and 'steady answers' in said
+
+
+@pytest.mark.slow
+def test_simulate_cameras_failure_prints_the_policy_and_the_replay_command(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(BeliefHistory, 'confidence_max', lambda *_: 0.0)
+    assert main(['simulate', '--cameras', '--seed', '29']) == 1
+    said = capsys.readouterr().err
+    assert 'InvariantBroken: age' in said and 'committed, log_linear' in said
+    assert 'swarm simulate --cameras --seed 29 --trace' in said
+
+
+@pytest.mark.parametrize('flag', ['--agreed', '--wifi'])
+def test_simulate_cameras_refuses_other_modes(
+    capsys: pytest.CaptureFixture[str], flag: str
+) -> None:
+    assert main(['simulate', '--cameras', flag]) == 2
+    assert 'cannot be combined' in capsys.readouterr().err
 
 
 @pytest.mark.slow

@@ -1,0 +1,174 @@
+"""
+Decisions on live cameras pass the central observer, which detects known bugs.
+
+If a change of timing makes a seed miss its bug, `python test/simulation/test_cameras.py BUG` finds
+another one.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from itertools import combinations, product
+import sys
+
+import numpy as np
+import pytest
+
+from swarm_consensus.core.decisions.fusion import RULES
+from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.subjects.belief_timing import BeliefTiming
+from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
+from swarm_consensus.core.subjects.support import DecisionSupport, Support
+from swarm_consensus.simulation.cameras.expectation import confidence_range
+from swarm_consensus.simulation.cameras.plan import CameraPlan, draw
+from swarm_consensus.simulation.cameras.run import CameraRun, run_seed
+from swarm_consensus.simulation.checks.facts import InvariantBroken
+
+Bug = Callable[[pytest.MonkeyPatch], None]
+
+
+def _discard_at_verdicts(patch: pytest.MonkeyPatch, *, bars_older_images: bool) -> None:
+    original = DecisionCoordinator._rest
+
+    def rest(coordinator: DecisionCoordinator, subject: str, now_ns: int) -> None:
+        has_quorum = coordinator.subjects.of_quorum(subject, now_ns) is not None
+        original(coordinator, subject, now_ns)
+        if has_quorum:
+            coordinator.subjects.close(subject, barred_ns=now_ns if bars_older_images else None)
+
+    patch.setattr(DecisionCoordinator, '_rest', rest)
+
+
+def slower_robot_is_never_counted(patch: pytest.MonkeyPatch) -> None:
+    """Refuse images from before the last verdict, which are all that a slow model has."""
+    _discard_at_verdicts(patch, bars_older_images=True)
+
+
+def steady_scene_flips_the_decision(patch: pytest.MonkeyPatch) -> None:
+    """Discard the evidence at each verdict, so that the next robots to report decide."""
+    _discard_at_verdicts(patch, bars_older_images=False)
+
+
+def decision_outlives_its_evidence(patch: pytest.MonkeyPatch) -> None:
+    """Keep a decision in force despite `expires_after`."""
+    patch.setattr(DecisionSupport, '_lifetime_ns', lambda *_: 0)
+
+
+def expiry_is_not_published(patch: pytest.MonkeyPatch) -> None:
+    """Let a decision expire only in reads."""
+    original = DecisionSupport.take_changes
+
+    def take_changes(support: DecisionSupport, now_ns: int) -> list[Decision]:
+        return [answer for answer in original(support, now_ns) if not answer.expired]
+
+    patch.setattr(DecisionSupport, 'take_changes', take_changes)
+
+
+def renewal_is_published(patch: pytest.MonkeyPatch) -> None:
+    """Take each renewal of the support for the return of an expired decision."""
+    patch.setattr(DecisionSupport, '_watch_published', lambda *_: None)
+
+
+def support_is_too_young(patch: pytest.MonkeyPatch) -> None:
+    """Understate each age by 0.2 s."""
+    original = DecisionSupport.note
+
+    def note(supports: DecisionSupport, subject: str, support: Support) -> None:
+        original(supports, subject, replace(support, born_ns=support.born_ns + 200_000_000))
+
+    patch.setattr(DecisionSupport, 'note', note)
+
+
+def _scale_keep(patch: pytest.MonkeyPatch, factor: float) -> None:
+    original = CameraPlan.configs
+
+    def configs(plan: CameraPlan) -> object:
+        policy = replace(plan.policy, keep_ns=round(factor * plan.policy.keep_ns))
+        return original(replace(plan, policy=policy))
+
+    patch.setattr(CameraPlan, 'configs', configs)
+
+
+def instance_is_forgotten_early(patch: pytest.MonkeyPatch) -> None:
+    """Forget after half of `keep`."""
+    _scale_keep(patch, 0.5)
+
+
+def instance_is_never_forgotten(patch: pytest.MonkeyPatch) -> None:
+    """Ignore `keep`."""
+    _scale_keep(patch, 0.0)
+
+
+def long_period_is_not_reported(patch: pytest.MonkeyPatch) -> None:
+    """Do not measure the period of beliefs."""
+    patch.setattr(BeliefTiming, 'note', lambda *_, **__: None)
+
+
+# For each bug, a seed and the rule that it breaks there.
+RECORDED: dict[Bug, tuple[int, str]] = {
+    slower_robot_is_never_counted: (4229, 'steady answer'),
+    steady_scene_flips_the_decision: (2474, 'no writes'),
+    decision_outlives_its_evidence: (2018, 'expiry'),
+    expiry_is_not_published: (2018, 'topic'),
+    renewal_is_published: (2018, 'no flips'),
+    support_is_too_young: (2018, 'age'),
+    instance_is_forgotten_early: (552, 'keep'),
+    instance_is_never_forgotten: (2018, 'keep'),
+    long_period_is_not_reported: (659, 'finding'),
+}
+
+
+def broken_rule(seed: int, bug: Bug) -> str:
+    """Return the rule that a seed breaks with a planted bug, or ''."""
+    with pytest.MonkeyPatch.context() as patch:
+        bug(patch)
+        try:
+            CameraRun(seed).run()
+        except InvariantBroken as error:
+            return error.rule
+    return ''
+
+
+@pytest.mark.parametrize('bug', RECORDED)
+def test_recorded_seed_breaks_its_rule_with_the_bug(bug: Bug) -> None:
+    seed, rule = RECORDED[bug]
+    assert broken_rule(seed, bug) == rule
+
+
+@pytest.mark.parametrize('seed', sorted({seed for seed, _ in RECORDED.values()}))
+def test_recorded_seed_passes_without_the_bug(seed: int) -> None:
+    assert CameraRun(seed).run().totals['steady answers']
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('seed', [*range(1, 13), 34])
+def test_seed_passes(seed: int) -> None:
+    CameraRun(seed).run()
+
+
+@pytest.mark.slow
+def test_seed_repeats_exactly() -> None:
+    first, _, _ = run_seed(29)
+    second, _, _ = run_seed(29)
+    assert first is not None and second is not None
+    assert first.digest == second.digest
+
+
+@pytest.mark.parametrize('rule', RULES)
+def test_confidence_range_contains_the_fusion_of_every_possible_table(rule: str) -> None:
+    policy = replace(draw(1).policy, fusion=rule, quorum=2)
+    held, *optional = np.log(np.random.default_rng(1).dirichlet([3, 2, 1], size=(4, 2)))
+    low, high = confidence_range(policy, 0, [held], optional)
+    for size in (1, 2, 3):
+        for robots in combinations(optional, size):
+            for table in product(held, *robots):
+                fused = RULES[rule](np.array(table), np.ones(len(table)))[0]
+                assert low - 1e-9 <= fused <= high + 1e-9
+                exact = confidence_range(policy, 0, [row[None] for row in table], [])
+                assert exact == pytest.approx((fused, fused))
+
+
+if __name__ == '__main__':
+    wanted = {bug.__name__: bug for bug in RECORDED}[sys.argv[1]]
+    print(next(seed for seed in range(10_000) if broken_rule(seed, wanted) == RECORDED[wanted][1]))
