@@ -18,6 +18,7 @@ known as geometric monitoring.
 from __future__ import annotations
 
 from collections.abc import Sequence
+import math
 from typing import Annotated
 
 import numpy as np
@@ -51,10 +52,10 @@ class Detail:
     of_robots: int
 
 
-NARROW = Detail(own=BEST_LABELS, of_pool=8, of_robots=16)
+NARROW = Detail(own=BEST_LABELS, of_pool=8, of_robots=WHOLE_LABELS_MAX)
 # Hoelder's inequality is tight if robots favour the same labels. With a dissenter, it is not.
 WIDE = Detail(own=64, of_pool=32, of_robots=96)
-CONTENDERS_MAX = 1 + WIDE.of_pool + WIDE.of_robots
+CONTENDERS_MAX = WIDE.of_pool + WIDE.of_robots
 
 
 @value
@@ -99,13 +100,24 @@ class Contest:
         """Return what a belief of weight 1 adds to `sums`."""
         return _scores(rule, belief, list(self.contenders), self.weight)
 
-    def tolerates(self, rule: str, change: Floats) -> bool:
-        """Return whether a robot may keep this change of its weighted scores to itself."""
+    def shift(self, rule: str, change: Floats) -> Floats:
+        """Return how the probabilities would move if all robots changed their scores like this."""
         sums = np.array(self.sums)
-        # A peer's sums may overflow. The comparison then fails, and the belief is sent.
+        # A peer's sums may overflow. Nothing is tolerated then, because the result is NaN.
         with np.errstate(all='ignore'):
-            shift = _shares(rule, sums + self.robots * change) - _shares(rule, sums)
-        return bool(np.abs(shift).max() <= CONFIDENCE_TOLERANCE)
+            return _shares(rule, sums + self.robots * change) - _shares(rule, sums)
+
+    def tolerates(self, rule: str, change: Floats, required: float) -> bool:
+        """
+        Return whether a robot may keep this change of its weighted scores to itself.
+
+        A rise can wait, unless it may reach the `required` confidence. So the noise of an unclear
+        scene is sent only when it gives a new low.
+        """
+        shift = float(self.shift(rule, change)[0])
+        confidence = self.confidence(rule)
+        may_decide = confidence < required <= confidence + shift
+        return shift >= -CONFIDENCE_TOLERANCE and not may_decide
 
 
 def contest_of(rule: str, beliefs: Sequence[BeliefBounds], weights: Floats) -> Contest:
@@ -114,10 +126,10 @@ def contest_of(rule: str, beliefs: Sequence[BeliefBounds], weights: Floats) -> C
     has_others = len(narrow.sums) > len(narrow.contenders)
     if rule == 'linear' or not has_others:
         return narrow
-    sums = np.array(narrow.sums)
     has_dissent = len({int(belief.lower.argmax()) for belief in beliefs}) > 1
-    others_matter = normalise(sums)[-1] > CONFIDENCE_TOLERANCE
-    has_favourite = normalise(sums[:-1])[0] > 0.5
+    others_matter = narrow.sums[-1] - narrow.sums[0] > math.log(CONFIDENCE_TOLERANCE)
+    lower = np.array([belief.lower[list(narrow.contenders)] for belief in beliefs])
+    has_favourite = normalise(weights @ lower)[0] > 0.5
     if has_dissent and others_matter and has_favourite:
         return _contest(rule, beliefs, weights, WIDE)
     return narrow
@@ -141,18 +153,12 @@ def _contest(
 def _contenders(
     rule: str, beliefs: Sequence[BeliefBounds], weights: Floats, detail: Detail
 ) -> list[int]:
+    # Ranked by lower bounds, which listing a label can only raise. By upper bounds, a label would
+    # drop out as soon as it is listed, and the summaries would never settle.
     listed = np.flatnonzero(np.any([belief.is_exact for belief in beliefs], axis=0))
     lower = np.array([belief.lower[listed] for belief in beliefs])
-    upper = np.array([belief.upper[listed] for belief in beliefs])
-    if rule == 'linear':
-        lower = np.exp(lower)
-        upper = np.exp(upper)
-    columns = [int((weights @ lower).argmax())]
-    if len(listed) <= WHOLE_LABELS_MAX:
-        columns += range(len(listed))
-    else:
-        columns += largest(weights @ upper, detail.of_pool)
-        columns += largest(lower.max(axis=0), detail.of_robots)
+    pooled = weights @ (np.exp(lower) if rule == 'linear' else lower)
+    columns = largest(pooled, detail.of_pool) + largest(lower.max(axis=0), detail.of_robots)
     return [int(listed[column]) for column in dict.fromkeys(columns)]
 
 

@@ -269,7 +269,13 @@ def _matters(
     if contest is not None:
         after = new.weight(policy, now_ns) * contest.scores(policy.fusion, new.bounds)
         before = sent.weight(policy, now_ns) * contest.scores(policy.fusion, sent.bounds)
-        return not contest.tolerates(policy.fusion, after - before)
+        if not contest.tolerates(policy.fusion, after - before, policy.confidence):
+            return True
+        # The exact value of a contender replaces a bound, which may have held the confidence down.
+        was_bound = np.flatnonzero(~sent.bounds.is_exact[list(contest.contenders)])
+        gain = np.zeros_like(after)
+        gain[was_bound] = (after - before)[was_bound]
+        return bool(np.abs(contest.shift(policy.fusion, gain)).max() > CONFIDENCE_TOLERANCE)
     if policy.level is Level.AGREED:
         # The confidence comes from ballots, which carry the whole newest belief.
         has_new_label = new.bounds.upper.argmax() != sent.bounds.upper.argmax()

@@ -221,6 +221,8 @@ class BeliefHealth:
         self._now_ns = 0
         # Kind of each problem already reported to the operator, by topic.
         self._said: dict[str, str] = {}
+        # The status for tables under each policy; `sees` is the worst.
+        self._states: dict[str, str] = {}
         self.sees = NOTHING
         self.problems: tuple[str, ...] = ()
 
@@ -306,6 +308,7 @@ class BeliefHealth:
             problems += [each.text for each in (own, told, differs) if each is not None]
             state, order = self._state(name, own or told or differs, now_ns)
             states[state] = order
+            self._states[name] = state
         self.problems = tuple(problems)
         self.sees = min(states, key=lambda state: states[state], default=NOTHING)
         self._tell(troubles, outputs)
@@ -322,16 +325,18 @@ class BeliefHealth:
         if policy is None or not policy.labels or policy.gossip is not Gossip.EXACT:
             return ''
         found = [
-            robot + (f' ({why})' if (why := self._why(robot)) else '')
+            robot + (f' ({why})' if (why := self._why(robot, policy)) else '')
             for robot in self._robots
             if robot not in voters
         ]
         return f'; none of {listed(found)}' if found else ''
 
-    def _why(self, robot: str) -> str:
+    def _why(self, robot: str, policy: Policy) -> str:
         """Return why a robot has no evidence, or '' if the reason is unknown."""
         if robot == self._robot:
-            return self.sees if is_blind(self.sees) else ''
+            # A problem without a subject, such as a misspelled name, may be the cause too.
+            states = (self._states.get(name, NOTHING) for name in (policy.name, ''))
+            return next(filter(is_blind, states), '')
         if robot not in self._alive:
             return 'not heard'
         reason, told_ns = self._reasons.get(robot, ('', 0))
@@ -399,7 +404,12 @@ class BeliefHealth:
     def _told_trouble(self, name: str, now_ns: int) -> BeliefProblem | None:
         """Return the problem that inference_node has logged, unless beliefs are arriving."""
         trouble, _ = self._told.get(name, (None, 0))
-        return None if _recent(self._own.get(name), now_ns) else trouble
+        policy = self._policies.find(name)
+        recent_ns = RECENT_NS
+        if policy is not None and policy.expires_after_ns:
+            # The reason of an expiry needs the cause by then.
+            recent_ns = min(recent_ns, policy.expires_after_ns // 2)
+        return None if _recent(self._own.get(name), now_ns, recent_ns) else trouble
 
     def _difference(self, name: str) -> BeliefProblem | None:
         """Return a problem that names the peers whose labels for a subject differ."""
@@ -428,11 +438,11 @@ class BeliefHealth:
         self._said = {what: trouble.kind for what, trouble in troubles.items()}
 
 
-def _recent(own: _Own | None, now_ns: int) -> bool:
+def _recent(own: _Own | None, now_ns: int, recent_ns: int = RECENT_NS) -> bool:
     """Return whether accepted beliefs have arrived recently."""
     if own is None or own.counted_ns is None:
         return False
-    return now_ns - own.counted_ns <= RECENT_NS
+    return now_ns - own.counted_ns <= recent_ns
 
 
 def evidence_of(robots: int) -> str:

@@ -464,7 +464,7 @@ class DecisionCoordinator:
         self._attempts.end(subject)
         reason = decision.reason or self._doubt(subject, decision.status, decision.voters)
         elapsed_ns = self.subjects.elapsed_ns(subject, now_ns)
-        latency_s = decision.latency_s if elapsed_ns is None else elapsed_ns * 1e-9
+        latency_s = elapsed_ns * 1e-9 if elapsed_ns else decision.latency_s
         return self.decided(replace(decision, reason=reason, latency_s=latency_s), now_ns)
 
     def decided(self, decision: Decision, now_ns: int) -> Decision | None:
@@ -513,7 +513,7 @@ class DecisionCoordinator:
             return 'no report of support from the leader'
         view = self.subjects.view(subject, now_ns)
         if not view.leading:
-            return 'no evidence' + self.sight.missing(subject, ())
+            return evidence_of(0) + self.sight.missing(subject, ())
         # Sums do not name their robots.
         evidence = evidence_of(len(view.robots)) if view.robots else 'evidence'
         missing = self.sight.missing(subject, view.robots)

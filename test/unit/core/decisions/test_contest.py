@@ -88,7 +88,8 @@ def test_all_withheld_changes_together_stay_within_the_tolerance(rule, seed):
             for step in 4.0 * 0.5 ** np.arange(12):
                 moved = newest[robot] + step * direction
                 scores = contest.scores(rule, as_sent(moved, contest))
-                if contest.tolerates(rule, weight * (scores - contest.scores(rule, sent[robot]))):
+                change = weight * (scores - contest.scores(rule, sent[robot]))
+                if contest.tolerates(rule, change, required=0.9):
                     newest[robot] = moved
         errors.append(contest.confidence(rule) - full_fusion(rule, newest, weights)[leading])
     assert CONFIDENCE_TOLERANCE / 2 < max(errors) <= CONFIDENCE_TOLERANCE + ROUNDING

@@ -9,7 +9,7 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.types import LIVE_FORMAT, Status
 from swarm_consensus.core.settings.swarm_file import SwarmFileError, parse_swarm
-from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionReadResponse
+from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionReadResponse, InferenceUpdate
 from swarm_consensus.simulation.robot_settings import settings_of
 
 LEVELS = pytest.mark.parametrize('level', ['fused', 'agreed', 'committed'])
@@ -162,6 +162,16 @@ def test_weaker_evidence_lowers_the_confidence_and_then_lets_the_decision_expire
     site.show(3.2, door(0.51))
     assert site.read().expired and "'open' in front with 0.53" in site.read().reason
     assert site.read(subject='').status is Status.DECIDED, 'the history keeps it'
+
+
+def test_reason_of_an_expiry_names_the_covered_cameras():
+    site = Site(f'{FOLLOWS}, expires_after: 5').cameras()
+    site.show(1, door(0.99))
+    site.show(2, None)
+    for robot in site.robots:
+        site.swarm.world.put(robot, InferenceUpdate('door', 'the camera is covered'))
+    site.run(3.1)
+    assert site.published()[-1].reason.count('(the camera is covered)') == 3
 
 
 def test_belief_with_the_same_stamp_renews_nothing():
