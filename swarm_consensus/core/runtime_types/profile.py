@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import hashlib
-from typing import Annotated
+from typing import Annotated, Any
 
 import msgspec
 
 from swarm_consensus.core.base.bounds import Bounds
-from swarm_consensus.core.base.values import fields_of, value
+from swarm_consensus.core.base.values import fields_of, replace, value
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.rule_names import rule_problem
 
@@ -86,8 +86,9 @@ def encoded(item: Profile | tuple[Policy, ...]) -> bytes:
         return msgspec.msgpack.encode([_wire_fields(policy) for policy in item])
     implied = item.implied_settings
     settings = {key: given for key, given in item.settings.items() if given != implied.get(key)}
-    policies = msgspec.Raw(encoded(item.policies))
-    on_wire = msgspec.structs.replace(item, settings=settings, policies=policies)
+    # Encoded apart, because the deterministic order would sort the fields of each policy.
+    policies: Any = msgspec.Raw(encoded(item.policies))
+    on_wire = replace(item, settings=settings, policies=policies)
     return msgspec.msgpack.encode(on_wire, order='deterministic')
 
 
