@@ -15,7 +15,7 @@ from typing import Any
 import msgspec
 
 from swarm_consensus.core.base.records import Record
-from swarm_consensus.core.base.units import SECOND
+from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Decision, Level, Status
 from swarm_consensus.core.loop.robot import RobotRuntime
@@ -74,6 +74,10 @@ _INVALID = (ValueError, TypeError, LookupError, RecursionError, msgspec.MsgspecE
 _Taped = tuple[RecordedCall, list[int], list[int], list[Sent]]
 # The rest of a step: inputs, outputs and slow writes. Earlier releases lack the last.
 _STEP_PARTS = (list[Any], list[str], list[int])
+# A recorded step that is at most this late counts as the planned wake-up.
+_WAKE_DELAY_NS_MAX = 10 * MILLISECOND
+# The rest of a longer gap between two steps is replayed as a stall.
+_EXTRA_STEPS_MAX = 50
 
 
 @value
@@ -137,6 +141,8 @@ class _World:
         self._slow: Sequence[int] = ()
         self._writes = 0
         self.sent: list[Sent] = []
+        self.frames = 0
+        self.last_reading_ns = 0
         self.stand_in: Callable[[], None] = lambda: None
 
     def begin(self, times: Sequence[int], full: Sequence[int], slow: Sequence[int] = ()) -> None:
@@ -155,12 +161,14 @@ class _World:
 
     def now_ns(self) -> int:
         try:
-            return next(self._times)
+            self.last_reading_ns = next(self._times)
         except StopIteration:
             raise Diverged('reads the clock', 'no more', 'once more') from None
+        return self.last_reading_ns
 
     def send(self, frames: Sequence[Frame]) -> None:
         self.sent += [sent(frame) for frame in frames]
+        self.frames += len(frames)
 
     @property
     def last_boot(self) -> int:
@@ -280,7 +288,6 @@ def replay(
     if isinstance(make_runtime, UncorrectedRobot):
         corrections = CorrectionComparer(make_runtime)
     world = _World()
-    frames = 0
     decisions: list[Decision] = []
     extracted: list[object] = []
     divergence = None
@@ -297,11 +304,13 @@ def replay(
                 inputs = (
                     [VALUES.value(item) for item in more[0]] if call is RecordedCall.STEP else []
                 )
+            outputs: list[Output] = []
+            if corrections and corrections.first and previous is RecordedCall.SLEEP and times:
+                outputs += _run_timers(runtime, world, until_ns=times[0])
             # Recordings from earlier releases lack the list of slow writes.
             world.begin(times, full, more[2] if len(more) > 2 else ())
-            outputs = _run(runtime, call, previous, inputs)
+            outputs += _run(runtime, call, previous, inputs)
             previous = call
-            frames += len(world.sent)
             old = _effects(recorded)
             new = CallEffects([repr(output) for output in outputs], world.sent)
             if corrections is None:
@@ -326,7 +335,7 @@ def replay(
         # The recorded peers answer frames that the corrected robot has never sent.
         divergence = Divergence(calls.number, calls.seconds, 'crashes', 'unknown', repr(error))
     result = replace(
-        calls.result(frames, decisions), divergence=divergence, extracted=(*extracted,)
+        calls.result(world.frames, decisions), divergence=divergence, extracted=(*extracted,)
     )
     if corrections is None or corrections.first is None:
         return result
@@ -353,6 +362,21 @@ def _run(
     elif call is RecordedCall.FAREWELL:
         runtime.farewell()
     return []
+
+
+def _run_timers(runtime: RobotRuntime, world: _World, until_ns: int) -> list[Output]:
+    """Wake a corrected runtime while the recorded one slept, or it would assume a stall."""
+    outputs: list[Output] = []
+    now_ns = world.last_reading_ns
+    for _ in range(_EXTRA_STEPS_MAX):
+        world.begin([now_ns], full=())
+        now_ns += runtime.sleep_ns()
+        if now_ns + _WAKE_DELAY_NS_MAX >= until_ns:
+            break
+        world.begin([now_ns], full=())
+        outputs += runtime.step([])
+        runtime.flush()
+    return outputs
 
 
 def _effects(recorded: Any) -> CallEffects:

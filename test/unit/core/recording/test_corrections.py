@@ -31,6 +31,8 @@ from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionMade
 from swarm_consensus.core.transport.frame import TrafficClass
 
 LEVELS = ('committed', 'fused', 'agreed')
+# With this seed, the leader of `agreed` is elected only if the replay runs the corrected timers.
+SEED = '3'
 BELIEF = BeliefSeen('sign', 0, (0.0, -1.0), 0)
 PROPOSED = Decision(
     'sign', 1, 'go', b'', 1.0, Level.COMMITTED, Status.DECIDED, 7, 1, 'a', (), 0.0, ''
@@ -107,7 +109,7 @@ def recordings(repository, tmp_path_factory):
     def record(release: str) -> Path:
         folder = tmp_path_factory.mktemp(release)
         environment = os.environ | sources_of(release, repository, folder / 'sources')
-        command = [sys.executable, released_recordings.__file__, folder, '1', 'blind', *LEVELS]
+        command = [sys.executable, released_recordings.__file__, folder, SEED, 'blind', *LEVELS]
         subprocess.run(command, env=environment, check=True)
         return folder
 
@@ -126,6 +128,7 @@ def test_released_recordings_replay_to_their_end(recordings, capsys, release, na
         for robot in released_recordings.ROBOTS:
             found = replay(folder / level / f'{robot}.mcap', runtime_maker)
             assert found.whole and found.divergence is None, (level, robot)
+            assert not (found.correction and found.correction.unexplained), (level, robot)
     assert main(['replay', str(folder / 'committed' / 'r1.mcap')]) == 1
     assert f'DIFFERS FROM RELEASE {name} at call' in capsys.readouterr().out
 
