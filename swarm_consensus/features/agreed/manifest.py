@@ -2,7 +2,6 @@
 
 from functools import partial
 
-from swarm_consensus.core.decisions.types import LIVE_FORMAT
 from swarm_consensus.core.manifest import (
     Diagnostic,
     Manifest,
@@ -45,7 +44,7 @@ MANIFEST = Manifest(
         _bulk(68, 'protocol.messages:OutcomeNotification', coalescing=('subject',)),
         _bulk(69, 'protocol.messages:StandingsWanted', coalescing=('after',)),
         _bulk(70, 'protocol.messages:Standings', coalescing=('after',)),
-        _bulk(71, 'runtime.retention:InstancesUsed', format=LIVE_FORMAT),
+        _bulk(71, 'runtime.retention:InstancesUsed', format=29),
         _bulk(79, 'runtime.accusations:Accusation', coalescing=('first.sender',)),
     ),
     records=(

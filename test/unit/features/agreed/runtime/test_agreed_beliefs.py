@@ -185,9 +185,12 @@ def _policies_of(swarm: VirtualSwarm) -> tuple:
 
 
 @pytest.mark.slow
-def test_persistent_dissenter_causes_bounded_number_of_epochs() -> None:
-    """With `revise: on_change`, each retry by a dissenter costs at most one epoch."""
-    swarm = start_agreed(4, subject={'revise': True})
+@pytest.mark.parametrize(('format_max', 'epochs'), [(0, range(1)), (28, range(5, 12))])
+def test_persistent_dissenter_causes_bounded_number_of_epochs(
+    format_max: int, epochs: range
+) -> None:
+    """A dissenter costs no epoch; without the tables of format 29, each retry costs one."""
+    swarm = start_agreed(4, subject={'revise': True}, format_max=format_max)
     for robot in swarm.robots[:3]:
         swarm.believe(robot, *SURE_OF_CAT)
     swarm.run(0.5)
@@ -200,7 +203,7 @@ def test_persistent_dissenter_causes_bounded_number_of_epochs() -> None:
         swarm.run(0.02)
     assert in_force(swarm, 'r4', 'animal') == (1, 'cat')
     # belief_resend is 0.2 s.
-    assert 5 <= settled_epoch(swarm, 'r1', 'animal') - before <= 11
+    assert settled_epoch(swarm, 'r1', 'animal') - before in epochs
 
 
 def test_evidence_that_changes_revises_the_decision() -> None:

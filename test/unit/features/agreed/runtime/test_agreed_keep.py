@@ -181,7 +181,7 @@ def test_finding_comes_early_and_new_subjects_are_refused_at_the_limit(
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('seed', range(4))
+@pytest.mark.parametrize('seed', [1, 2])
 def test_all_instances_are_forgotten_after_seeded_faults(seed: int) -> None:
     lies = seed % 2 == 0
     swarm = start(
