@@ -12,7 +12,7 @@ from dataclasses import dataclass
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.changes import has_support_age, may_be_forgotten
+from swarm_consensus.core.client.decision_watch.changes import has_support_age, may_be_forgotten
 from swarm_consensus.core.decisions.types import Decision, Level
 from swarm_consensus.core.subjects.support import is_proposed
 from swarm_consensus.views.values import RobotDecision

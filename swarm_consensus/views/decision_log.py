@@ -6,7 +6,7 @@ from collections import OrderedDict
 from dataclasses import dataclass, field
 import re
 
-from swarm_consensus.core.decisions.changes import is_fresh_first
+from swarm_consensus.core.client.decision_watch.changes import is_fresh_first
 from swarm_consensus.core.decisions.types import Decision, Level
 from swarm_consensus.views.values import DecisionLine
 

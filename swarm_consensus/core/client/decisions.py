@@ -13,6 +13,7 @@ from swarm_consensus.core.base.bounds import TEXT_CHARACTERS_MAX
 from swarm_consensus.core.client.attempts import Resend
 from swarm_consensus.core.client.calls import DISCOVERY_TIMEOUT_S
 from swarm_consensus.core.client.connection import RobotConnection
+from swarm_consensus.core.client.decision_watch.changes import has_support_age
 from swarm_consensus.core.client.given import as_bytes, carried, octets
 from swarm_consensus.core.client.in_force import InForce, Reader, watch_chosen
 from swarm_consensus.core.client.limits import Measure, measure_request_id, measure_text
@@ -34,7 +35,6 @@ from swarm_consensus.core.client.watches import (
     WatchIterator,
     as_subscription,
 )
-from swarm_consensus.core.decisions.changes import has_support_age
 from swarm_consensus.core.decisions.types import ANY_REVISION, Level, Status, no_answer
 from swarm_consensus.core.ros.convert import status_from_message
 from swarm_consensus.core.ros.same_fields import from_message

@@ -11,10 +11,10 @@ from typing import Any, Generic, TypeVar
 from rclpy.node import Node
 from rclpy.task import Future
 
+from swarm_consensus.core.client.decision_watch.changes import DecisionChange, DecisionChanges
 from swarm_consensus.core.client.errors import OverrunError
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.values import Decision
-from swarm_consensus.core.decisions.changes import DecisionChange, DecisionChanges
 
 T = TypeVar('T')
 

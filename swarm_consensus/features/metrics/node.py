@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from rclpy.clock import Clock, ClockType
 
-from swarm_consensus.core.decisions.changes import DecisionChange, DecisionChanges
+from swarm_consensus.core.client.decision_watch.changes import DecisionChange, DecisionChanges
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.loop.driver import Driver

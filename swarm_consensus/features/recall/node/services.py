@@ -14,7 +14,7 @@ from typing import Any, ClassVar
 
 from swarm_consensus.core.base.calls import duration_ns
 from swarm_consensus.core.base.reasons import INACTIVE
-from swarm_consensus.core.decisions.changes import TRACKED_SUBJECTS_MAX
+from swarm_consensus.core.client.decision_watch.changes import TRACKED_SUBJECTS_MAX
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.node.node_part import NodePart, PartContext

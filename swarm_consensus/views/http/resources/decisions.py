@@ -7,8 +7,8 @@ from typing import Annotated
 
 from msgspec import Meta, Struct
 
+from swarm_consensus.core.client.decision_watch.changes import has_support_age
 from swarm_consensus.core.client.values import Decision
-from swarm_consensus.core.decisions.changes import has_support_age
 from swarm_consensus.core.decisions.types import ANY_REVISION, Level
 from swarm_consensus.features.dispatch.documents import InputDocument, MayBeStale, about
 from swarm_consensus.views.console.event_log import event_log_reader

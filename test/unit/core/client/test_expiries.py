@@ -12,11 +12,11 @@ from rclpy.task import Future
 from swarm_testing.expiries import expiry_of, return_of, supported
 
 from swarm_consensus.core.client import in_force
+from swarm_consensus.core.client.decision_watch import changes
 from swarm_consensus.core.client.decisions import FromNow
 from swarm_consensus.core.client.in_force import InForce
 from swarm_consensus.core.client.values import Decision, Reading
 from swarm_consensus.core.client.watches import DecisionFilter
-from swarm_consensus.core.decisions import changes
 from swarm_consensus.core.decisions.types import Level, Status
 
 levels = pytest.mark.parametrize('level', list(Level))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from swarm_consensus.core.decisions.changes import has_support_age, position
+from swarm_consensus.core.client.decision_watch.changes import has_support_age, position
 from swarm_consensus.core.decisions.types import Decision, Level
 
 

@@ -1,0 +1,1 @@
+"""The state by which subscribers select the messages of the topic `decision`."""
