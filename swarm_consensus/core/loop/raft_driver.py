@@ -390,6 +390,7 @@ class RaftDriver:
         """End the proposal of a verdict, and publish why the log has refused it, if it has."""
         if (refusal := self._deciding.settled(request_id, outcome, now_ns)) is not None:
             outputs.append(DecisionMade(refusal))
+            self._requests.decided(refusal, outputs)
 
     def _read(self, entry: Entry, in_force: int, outputs: list[Output]) -> AnyCommand | None:
         """
@@ -427,6 +428,8 @@ class RaftDriver:
         told = self._deciding.failed(result.request_id, status, reason, now_ns)
         if told is not None:
             outputs.append(DecisionMade(told))
+            if result.objection:
+                self._requests.decided(told, outputs)
 
 
 def _forgotten(before: Mapping[str, Decision], after: Mapping[str, Decision]) -> Iterator[str]:

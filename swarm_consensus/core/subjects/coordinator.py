@@ -74,7 +74,7 @@ class DecisionCoordinator:
     :ivar sight: tracks whether this robot's beliefs are accepted, and if not, why.
     :ivar on_evidence: called with each decision, its labels, its votes and whether it was made from
         exactly these votes; None if no feature wants them.
-    :ivar on_seen: called with the subject and the time of each belief, of any robot.
+    :ivar on_seen: called with the subject and the time of each belief at the level COMMITTED.
     :ivar in_use: returns whether a feature still needs an instance, which `keep` then spares.
     :ivar partial: whether this robot receives only part of the evidence on committed subjects
         (evidence_routes.py) and therefore lets the voters propose.
@@ -237,12 +237,15 @@ class DecisionCoordinator:
     def note_evidence(self, subject: str, now_ns: int) -> None:
         """Record that a robot observes a subject, whether or not its belief counts."""
         policy = self._policies.find(subject)
-        if policy is not None:
-            self._recent.note(subject, policy, now_ns)
+        if policy is None:
+            return
+        if policy.level is Level.COMMITTED:
             self.on_seen(subject, now_ns)
+        else:
+            self._recent.note(subject, policy, now_ns)
 
     def last_evidence_ns(self, subject: str, now_ns: int) -> int | None:
-        """Return when an instance last had evidence or was in use; None if not within `keep`."""
+        """Return when an agreed instance was last seen or in use; None if not within `keep`."""
         return now_ns if self.in_use(subject) else self._recent.last_ns(subject)
 
     def forget(self, subject: str, now_ns: int) -> None:

@@ -16,6 +16,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
 from swarm_consensus.core.base.values import replace, value
+from swarm_consensus.core.decisions.contest import CONFIDENCE_TOLERANCE
 from swarm_consensus.core.decisions.policy import Policies
 from swarm_consensus.core.decisions.timers import SubjectTimers
 from swarm_consensus.core.decisions.types import Decision, Level, Status, no_answer
@@ -130,12 +131,16 @@ class DecisionSupport:
         lifetime_ns = self._lifetime_ns(decision)
         if lifetime_ns and (support is None or now_ns - support.born_ns > lifetime_ns):
             return _withdrawn(decision, self._expiry_reason(decision, support, now_ns), age_s)
-        confidence = decision.confidence
         policy = self._policies.find(decision.subject)
-        if support is not None and policy is not None and policy.follows:
-            # The age of new evidence must not vouch for the confidence of old evidence.
-            confidence = min(confidence, support.confidence)
-        return replace(decision, confidence=confidence, oldest_age_s=age_s)
+        if support is None or policy is None:
+            return replace(decision, oldest_age_s=age_s)
+        # The age of weak evidence must not vouch for the confidence of other, stronger evidence.
+        if policy.follows:
+            confidence = min(decision.confidence, support.confidence)
+            return replace(decision, confidence=confidence, oldest_age_s=age_s)
+        if support.confidence < decision.confidence - CONFIDENCE_TOLERANCE:
+            return decision
+        return replace(decision, oldest_age_s=age_s)
 
     def _support_of(self, decision: Decision) -> Support | None:
         needs_firm = decision.status is Status.DECIDED
@@ -172,8 +177,10 @@ class DecisionSupport:
             self._watch_published(decision)
         else:
             self._unwatch(decision.subject)
-        # All robots publish a new decision with the same confidence.
-        return replace(answer, confidence=decision.confidence)
+        if answer.confidence >= decision.confidence - CONFIDENCE_TOLERANCE:
+            return replace(answer, confidence=decision.confidence)
+        # This robot's evidence is weaker. Only a decision that can expire needs an age at once.
+        return answer if self._lifetime_ns(decision) else decision
 
     @property
     def due_ns(self) -> int | None:

@@ -7,6 +7,7 @@ import pytest
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
+from swarm_consensus.core.decisions import ledger
 from swarm_consensus.core.decisions.types import LIVE_FORMAT, Status
 from swarm_consensus.core.settings.swarm_file import SwarmFileError, parse_swarm
 from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionReadResponse, InferenceUpdate
@@ -322,6 +323,18 @@ def test_beliefs_without_an_age_limit_do_not_block_new_instances(level):
             site.believe(robot, door(0.99), f'door/{number}')
         site.run(0.2)
     assert site.read(subject='door/7').choice == 'open'
+
+
+def test_decide_on_a_new_subject_at_the_limit_is_refused_with_the_cause(monkeypatch):
+    monkeypatch.setattr(ledger, 'SUBJECTS_MAX', 1)
+    site = Site(FOLLOWS)
+    keys = [site.swarm.decide(robot, 'door/2') for robot in site.robots]
+    for subject in ('door/1', 'door/2'):
+        for robot in site.robots:
+            site.believe(robot, door(0.99), subject)
+        site.run(0.3)
+    for answer in map(site.swarm.decision_for, keys):
+        assert answer.status is Status.REFUSED and 'keep' in answer.reason
 
 
 def test_expires_after_is_rejected_for_final_decisions():
