@@ -23,9 +23,11 @@ from swarm_consensus.simulation.cameras.history import BeliefHistory
 from swarm_consensus.simulation.cameras.plan import CameraPlan, CameraScene
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 
-# Ages omit the time in transit. Random faults delay each hop by up to 100 ms.
+# Ages omit the time in transit. It is longer with random faults, and if lost pieces are resent.
 TRANSIT_NS = 25 * MILLISECOND
 TROUBLED_TRANSIT_NS = 300 * MILLISECOND
+# With more labels, a frame of whole beliefs is sent in pieces.
+PACKET_LABELS_MAX = 100
 # Time by which a supported answer may exceed `evidence_age_max`: learners get its age in reports.
 REPORT_NS = SECOND
 # A fused answer is republished when its confidence has changed by this much.
@@ -51,7 +53,8 @@ class AnswerChecker:
         self._totals = totals
         self._is_fused = plan.policy.level is Level.FUSED
         self._surer_max = SURER_MAX + (REPUBLISH_STEP if self._is_fused else 0.0)
-        self._transit_ns = TROUBLED_TRANSIT_NS if plan.troubled else TRANSIT_NS
+        loses_pieces = plan.loss > 0 and len(plan.policy.labels) > PACKET_LABELS_MAX
+        self._transit_ns = TROUBLED_TRANSIT_NS if plan.troubled or loses_pieces else TRANSIT_NS
         self._scene = plan.scenes[0]
         self._expected: dict[str, ExpectedAnswer] = {}
         # By robot, the last decision or expiry on its topic since it booted.
@@ -137,7 +140,10 @@ class AnswerChecker:
             self._fail('confidence', robot, answer, 'it misses the confidence of the policy')
         since_ns = now_ns - age_ns - self._transit_ns if age_ns >= 0 else 0
         possible = self.history.confidence_max(answer.choice, since_ns)
-        if answer.confidence > possible + self._surer_max:
+        # An agreed guess becomes final by proposals, which count as certain (docs/agreed.md).
+        is_proposed = answer.level is Level.AGREED and answer.proposer and not self._policy.follows
+        claimed = self._policy.confidence if is_proposed else answer.confidence
+        if claimed > possible + self._surer_max:
             self._fail('age', robot, answer, f'images of that age give at most {possible:.3f}')
 
     def _check_succession(self, robot: str, before: Decision, answer: Decision) -> None:
@@ -226,7 +232,7 @@ class AnswerChecker:
             self._fail('age', robot, answer, 'its support is younger')
         counted = self._counted(self._scene.group_of(robot))
         true_age_ns = now_ns - min(map(self.history.newest_image_ns, counted))
-        if age_ns < true_age_ns - TRANSIT_NS:
+        if age_ns < true_age_ns - self._transit_ns:
             self._fail('age', robot, answer, f'a belief is {true_age_ns / SECOND:.3f} s old')
         if answer.confidence > expected.confidence_max + self._surer_max:
             self._fail('confidence', robot, answer, 'it is surer than the beliefs')
