@@ -21,5 +21,8 @@ class AgreedSide(Protocol):
     def terms(self, policy: Policy) -> tuple[Policy, AgreedRule | None]:
         """Return the policy and rule by which a table gives the same result as ballots."""
 
+    def opens_rounds(self, subject: str, now_ns: int) -> bool:
+        """Return whether only the table starts epochs, so that none reports a lack of evidence."""
+
     def challenge(self, subject: str, verdict: Verdict | None, now_ns: int) -> None:
         """Set the verdict of the table that would replace the decision; None if there is none."""

@@ -300,7 +300,7 @@ class DecisionCoordinator:
             return
         verdict = self.subjects.verdict(subject, now_ns, evaluation.alive)
         if policy.level is Level.AGREED:
-            self._challenge_agreed(subject, verdict, now_ns)
+            self._challenge_agreed(subject, verdict, evaluation)
             return
         if verdict is not None and verdict.status.answered and not self._lacks_evidence(policy):
             verdict = self._put_to_vote(subject, verdict, current, evaluation)
@@ -348,12 +348,18 @@ class DecisionCoordinator:
         if self._agreed is not None:
             self._agreed.challenge(subject, None, now_ns)
 
-    def _challenge_agreed(self, subject: str, verdict: Verdict | None, now_ns: int) -> None:
+    def _challenge_agreed(
+        self, subject: str, verdict: Verdict | None, evaluation: _Evaluation
+    ) -> None:
         assert self._agreed is not None
-        if verdict is not None and verdict.status is Status.UNDECIDED:
-            self._rest(subject, now_ns)
-        else:
+        now_ns = evaluation.now_ns
+        if verdict is None or verdict.status is not Status.UNDECIDED:
             self._agreed.challenge(subject, verdict, now_ns)
+            return
+        self._agreed.challenge(subject, None, now_ns)
+        answer = self._undecided(subject, verdict, now_ns)
+        if self._agreed.opens_rounds(subject, now_ns):
+            evaluation.answers.append(answer)
 
     def _put_to_vote(
         self, subject: str, verdict: Verdict, current: Decision | None, evaluation: _Evaluation

@@ -192,7 +192,7 @@ class AgreedSubjects:
         agreed = self._subject(belief.subject, policy)
         agreed.belief = held
         confirms = agreed.confirms(self._outcome(belief.subject))
-        if not confirms and not self._tables.opens_rounds(belief.subject, held):
+        if not confirms and not self._tables.opens_rounds(belief.subject, now_ns):
             agreed.open_round(now_ns)
         return True
 
@@ -269,7 +269,7 @@ class AgreedSubjects:
             outcome = self._outcome(subject)
             if not self._agreement.has_room(subject):
                 self._requests.refuse_all(agreed, limit_reason(self._agreement), now_ns, outputs)
-            agreed.is_steady = self._tables.is_steady(subject, agreed.belief)
+            agreed.is_steady = self._tables.is_steady(subject, agreed.belief, now_ns)
             if agreed.is_steady:
                 agreed.close_round()
             self._join(subject, agreed, outcome, now_ns)

@@ -57,7 +57,7 @@ class AgreedTables:
         if belief is None:
             return
         belief.is_challenged = verdict is not None
-        if verdict is None or not self.opens_rounds(subject, belief):
+        if verdict is None or not self.opens_rounds(subject, now_ns):
             return
         agreed = self.open_subject(subject)
         if agreed is None:
@@ -68,26 +68,26 @@ class AgreedTables:
         is_late = verdict.status is Status.LOW_CONFIDENCE
         agreed.open_round(now_ns - agreed.policy.deadline_ns if is_late else now_ns)
 
-    def opens_rounds(self, subject: str, belief: OwnBelief) -> bool:
+    def opens_rounds(self, subject: str, now_ns: int) -> bool:
         """Return whether only the table opens rounds, and not each new belief."""
-        had_round = belief.was_undecided or self.outcome(subject).revision > 0
-        return had_round and self._predicts_epochs(subject)
+        belief = self.beliefs.get(subject)
+        was_undecided = belief is not None and belief.was_undecided
+        had_round = was_undecided or self.outcome(subject).revision > 0
+        return had_round and self._predicts_epochs(subject, now_ns)
 
-    def is_steady(self, subject: str, belief: OwnBelief | None) -> bool:
+    def is_steady(self, subject: str, belief: OwnBelief | None, now_ns: int) -> bool:
         """Return whether there is a decision, and the table gives no reason to replace it."""
         if belief is not None and belief.is_challenged:
             return False
-        return self.outcome(subject).revision > 0 and self._predicts_epochs(subject)
+        return self.outcome(subject).revision > 0 and self._predicts_epochs(subject, now_ns)
 
-    def _predicts_epochs(self, subject: str) -> bool:
-        policy = self.deciding.policy(subject)
-        return (
-            policy is not None
-            and self.deciding.has_table(policy)
-            # A user's rule may depend on more than the beliefs.
-            and not is_entry_point(policy.fusion)
-            and not self.deciding.policies_differ
-        )
+    def _predicts_epochs(self, subject: str, now_ns: int) -> bool:
+        deciding = self.deciding
+        policy = deciding.policy(subject)
+        # A user's rule may depend on more than the beliefs.
+        if policy is None or not deciding.has_table(policy) or is_entry_point(policy.fusion):
+            return False
+        return not deciding.policies_differ or deciding.electorate(Level.AGREED, now_ns).settled
 
     def note_support(self, subject: str, agreed: AgreedSubject, outcome: EpochOutcome) -> None:
         """Without a table, take the age of a decision's evidence to be the largest allowed."""

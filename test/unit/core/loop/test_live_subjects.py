@@ -1,5 +1,6 @@
 """Subjects on cameras that never stop: following, support, expiry and traffic, in virtual time."""
 
+from dataclasses import replace
 import math
 
 import numpy as np
@@ -109,6 +110,19 @@ def test_order_in_which_the_last_beliefs_expire_decides_nothing(level):
     site.show(4, None)
     assert site.read().choice == 'closed'
     assert not site.published()
+
+
+def test_agreed_steady_scene_is_cheap_again_after_a_rolling_change_of_the_policy():
+    site = Site(f'{FOLLOWS}, level: agreed').cameras()
+    site.show(2, door(0.001), door(0.001), door(0.99))
+    before_bytes = site.bytes_in(2)
+    (policy,) = site.swarm.world.config('robot_1').policies
+    for robot in reversed(site.robots):
+        site.swarm.world.crash(robot)
+        site.swarm.reconfigure(robot, policies=(replace(policy, expires_after_ns=5 * SECOND),))
+        site.swarm.world.start(robot)
+        site.run(2)
+    assert site.bytes_in(2) < 1.3 * before_bytes
 
 
 def test_two_labels_that_lead_in_turn_do_not_fill_the_log():
