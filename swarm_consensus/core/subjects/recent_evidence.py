@@ -1,4 +1,4 @@
-"""When each fused or agreed instance with `keep` last had evidence; that postpones forgetting it."""
+"""When each fused or agreed instance last had evidence; `keep` counts from then."""
 
 from __future__ import annotations
 
