@@ -146,7 +146,10 @@ def draw(seed: int) -> CameraPlan:
     loss = random.choice([0.0, 0.0, 0.0, 0.02, 0.1])
     # A belief must arrive before the previous one expires, and a lost one needs several repairs.
     cycle_ns_max = policy.evidence_age_max_ns - (1_200 if loss else 150) * MILLISECOND
-    cameras = {f'r{n + 1}': _draw_camera(random, cycle_ns_max) for n in range(count)}
+    # Fast cameras cost too much CPU time if there are many robots and labels.
+    is_costly = count > 5 or (count > 3 and len(policy.labels) > 10)
+    rate_hz_max = 3 if is_costly else 30
+    cameras = {f'r{n + 1}': _draw_camera(random, cycle_ns_max, rate_hz_max) for n in range(count)}
     if policy.follows and policy.evidence_age_max_ns == 2 * SECOND and random.random() < 0.15:
         period_ms, model_ms = random.choice([(1_000, 1_500), (2_500, 100), (4_000, 500)])
         slow = LiveCamera(period_ms * MILLISECOND, model_ms * MILLISECOND)
@@ -164,7 +167,7 @@ def draw(seed: int) -> CameraPlan:
         # A final decision counts a slow robot only if the policy waits for it.
         wait_ns = plan.cycle_ns + SECOND
         plan = replace(plan, policy=replace(policy, settle_ns=wait_ns, deadline_ns=wait_ns))
-    for _ in range(SCENES):
+    for _ in range(SCENES - 1 if count > 5 else SCENES):
         plan = replace(plan, scenes=(*plan.scenes, _draw_scene(random, plan)))
     return plan
 
@@ -195,11 +198,12 @@ def _draw_policy(random: Random, level: Level, robots: int) -> Policy:
     )
 
 
-def _draw_camera(random: Random, cycle_ns_max: int) -> LiveCamera:
+def _draw_camera(random: Random, cycle_ns_max: int, rate_hz_max: int) -> LiveCamera:
     cameras = [
         LiveCamera(round(SECOND / rate_hz), model_ms * MILLISECOND)
         for rate_hz in (0.25, 0.4, 0.6, 1, 1.5, 2, 3, 5, 10, 30)
         for model_ms in (1, 30, 100, 200, 500, 1_000, 1_500)
+        if rate_hz <= rate_hz_max
     ]
     return random.choice([camera for camera in cameras if camera.cycle_ns <= cycle_ns_max])
 
