@@ -136,6 +136,7 @@ def test_recorded_seed_breaks_its_rule_with_the_bug(bug: Bug) -> None:
     assert broken_rule(seed, bug) == rule
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('seed', sorted({seed for seed, _ in RECORDED.values()}))
 def test_recorded_seed_passes_without_the_bug(seed: int) -> None:
     assert CameraRun(seed).run().totals['steady answers']
