@@ -320,6 +320,12 @@ class Subjects:
             return None
         return self._fused(opened, opened.policy, now_ns)
 
+    def is_favourite(self, subject: str, label: str, now_ns: int) -> bool:
+        """Return whether a label of an open subject is the best of any single robot."""
+        index = self._open[subject].policy.labels.index(label)
+        rows = [belief.evidence.log_likelihood for belief in self.beliefs(subject, now_ns).values()]
+        return any(row[index] == max(row) for row in rows)
+
     def view(self, subject: str, now_ns: int) -> RoundView:
         """Return a view of a subject's unexpired evidence; it is empty without evidence."""
         opened = self._open.get(subject)

@@ -141,6 +141,7 @@ class DecisionCoordinator:
 
     def answer(self, subject: str, now_ns: int) -> Decision | None:
         """Return the decision as users get it: with the age of its support, or expired."""
+        self._prolong(subject, now_ns)
         current = self.current(subject)
         return None if current is None else self.support.answer(current, now_ns)
 
@@ -281,6 +282,7 @@ class DecisionCoordinator:
             if subject in self.subjects.pending:
                 self._evaluate(subject, evaluation)
             elif subject in self.subjects.open:
+                self._prolong(subject, now_ns)
                 self.subjects.rest(subject, now_ns)
         return evaluation.proposals, [answer for answer in evaluation.answers if answer is not None]
 
@@ -299,6 +301,8 @@ class DecisionCoordinator:
             self._rest(subject, now_ns)
             return
         verdict = self.subjects.verdict(subject, now_ns, evaluation.alive)
+        if current is not None and self._may_mix_scenes(current, verdict, policy, now_ns):
+            verdict = None
         if policy.level is Level.AGREED:
             self._challenge_agreed(subject, verdict, evaluation)
             return
@@ -331,6 +335,12 @@ class DecisionCoordinator:
             self.support.note(subject, support)
         return support
 
+    def _prolong(self, subject: str, now_ns: int) -> None:
+        """Let the remaining beliefs support a decision, after the oldest has expired."""
+        policy = self._policies.find(subject)
+        if policy is not None and self.support.can_expire(subject):
+            self._note_support(subject, policy, now_ns)
+
     def _is_challenged(
         self, current: Decision, support: Support | None, policy: Policy, now_ns: int
     ) -> bool:
@@ -341,6 +351,20 @@ class DecisionCoordinator:
             subject = current.subject
             self.subjects.challenge_guess(subject, support.label, support.confidence, now_ns)
         return _gives_way(current, support.label, is_firm=support.is_firm, revise=policy.revise)
+
+    def _may_mix_scenes(
+        self, current: Decision, verdict: Verdict | None, policy: Policy, now_ns: int
+    ) -> bool:
+        """
+        Return whether a change must wait for the deadline, because no robot favours its label.
+
+        While a scene changes, beliefs of the old and the new one can fuse to a third label.
+        """
+        subject = current.subject
+        if verdict is None or self.subjects.is_late(subject, policy, now_ns):
+            return False
+        is_change = verdict.choice not in ('', current.choice)
+        return is_change and not self.subjects.is_favourite(subject, verdict.choice, now_ns)
 
     def _rest(self, subject: str, now_ns: int) -> None:
         self._attempts.end(subject)

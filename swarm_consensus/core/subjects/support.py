@@ -111,6 +111,10 @@ class DecisionSupport:
         """Return the support for a subject's recent labels, the newest last."""
         return self._supports.get(subject, ())
 
+    def can_expire(self, subject: str) -> bool:
+        """Return whether a subject has a decision whose expiry is still to be published."""
+        return subject in self._watched
+
     def forget(self, subject: str, now_ns: int) -> None:
         """Drop all state of a subject. A decision that could still expire does so now."""
         if (watched := self._watched.get(subject)) is not None:

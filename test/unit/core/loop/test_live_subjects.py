@@ -125,6 +125,24 @@ def test_agreed_steady_scene_is_cheap_again_after_a_rolling_change_of_the_policy
     assert site.bytes_in(2) < 1.3 * before_bytes
 
 
+@pytest.mark.parametrize('level', ['agreed', 'committed'])
+def test_mix_of_the_old_and_the_new_scene_decides_no_third_label(level):
+    old = (0.0, -20.0, -3.0)
+    new = (-20.0, 0.0, -3.0)
+    site = Site(f'{FOLLOWS}, level: {level}', labels='open, closed, ajar').cameras()
+    site.show(1, old)
+    site.show(1, new)
+    assert [decision.choice for decision in site.published()] == ['open', 'closed']
+
+
+@LEVELS
+def test_decision_does_not_expire_with_the_belief_of_one_blind_robot(level):
+    site = Site(f'{FOLLOWS}, level: {level}, expires_after: 2').cameras()
+    site.show(1, door(0.99))
+    site.show(3, door(0.99), door(0.99), None)
+    assert not any(answer.expired for answer in site.published())
+
+
 def test_two_labels_that_lead_in_turn_do_not_fill_the_log():
     site = Site(FOLLOWS).cameras()
     for probability in (0.52, 0.48) * 3:
