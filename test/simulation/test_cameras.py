@@ -143,7 +143,7 @@ def test_recorded_seed_passes_without_the_bug(seed: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('seed', [*range(1, 10), 34, 83])
+@pytest.mark.parametrize('seed', [*range(1, 10), 34, 83, 287])
 def test_seed_passes(seed: int) -> None:
     CameraRun(seed).run()
 

@@ -222,6 +222,9 @@ class SubjectRequests(Feature):
         """Decide the subjects that have enough evidence, and expire decisions that have none."""
         deciding = self._deciding
         subjects = sorted(self._touched)
+        # Before a decision expires, the beliefs that remain must get the chance to support it.
+        expiry_ns = deciding.support.due_ns
+        ticked = ticked or (expiry_ns is not None and expiry_ns <= now_ns)
         if ticked:
             deciding.forget_lapsed(now_ns)
             due = [*deciding.subjects.pending, *deciding.subjects.take_due(now_ns), *subjects]

@@ -4,7 +4,7 @@ Turns evidence into answers: judges the table of each subject against the decisi
 A table that agrees with the decision only renews its support (support.py). A table that challenges
 it gives a verdict, which becomes a fused answer, a proposal for the log (attempts.py), or an epoch
 of the level AGREED. A verdict must also meet the policies of a majority of the voters
-(electorate.py).
+(approval.py).
 """
 
 from __future__ import annotations
@@ -14,13 +14,7 @@ from collections.abc import Callable, Collection, Iterable, KeysView
 from dataclasses import dataclass, field
 
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.electorate import (
-    ALONE,
-    STRICTER,
-    Electorate,
-    applies_to_pool,
-    carried,
-)
+from swarm_consensus.core.decisions.electorate import ALONE, STRICTER, Electorate
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.subjects import EvidenceResult, Subjects
 from swarm_consensus.core.decisions.summary import BeliefBounds
@@ -40,6 +34,7 @@ from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.request_ids import RequestIds
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.subjects.agreed_side import AgreedSide
+from swarm_consensus.core.subjects.approval import approved, gives_way
 from swarm_consensus.core.subjects.attempts import CommitAttempts
 from swarm_consensus.core.subjects.belief_health import BeliefHealth, evidence_of
 from swarm_consensus.core.subjects.fused_answers import FusedAnswers
@@ -350,7 +345,7 @@ class DecisionCoordinator:
         if current.status is Status.LOW_CONFIDENCE:
             subject = current.subject
             self.subjects.challenge_guess(subject, support.label, support.confidence, now_ns)
-        return _gives_way(current, support.label, is_firm=support.is_firm, revise=policy.revise)
+        return gives_way(current, support.label, is_firm=support.is_firm, revise=policy.revise)
 
     def _may_mix_scenes(
         self, current: Decision, verdict: Verdict | None, policy: Policy, now_ns: int
@@ -388,41 +383,22 @@ class DecisionCoordinator:
     def _put_to_vote(
         self, subject: str, verdict: Verdict, current: Decision | None, evaluation: _Evaluation
     ) -> Verdict | None:
-        """
-        Return this robot's verdict as far as a majority of the voters supports it.
-
-        :param current: the committed decision that the verdict would replace.
-        :returns: None while a policy requires waiting; a verdict with the status NO_QUORUM if the
-            result depends on voters whose policy is unknown; UNDECIDED if a majority is against.
-        """
         now_ns = evaluation.now_ns
         own = self._policies.find(subject)
         assert own is not None
         if own.level not in evaluation.electorates:
             evaluation.electorates[own.level] = self.electorate(own.level, now_ns)
-        voters = evaluation.electorates[own.level]
-        if voters.settled:
-            return verdict
-        verdicts: list[tuple[Verdict | None, int]] = []
-        for policy, count in voters.tally(subject, own):
-            if policy is not None and policy.labels == self._configured[own.name].labels:
-                # Peers announce the labels of their file, and the log changes them on all robots.
-                policy = replace(policy, labels=own.labels, labels_hash=own.labels_hash)
-            if policy is not None and applies_to_pool(policy, own):
-                theirs = self.subjects.verdict(subject, now_ns, evaluation.alive, policy)
-                if theirs is None or _replaces(theirs, current, policy):
-                    verdicts.append((theirs, count))
-        supported = carried(verdict, verdicts, voters.carries)
-        if supported is not None and _replaces(supported, current, own):
-            return supported
-        is_fused = own.level is Level.FUSED
-        if any(theirs is None for theirs, _ in verdicts) or (is_fused and voters.pending):
-            return None
-        if voters.unknown and not is_fused and carried(verdict, verdicts, voters.may_carry):
-            return replace(verdict, status=Status.NO_QUORUM)
-        if not self.subjects.is_late(subject, own, now_ns):
-            return None
-        return replace(verdict, status=Status.UNDECIDED, reason=STRICTER)
+        return approved(
+            subject,
+            verdict,
+            evaluation.electorates[own.level],
+            subjects=self.subjects,
+            own=own,
+            file_labels=self._configured[own.name].labels,
+            current=current,
+            alive=evaluation.alive,
+            now_ns=now_ns,
+        )
 
     def _undecided(self, subject: str, verdict: Verdict, now_ns: int) -> Decision | None:
         has_answered = self._attempts.end(subject)
@@ -555,19 +531,3 @@ class DecisionCoordinator:
 
 def _in_front(label: str, confidence: float) -> str:
     return f", '{label}' in front with {confidence:.2f}" if label else ''
-
-
-def _replaces(verdict: Verdict, current: Decision | None, policy: Policy) -> bool:
-    if current is None:
-        return True
-    is_firm = verdict.status is Status.DECIDED
-    return _gives_way(current, verdict.choice, is_firm=is_firm, revise=policy.revise)
-
-
-def _gives_way(current: Decision, label: str, *, is_firm: bool, revise: bool) -> bool:
-    """Return whether a verdict for a label replaces the current decision."""
-    if current.status is Status.LOW_CONFIDENCE and is_firm:
-        # It was a best guess at the deadline, so a firm verdict replaces it even with the same
-        # label.
-        return True
-    return revise and current.choice != label
