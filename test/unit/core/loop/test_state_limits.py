@@ -168,6 +168,15 @@ def test_full_state_refuses_additions_until_data_is_deleted(
     assert change(swarm, Put('new', b'1')).status is Status.DECIDED
 
 
+def test_finding_comes_before_the_state_is_full(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(raft_settings, 'STATE_BYTES_MAX', 100_000)
+    swarm = DecidingSwarm(consensus='snapshot_entries: 10', robots=1)
+    for number in range(90):
+        assert change(swarm, Put(f'key/{number}', bytes(1_000))).status is Status.DECIDED
+        assert number > 60 or 'state-filling' not in swarm.codes()
+    assert 'state-filling' in swarm.codes()
+
+
 def test_additions_cannot_outrun_the_measurement(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(raft_settings, 'STATE_BYTES_MAX', 100_000)
     monkeypatch.setattr(raft_settings, 'SNAPSHOT_BYTES_MAX', 200_000)

@@ -249,9 +249,9 @@ def each_follower_is_sent_a_snapshot_of_its_own(monkeypatch: pytest.MonkeyPatch)
 def the_mark_has_the_membership_of_the_settings(monkeypatch: pytest.MonkeyPatch) -> None:
     original = SnapshotSender.compact
 
-    def compact(sender: SnapshotSender, index: int, data: bytes) -> None:
+    def compact(sender: SnapshotSender, index: int, data: bytes, digest: bytes) -> None:
         sender._state.memberships.reset(0, sender._config.membership)
-        original(sender, index, data)
+        original(sender, index, data, digest)
 
     monkeypatch.setattr(SnapshotSender, 'compact', compact)
 

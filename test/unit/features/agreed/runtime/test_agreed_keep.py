@@ -168,7 +168,7 @@ def test_finding_comes_early_and_new_subjects_are_refused_at_the_limit(
     for number in range(4):
         decide(swarm, 'r1', f'goal/{number}', 'x')
         findings = level(swarm, 'r2').findings(swarm.world.now_ns)
-        severities.append([finding.severity for finding in findings])
+        severities.append([x.severity for x in findings if x.code == 'agreed-subjects-full'])
     assert severities == [[], ['warning'], ['warning'], ['error']]
     proposed = swarm.wait_for(swarm.propose('r2', 'x', 'goal/new'), ProposeResponse).decision
     read = swarm.wait_for(swarm.read('r2', 'goal/new'), DecisionReadResponse)
