@@ -63,7 +63,15 @@ class Radio(Observer):
 
 
 def swarm_of(robots: int, radio: Radio, seed: int = 1, **changes: object) -> VirtualSwarm:
-    many = policy(robots, name='crowd', labels=LABELS, quorum=robots + 1, deadline_ns=100 * SECOND)
+    # With the median, every changed belief is sent whole, so that `flood` exceeds the budget.
+    many = policy(
+        robots,
+        name='crowd',
+        labels=LABELS,
+        fusion='median',
+        quorum=robots + 1,
+        deadline_ns=100 * SECOND,
+    )
     settings = {'bytes_per_second': RATE, **changes}
     return VirtualSwarm(robots, seed, policies=[policy(robots), many], observer=radio, **settings)
 
