@@ -50,7 +50,7 @@ MEASURED = {
     *('age_s', 'time_ns', 'latency_s', 'old_s', 'rate_hz', 'round_trip_s', 'loss_in', 'loss_out'),
     *('term', 'index', 'commit_index', 'applied_index', 'lag', 'proposer', 'worker', 'health'),
     *('bytes_per_second', 'one_copy_bytes_per_second', 'waiting_bytes', 'coalesced', 'probability'),
-    *('added_s', 'since_s', 'history_length', 'incarnation', 'why', 'oldest_age_s'),
+    *('added_s', 'since_s', 'history_length', 'incarnation', 'why', 'oldest_age_s', 'asked_s'),
 }
 
 
