@@ -62,6 +62,13 @@ def describe() -> dict[str, str]:
     }
 
 
+def console_scripts() -> list[str]:
+    """Return an entry point for each program in the list that CMake also reads."""
+    lines = (ROOT / 'cmake' / 'executables.txt').read_text().splitlines()
+    rows = [line.split() for line in lines if line[:1].islower()]
+    return [f'{name} = {module}:main' for name, module in rows]
+
+
 def ros_prefix() -> Path:
     """
     Find where the ROS 2 wheels are: in this environment, or in the one that pip made to build.
@@ -234,21 +241,7 @@ setup(
     data_files=[(f'share/{PACKAGE}', ['package.xml'])],
     install_requires=requirements.runtime(ROS),
     extras_require=requirements.extras(ROS),
-    entry_points={
-        'console_scripts': [
-            f'inference_node = {PACKAGE}.inference.node.inference_node:main',
-            f'consensus_node = {PACKAGE}.core.node.consensus_node:main',
-            f'sim_node = {PACKAGE}.simulation.node.sim_node:main',
-            f'gazebo_node = {PACKAGE}.simulation.gazebo.gazebo_node:main',
-            f'view_node = {PACKAGE}.views.live.view_node:main',
-            f'http_node = {PACKAGE}.views.http.node:main',
-            f'agent_node = {PACKAGE}.features.agents.node:main',
-            f'nav_worker = {PACKAGE}.features.tasks.worker.nav_worker:main',
-            f'route_driver = {PACKAGE}.features.routes.driver_node.node:main',
-            f'velocity_gate = {PACKAGE}.features.stop.node.velocity_gate:main',
-            f'swarm = {PACKAGE}.cli.main:main',
-        ]
-    },
+    entry_points={'console_scripts': console_scripts()},
     classifiers=[
         'Intended Audience :: Developers',
         'Operating System :: POSIX :: Linux',

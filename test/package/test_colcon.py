@@ -17,24 +17,12 @@ import sysconfig
 
 import pytest
 from swarm_testing.environment import process_environment, without_bootstrap
+from swarm_testing.executables import EXECUTABLES
 from swarm_testing.source_tree import copy_source
 
 # Compiling is slow while other tests run many robots.
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600)]
 
-EXECUTABLES = (
-    'consensus_node',
-    'inference_node',
-    'agent_node',
-    'nav_worker',
-    'route_driver',
-    'sim_node',
-    'gazebo_node',
-    'swarm',
-    'velocity_gate',
-    'view_node',
-    'http_node',
-)
 SCRIPTS = Path(sysconfig.get_path('scripts'))
 
 

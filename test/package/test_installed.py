@@ -15,6 +15,7 @@ import sys
 
 import pytest
 from swarm_testing.environment import process_environment, without_bootstrap
+from swarm_testing.executables import EXECUTABLES
 from swarm_testing.source_tree import copy_source
 
 pytestmark = [
@@ -23,20 +24,6 @@ pytestmark = [
     # The compiler shares the CPU with many robots.
     pytest.mark.timeout(3600),
 ]
-
-EXECUTABLES = (
-    'consensus_node',
-    'inference_node',
-    'agent_node',
-    'nav_worker',
-    'route_driver',
-    'sim_node',
-    'gazebo_node',
-    'swarm',
-    'velocity_gate',
-    'view_node',
-    'http_node',
-)
 
 
 def run(*command: object, **options: object) -> subprocess.CompletedProcess[str]:

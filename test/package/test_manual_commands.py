@@ -19,6 +19,7 @@ from typing import Any
 from unittest.mock import patch
 
 import pytest
+from swarm_testing.executables import EXECUTABLES
 from swarm_testing.manual import PAGES, ROOT, cases, shell_commands, shell_lines, spans
 import yaml
 
@@ -174,7 +175,7 @@ def executables(page: Path) -> list[str]:
 
 
 def check_executable(name: str) -> None:
-    assert f'install_executable({name} ' in (ROOT / 'CMakeLists.txt').read_text()
+    assert name in EXECUTABLES
 
 
 @pytest.mark.parametrize('name', cases(executables))

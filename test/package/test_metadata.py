@@ -18,7 +18,10 @@ from catkin_pkg.changelog import get_changelog_from_path
 from catkin_pkg.package import Package, parse_package
 from packaging.requirements import Requirement
 import pytest
+from swarm_testing.executables import EXECUTABLES
 from swarm_testing.imports import import_statements
+
+from swarm_consensus.core.manifest import executables
 
 ROOT = Path(__file__).resolve().parents[2]
 INTERFACES = ('msg', 'srv', 'action')
@@ -88,6 +91,19 @@ def test_install_hints_work_outside_the_checkout(requirements: ModuleType) -> No
 def test_licence_file_matches_package_xml(package: Package) -> None:
     assert package.licenses == ['Apache-2.0']
     assert 'Apache License' in (ROOT / 'LICENSE').read_text()
+
+
+def test_the_installed_programs_are_those_of_the_core_and_the_manifests() -> None:
+    declared = {
+        name: manifest.module_name(executable.module)
+        for name, (manifest, executable) in executables().items()
+    }
+    # Only `swarm sim` starts it, as a module. The launch file uses ros_gz_bridge.
+    del declared['gazebo_bridge']
+    assert EXECUTABLES == declared | {
+        'consensus_node': 'swarm_consensus.core.node.consensus_node',
+        'swarm': 'swarm_consensus.cli.main',
+    }
 
 
 def test_cmake_lists_exactly_the_existing_messages() -> None:
