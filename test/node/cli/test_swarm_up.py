@@ -2,17 +2,16 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from contextlib import suppress
 import os
 from pathlib import Path
 import re
 import signal
 import sys
-import time
 
 import pytest
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.processes import Process, ProcessGroup
 
 from swarm_consensus.core.processes.middleware import FASTDDS_PROFILES
@@ -64,15 +63,6 @@ def children(parent: int) -> set[int]:
     return found
 
 
-def until(holds: Callable[[], bool]) -> bool:
-    end = time.monotonic() + WAIT_S
-    while not holds():
-        if time.monotonic() > end:
-            return False
-        time.sleep(0.02)
-    return True
-
-
 def test_up_gets_ready_restarts_killed_nodes_and_exits_on_ctrl_c(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:
@@ -99,7 +89,7 @@ def test_up_gets_ready_restarts_killed_nodes_and_exits_on_ctrl_c(
     swarm.wait_for_output(died)
     back = re.compile(r'alpha/consensus_node +\| \[INFO\] in contact with a quorum')
     # Search only after the kill: on a busy machine, it may have lost and regained contact earlier.
-    assert until(lambda: back.search(swarm.output.partition(died)[2]))
+    wait_until(lambda: back.search(swarm.output.partition(died)[2]))
     assert len(pids(swarm)) == 4
     assert swarm.interrupt() == 0
     assert swarm.output.count('/consensus_node ended (exit code 0)') == 3
@@ -139,12 +129,12 @@ def test_up_loads_ros_and_settings_only_in_short_lived_child_processes(
     swarm = processes.start([sys.executable, '-c', program, 'up', str(swarm_file)], name='swarm up')
     swarm.wait_for_output('ready after')
     assert not re.findall('librcl|numpy|yaml', Path(f'/proc/{swarm.pid}/maps').read_text())
-    assert until(lambda: children(swarm.pid) == set(pids(swarm)))
+    wait_until(lambda: children(swarm.pid) == set(pids(swarm)))
 
 
 def test_up_exits_cleanly_on_sigterm(processes: ProcessGroup, swarm_file: Path) -> None:
     swarm = up(processes, swarm_file, '--ready-timeout', '0')
-    assert until(lambda: len(pids(swarm)) == 3)
+    wait_until(lambda: len(pids(swarm)) == 3)
     os.kill(swarm.pid, signal.SIGTERM)
     assert swarm.wait(WAIT_S) == 0
     assert not any(alive(pid) for pid in pids(swarm))
@@ -153,9 +143,9 @@ def test_up_exits_cleanly_on_sigterm(processes: ProcessGroup, swarm_file: Path) 
 @pytest.mark.skipif(sys.platform != 'linux', reason='PR_SET_PDEATHSIG is of Linux')
 def test_no_node_outlives_a_killed_swarm_up(processes: ProcessGroup, swarm_file: Path) -> None:
     swarm = up(processes, swarm_file, '--ready-timeout', '0')
-    assert until(lambda: len(pids(swarm)) == 3)
+    wait_until(lambda: len(pids(swarm)) == 3)
     swarm.kill()
-    assert until(lambda: not any(alive(pid) for pid in pids(swarm)))
+    wait_until(lambda: not any(alive(pid) for pid in pids(swarm)))
 
 
 def test_up_runs_one_selected_robot_and_reports_no_leader_yet(
@@ -172,7 +162,7 @@ def test_up_without_respawn_exits_with_an_error_when_all_nodes_are_dead(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:
     swarm = up(processes, swarm_file, '--robots', 'beta', '--no-respawn', '--ready-timeout', '0')
-    assert until(lambda: len(pids(swarm)) == 1)
+    wait_until(lambda: len(pids(swarm)) == 1)
     os.kill(pids(swarm)[0], signal.SIGKILL)
     swarm.wait_for_output('beta/consensus_node died (SIGKILL); not restarted')
     assert swarm.wait(WAIT_S) == 1

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from pathlib import Path
 import sys
-import time
 import urllib.error
 import urllib.request
 
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.processes import ProcessGroup
 
 
@@ -64,16 +64,15 @@ def test_demo_serves_the_dashboard_and_ctrl_c_leaves_no_process(
 def _wait_until_shown(address: str, text: str) -> None:
     """Wait until the dashboard serves a state of the swarm that contains the text."""
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    deadline = time.monotonic() + WAIT_S
-    shown = ''
-    while text not in shown:
-        assert time.monotonic() < deadline, shown
-        time.sleep(0.1)
+
+    def picture() -> str:
         try:
             with opener.open(f'{address}api/picture', timeout=WAIT_S) as response:
-                shown = response.read().decode()
+                return response.read().decode()
         except urllib.error.URLError as error:
-            shown = f'the dashboard is not serving yet: {error}'
+            return f'the dashboard is not serving yet: {error}'
+
+    wait_until(picture, lambda shown: text in shown)
 
 
 def _descendants(pid: int) -> list[int]:

@@ -21,6 +21,7 @@ from swarm_testing.manual import examples
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import answering_model
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.sensor_files import SECOND, read_video, stamped, write_bag, write_video
 from tf2_msgs.msg import TFMessage
@@ -56,13 +57,12 @@ def start_swarm(
 
 def detector_row(robot: str, wanted: str) -> str:
     """Wait until a detector's row in `swarm top` contains `wanted`, and return it."""
-    deadline = time.monotonic() + WAIT_S
-    while True:
-        _, out, _ = run_swarm('top')
-        for line in out.splitlines():
-            if line.strip().startswith(robot) and '/inference_node' in line and wanted in line:
-                return line
-        assert time.monotonic() < deadline, out
+
+    def rows(output: str) -> list[str]:
+        own = [line for line in output.splitlines() if line.strip().startswith(robot)]
+        return [line for line in own if '/inference_node' in line and wanted in line]
+
+    return rows(wait_until(lambda: run_swarm('top')[1], rows))[0]
 
 
 @pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there')

@@ -5,11 +5,10 @@ from __future__ import annotations
 import os
 import re
 import sys
-import time
 
 import pytest
 from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
-from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.released import SECOND_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
 
@@ -24,10 +23,7 @@ def command(processes, *words):
 
 def repeated(run, expected):
     """Repeat a command until its output has a text; discovery is slow on a loaded machine."""
-    deadline = time.monotonic() + WAIT_S
-    while expected not in (text := run()[1]):
-        assert time.monotonic() < deadline, text
-    return text
+    return wait_until(lambda: run()[1], lambda text: expected in text)
 
 
 class Fleet:

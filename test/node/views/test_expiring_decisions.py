@@ -19,8 +19,9 @@ from swarm_testing.commands import swarm
 from swarm_testing.dashboard import Served
 from swarm_testing.http_api import Api
 from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
-from swarm_testing.monitoring import eventually, free_ports, get, samples
+from swarm_testing.monitoring import free_ports, get, samples
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until, wait_until
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
@@ -91,8 +92,7 @@ def test_subscribers_and_records_follow_an_expiry_and_a_return(site):
             told.get((past, decision.subject), []).append(decision)
 
     async def all_end_on(choice):
-        while not all(decisions and decisions[-1].choice == choice for decisions in told.values()):
-            await asyncio.sleep(0.05)
+        await until(told.values, lambda topics: all(x and x[-1].choice == choice for x in topics))
 
     async def scenario():
         async with AsyncioSwarmClient('r1') as client, asyncio.timeout(2 * WAIT_S):
@@ -158,15 +158,15 @@ def test_views_behind_a_station_show_the_present_age_and_the_expiry(site, laptop
             return all(re.search(pattern, ''.join(row.all_inner_texts())) for row in rows)
 
         with cameras(site.probe, LEVELS):
-            eventually(lambda: all_rows_match('cat'))
+            wait_until(lambda: all_rows_match('cat'))
             # The evidence of the published decisions is now older than the age that must be shown.
             time.sleep(EXPIRY_S)
-            eventually(lambda: all_rows_match(r'decided\s+[12] s old'))
+            wait_until(lambda: all_rows_match(r'decided\s+[12] s old'))
             keep_screenshot(page, 'answers_supported')
             for level in LEVELS:
                 answer = api.read(f'decisions/{level}')
                 assert answer['oldest_age_s'] > 0.0 and not answer['expired']
-        eventually(lambda: all_rows_match(r'expired\s+undecided\s+\d+ s old'))
+        wait_until(lambda: all_rows_match(r'expired\s+undecided\s+\d+ s old'))
         page.press('.evidence-answers tr[data-key=committed] a', 'Enter')
         page.wait_for_selector('.evidence-sentence:has-text("has expired on")')
         keep_screenshot(page, 'answers_expired')
@@ -178,4 +178,4 @@ def test_views_behind_a_station_show_the_present_age_and_the_expiry(site, laptop
             assert answer['oldest_age_s'] >= EXPIRY_S
     code, out, _ = swarm('decide', 'committed', '--json', *AT, '--timeout', '1')
     assert code == 1 and json.loads(out)['expired']
-    eventually(lambda: re.search(r'expired .*UNDECIDED +\d+ s old', swarm('top', '--once')[1]))
+    wait_until(lambda: re.search(r'expired .*UNDECIDED +\d+ s old', swarm('top', '--once')[1]))

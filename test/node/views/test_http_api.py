@@ -10,9 +10,9 @@ import pytest
 from swarm_testing.dashboard import Served
 from swarm_testing.depot import MAP
 from swarm_testing.http_api import POINT, Api, instant_workers, ok, problem
-from swarm_testing.monitoring import eventually
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_processes import shared_processes
 
@@ -98,7 +98,7 @@ def test_released_routes_find_work_that_was_just_added(api):
     def released(kind, name):
         return api.get(f'{api.url}/api/{kind}', params={'name': name}).status_code
 
-    eventually(lambda: released('task', 'none') == released('mission', 'none') == 404)
+    wait_until(lambda: released('task', 'none') == released('mission', 'none') == 404)
     for name in ('new_1', 'new_2', 'new_3'):
         ok(api.put(f'tasks/{name}', json={'at': POINT, 'capabilities': ['crane']}))
         assert released('task', name) == 200
@@ -121,7 +121,7 @@ def test_transports_are_confirmed_and_resolved_by_their_events(api):
         next(each for each in events if each['data'].get('awaits') == ['dropoff'])
         robot = api.read('robots/robot_1')
         assert (robot['activity'], robot['task']) == ('awaits_confirmation', name)
-        eventually(lambda: api.read('robots')['items'][0]['battery'] == 0.8)
+        wait_until(lambda: api.read('robots')['items'][0]['battery'] == 0.8)
         assert (
             problem(api.post(f'tasks/{name}/confirm', json={'step': 'pickup'})) == '409 wrong-state'
         )
@@ -135,7 +135,7 @@ def test_transports_are_confirmed_and_resolved_by_their_events(api):
 
 def test_mission_gets_a_repeated_signal_once(api):
     ok(api.put('missions/lunch', json={'code': 'room_service', 'input': 'outbound'}))
-    eventually(lambda: api.read('missions/lunch')['awaits'] == ['ready'])
+    wait_until(lambda: api.read('missions/lunch')['awaits'] == ['ready'])
     assert 'does not wait' in api.change('missions/lunch/signals/other')['warning']
     for _ in range(2):
         ok(api.post('missions/lunch/signals/ready', headers={'Idempotency-Key': 'bell'}))
@@ -177,9 +177,9 @@ def test_finding_is_listed_until_it_is_acknowledged(api):
 
     ok(api.put('missions/lost', json={'code': 'room_service', 'input': 'nowhere'}))
     api.change('missions/lost/signals/ready')
-    eventually(failures)
+    wait_until(failures)
     api.change('findings/mission-failed/acknowledge', event=failures()[0]['event'])
-    eventually(lambda: not failures())
+    wait_until(lambda: not failures())
 
 
 @pytest.mark.parametrize(('subject', 'level'), [('sign', 'committed'), ('weather', 'fused')])
@@ -196,7 +196,7 @@ def test_decision_has_its_level_and_evidence(api, subject, level):
             publisher.publish(belief)
             return api.get(f'decisions/{subject}').is_success
 
-        eventually(decided)
+        wait_until(decided)
     decision = api.read(f'decisions/{subject}')
     assert (decision['level'], decision['may_be_stale']) == (level, level == 'fused')
     assert [(x['robot'], x['label']) for x in decision['evidence']['beliefs']] == [

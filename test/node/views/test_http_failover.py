@@ -9,7 +9,8 @@ import sys
 import httpx
 from swarm_testing.dashboard import Served
 from swarm_testing.http_api import POINT, Api, instant_workers, problem
-from swarm_testing.monitoring import eventually, free_ports
+from swarm_testing.monitoring import free_ports
+from swarm_testing.polling import wait_until
 from swarm_testing.released import sources_of
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.smoke_swarms import run_command, wait_until_ready
@@ -50,7 +51,7 @@ def send(name, clients):
         assert response.status_code in (200, 201, 503, 504), response.content
         return response.status_code < 300
 
-    eventually(accepted)
+    wait_until(accepted)
 
 
 def ends_seen(apis, last_id):
@@ -69,7 +70,7 @@ def ends_seen(apis, last_id):
                 if len(ends) == len(ORDERS):
                     return True
 
-    eventually(follow)
+    wait_until(follow)
     return ends, last_id
 
 
@@ -98,7 +99,7 @@ def test_each_order_is_done_once_and_each_end_is_seen_once(processes, tmp_path, 
             ends_seen, (first, second), first.read('changes')['last_event_id']
         )
         send(ORDERS[0], clients)
-        eventually(lambda: done)
+        wait_until(lambda: done)
         sent = [threads.submit(send, name, clients) for name in ORDERS[1:]]
         sent[60].result()
         swarm.kill(['robot_2/consensus_node'])
@@ -120,7 +121,7 @@ def test_each_order_is_done_once_and_each_end_is_seen_once(processes, tmp_path, 
     swarm.kill(['robot_3'])
     assert problem(second.put('tasks/unsure', json={'at': POINT}))[:3] in ('503', '504')
     assert next(events)['event'] == 'stale'
-    eventually(lambda: problem(second.get('tasks')) == '503 no-quorum')
+    wait_until(lambda: problem(second.get('tasks')) == '503 no-quorum')
     assert problem(second.put('tasks/late', json={'at': POINT})) == '503 no-quorum'
     assert second.read('tasks/order_000', stale=True)['may_be_stale']
     swarm.start('robot_3')
@@ -135,5 +136,5 @@ def test_robot_of_release_0_4_is_named_as_the_cause(processes, tmp_path, reposit
     server = Served(processes, tmp_path / 'token', patient=True)
     api = Api(server.url, server.token)
     swarm.wait_for_quorum()
-    eventually(lambda: problem(api.put('tasks/a', json={'at': POINT})) == '503 update-needed')
+    wait_until(lambda: problem(api.put('tasks/a', json={'at': POINT})) == '503 update-needed')
     assert api.change('decisions/mode', choice='day')['level'] == 'committed'

@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import replace
-import time
 
 from builtin_interfaces.msg import Time
 from rclpy.qos import DurabilityPolicy, QoSProfile
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.node_probe import NodeProbe
-from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.client import SwarmClient
@@ -25,19 +23,10 @@ from swarm_consensus.views.values import SwarmView
 LATCHED = QoSProfile(depth=10, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 
 
-def until(listener: Listener, wanted: Callable[[SwarmView], object]) -> SwarmView:
-    """Wait for a snapshot that satisfies `wanted`, and return it."""
-    deadline = time.monotonic() + WAIT_S
-    while not wanted(snapshot := listener.look()):
-        assert time.monotonic() < deadline, snapshot
-        time.sleep(0.05)
-    return snapshot
-
-
 def test_top_snapshot_tracks_the_swarm_through_a_leader_kill(swarm, probe):
     """The snapshot tracks beliefs, a decision, a task, and the leader's death and return."""
     with Listener() as listener:
-        seen = until(listener, lambda s: s.parts == (tuple(swarm.names),) and s.leader)
+        seen = wait_until(listener.look, lambda s: s.parts == (tuple(swarm.names),) and s.leader)
         assert (seen.swarm, seen.has_quorum, seen.quorum_size) == ('test_swarm', True, 2)
         assert seen.leader == probe.leader()
 
@@ -48,13 +37,15 @@ def test_top_snapshot_tracks_the_swarm_through_a_leader_kill(swarm, probe):
             found = snapshot.subjects
             return bool(found and found[0].answer and len(found[0].beliefs) == 3)
 
-        seen = until(listener, believed)
+        seen = wait_until(listener.look, believed)
         (subject,) = seen.subjects
         assert (subject.subject, subject.answer.choice, subject.at_one) == ('animal', 'dog', True)
         assert [belief.choice for belief in subject.beliefs] == ['dog'] * 3
         # Each robot reports on /diagnostics that it can see.
-        until(listener, lambda s: believed(s) and {row.sees for row in s.robots} == {'yes'})
-        seen = until(listener, lambda s: len(s.decisions[-1].known_by) == 3)
+        wait_until(
+            listener.look, lambda s: believed(s) and {row.sees for row in s.robots} == {'yes'}
+        )
+        seen = wait_until(listener.look, lambda s: len(s.decisions[-1].known_by) == 3)
         assert (seen.decisions[-1].choice, seen.decisions[-1].level) == ('dog', 'committed')
 
         async def add() -> None:
@@ -62,15 +53,15 @@ def test_top_snapshot_tracks_the_swarm_through_a_leader_kill(swarm, probe):
                 assert (await client.tasks.add('paint', 1.0, 2.0)).done
 
         asyncio.run(add())
-        seen = until(listener, lambda s: s.work.tasks)
+        seen = wait_until(listener.look, lambda s: s.work.tasks)
         (task,) = seen.work.tasks
         assert (task.task, task.status, task.place_m) == ('paint', 'OPEN', (1.0, 2.0, 0.0))
 
         leader = seen.leader
         swarm.kill([leader])
         rest = tuple(robot for robot in swarm.names if robot != leader)
-        until(
-            listener,
+        wait_until(
+            listener.look,
             lambda s: (
                 s.leader in rest
                 and s.out_of_reach == (leader,)
@@ -79,9 +70,11 @@ def test_top_snapshot_tracks_the_swarm_through_a_leader_kill(swarm, probe):
             ),
         )
         # The listener now fetches the tasks from another robot.
-        until(listener, lambda s: s.work.robot in rest and not s.work.problem and s.work.tasks)
+        wait_until(
+            listener.look, lambda s: s.work.robot in rest and not s.work.problem and s.work.tasks
+        )
         swarm.start(leader)
-        seen = until(listener, lambda s: s.parts == (tuple(swarm.names),))
+        seen = wait_until(listener.look, lambda s: s.parts == (tuple(swarm.names),))
         # Decisions that the robot republished at boot are not listed again.
         assert [line.subject for line in seen.decisions] == ['animal']
 
@@ -108,10 +101,10 @@ def test_listener_switches_from_a_stopped_swarm_to_a_running_one(ros_environment
                 speakers[name].publish(status_to_message(status, Time()))
 
         listener, chosen = (stack.enter_context(Listener(name)) for name in ('', 'old'))
-        until(listener, lambda s: say('old') or s.swarm == 'old')
-        seen = until(listener, lambda s: say('old', 'new') or s.other_swarms)
+        wait_until(listener.look, lambda s: say('old') or s.swarm == 'old')
+        seen = wait_until(listener.look, lambda s: say('old', 'new') or s.other_swarms)
         assert (seen.swarm, seen.other_swarms) == ('old', ('new',))
-        seen = until(listener, lambda s: say('new') or (s.swarm == 'new' and s.decisions))
+        seen = wait_until(listener.look, lambda s: say('new') or (s.swarm == 'new' and s.decisions))
         assert [line.choice for line in seen.decisions] == ['new']
         assert [row.robot for row in seen.robots] == ['new_1']
         assert chosen.look().swarm == 'old'

@@ -8,6 +8,7 @@ import time
 
 from swarm_testing.mission_robots import PARAMETERS, begun, ended
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.released import FIRST_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
 
@@ -18,12 +19,8 @@ from swarm_consensus.views.live.listener import Listener
 from swarm_consensus.views.values import WorkView
 
 
-def until(listener: Listener, wanted: Callable[[WorkView], object]) -> WorkView:
-    deadline = time.monotonic() + WAIT_S
-    while not wanted(work := listener.look().work):
-        assert time.monotonic() < deadline, (work.problem, work.task_counts, work.missions)
-        time.sleep(0.05)
-    return work
+def work_when(listener: Listener, wanted: Callable[[WorkView], object]) -> WorkView:
+    return wait_until(lambda: listener.look().work, wanted)
 
 
 def with_client(action):
@@ -63,34 +60,34 @@ def test_follower_reads_all_pages_follows_events_and_survives_a_reboot(
     reads, list_tasks = [], Tasks.list
     monkeypatch.setattr(Tasks, 'list', lambda *a, **k: reads.append(k) or list_tasks(*a, **k))
     with Listener() as listener:
-        work = until(listener, lambda w: w.robot and not w.problem)
+        work = work_when(listener, lambda w: w.robot and not w.problem)
         assert (work.tasks[0].task, work.task_counts) == ('z', {'OPEN': 1, 'CANCELLED': 1200})
         assert work.tasks[0].added_s is None
         # After the first check, changes arrive without a read.
-        until(listener, lambda _: len(reads) >= 4)
+        work_when(listener, lambda _: len(reads) >= 4)
         time.sleep(3.0)
         reads.clear()
         with_client(finish)
-        work = until(listener, lambda w: w.tasks[0].ended and w.missions[0].ended)
+        work = work_when(listener, lambda w: w.tasks[0].ended and w.missions[0].ended)
         assert (work.tasks[0].task, reads) == ('z', [])
         assert work.tasks[0].since_s is not None
 
         # Forgetting has no event.
         with_client(forget)
-        until(listener, lambda w: not w.missions)
+        work_when(listener, lambda w: not w.missions)
 
         robots.kill(['robot_1'])
-        assert until(listener, lambda w: w.problem == work_follower.NOT_HEARD).tasks
+        assert work_when(listener, lambda w: w.problem == work_follower.NOT_HEARD).tasks
         robots.start('robot_1')
         # The robot is heard again a moment before the follower starts to read.
-        until(listener, lambda w: reads and not w.problem and len(w.tasks) == 1201)
+        work_when(listener, lambda w: reads and not w.problem and len(w.tasks) == 1201)
 
 
 def test_missions_of_the_first_release_are_followed_without_events(processes, repository, tmp_path):
     old = sources_of(FIRST_RELEASE, repository, tmp_path / 'old')
     RobotProcesses(processes, 1).start('robot_1', environment=old)
     with Listener() as listener:
-        until(listener, lambda w: w.robot and not w.problem)
+        work_when(listener, lambda w: w.robot and not w.problem)
         with_client(lambda client: begun(client, 'm', 'missing_code'))
-        (mission,) = until(listener, lambda w: w.missions).missions
+        (mission,) = work_when(listener, lambda w: w.missions).missions
     assert (mission.status, mission.added_s) == ('RUNNING', None)

@@ -8,8 +8,9 @@ import os
 import socket
 import sys
 
-from swarm_testing.monitoring import eventually, free_ports
+from swarm_testing.monitoring import free_ports
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.processes import ProcessGroup
 
 
@@ -28,7 +29,7 @@ async def test_assistants_share_a_server_and_change_only_what_is_granted(swarm_f
     with ProcessGroup(dict(os.environ)) as laptop:
         server = laptop.start(command, 'mcp')
         url = server.wait_for_output(f'http://127.0.0.1:{port}/mcp')
-        eventually(lambda: is_listening(port))
+        wait_until(lambda: is_listening(port))
         async with Client(url) as one, Client(url) as other:
             calls = [each.call_tool('swarm_status', {}) for each in (one, other)]
             for answer in await asyncio.gather(*calls):

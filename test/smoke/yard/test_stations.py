@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 
 import pytest
-from swarm_testing.monitoring import eventually
+from swarm_testing.polling import wait_until
 from swarm_testing.smoke_swarms import run_command
 
 from swarm_consensus.client import Status, SwarmClient
@@ -37,4 +37,4 @@ def test_commands_use_the_running_station_and_are_audited(station, swarm_file):
     run_command(f'swarm kv put gate open {where}')
     assert 'gate' in run_command(f'swarm kv list {where}')
     assert 'acts with the key of olga' in station.output
-    eventually(lambda: 'write_keys:gate' in run_command(f'swarm log read audit {where}'))
+    wait_until(lambda: 'write_keys:gate' in run_command(f'swarm log read audit {where}'))

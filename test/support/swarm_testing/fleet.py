@@ -8,7 +8,6 @@ from contextlib import ExitStack, contextmanager
 import os
 from pathlib import Path
 import tempfile
-import time
 from types import TracebackType
 from typing import Self, TypeVar
 
@@ -18,7 +17,7 @@ from swarm_consensus.core.settings.network_parameters import NetworkSettings
 from swarm_testing import quorum_checks
 from swarm_testing.environment import UNWANTED, network_variables
 from swarm_testing.namespaces import Hosts, NamespacesUnavailable
-from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.probe_process import ProbeProcess
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
@@ -117,11 +116,8 @@ class Fleet:
 
         The robots are queried one by one; if the leader changes meanwhile, all are queried again.
         """
-        deadline = time.monotonic() + WAIT_S
-        while True:
-            leaders = {
-                robot: self.at(robot, quorum_checks.wait_until_ready, robots) for robot in robots
-            }
-            if len(set(leaders.values())) == 1:
-                return leaders[robots[0]]
-            assert time.monotonic() < deadline, f'who leads: {leaders}'
+        leaders = wait_until(
+            lambda: {x: self.at(x, quorum_checks.wait_until_ready, robots) for x in robots},
+            lambda leaders: len(set(leaders.values())) == 1,
+        )
+        return leaders[robots[0]]

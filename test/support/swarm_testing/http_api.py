@@ -10,8 +10,8 @@ import time
 import httpx
 
 from swarm_consensus.client.swarm_client import SwarmClient
-from swarm_testing.monitoring import eventually
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 
 POINT = {'x': 2.5, 'y': 2.0}
 
@@ -28,7 +28,7 @@ class Api(httpx.Client):
         self.token = token
 
     def wait_until_ready(self):
-        eventually(lambda: self.get('tasks').is_success)
+        wait_until(lambda: self.get('tasks').is_success)
 
     def read(self, path, **query):
         return ok(self.get(path, params=query))

@@ -41,6 +41,7 @@ from swarm_consensus.features.stations.messages import (
 )
 from swarm_consensus.features.stations.runtime.station import StationConfig, StationRuntime
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 
 # The fields of each request, by the key of its service.
 Requests = Mapping[str, Mapping[str, Any]]
@@ -113,10 +114,7 @@ class _Process:
                 self.ended[output.call] = output
 
     def run_until(self, condition: Callable[[], object]) -> None:
-        deadline = time.monotonic() + WAIT_S
-        while not condition():
-            assert time.monotonic() < deadline, f'timed out; the robot: {self.reason or "is there"}'
-            self.step(0.05)
+        wait_until(lambda: self.reason, lambda _: condition(), pause=self.step)
 
     def ask(self, key: str, fields: Mapping[str, Any]) -> Any:
         """Return the response of a service, or the text of its refusal."""

@@ -2,13 +2,11 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Mapping
-import time
 from typing import Any
 
 from swarm_consensus.client import AsyncioSwarmClient, MissionList
-from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until
 
 CODE = 'swarm_testing.mission_code'
 # Parameters for robots that are killed and replaced while a client waits.
@@ -27,21 +25,15 @@ PARAMETERS: Mapping[str, Any] = {
 
 async def ended(client: AsyncioSwarmClient, mission: str) -> MissionList:
     """Wait until a mission ends, and return it with its history."""
-    deadline = time.monotonic() + WAIT_S
-    while True:
-        found = await client.mission(mission)
-        if found.missions and found.missions[0].status.closed:
-            return found
-        assert time.monotonic() < deadline, found
-        await asyncio.sleep(0.1)
+    return await until(
+        lambda: client.mission(mission),
+        lambda found: found.missions and found.missions[0].status.closed,
+    )
 
 
 async def begun(client: AsyncioSwarmClient, *arguments: Any, **more: Any) -> None:
     """Start a mission as soon as there is a leader."""
-    deadline = time.monotonic() + WAIT_S
-    while True:
-        change = await client.begin_mission(*arguments, request_id=f'begin {arguments[0]}', **more)
-        if change.done:
-            return
-        assert time.monotonic() < deadline, change
-        await asyncio.sleep(0.2)
+    await until(
+        lambda: client.begin_mission(*arguments, request_id=f'begin {arguments[0]}', **more),
+        lambda change: change.done,
+    )

@@ -2,23 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from contextlib import ExitStack, closing
 from http.client import HTTPConnection
 import random
 import shutil
 import socket
 import subprocess
-import time
-from typing import TypeVar
 
 from prometheus_client.parser import text_string_to_metric_families
 import pytest
 
 from swarm_consensus.features.metrics.cli.grafana import dashboard
 from swarm_testing.patience import WAIT_S
-
-T = TypeVar('T')
 
 needs_prometheus = pytest.mark.skipif(
     not (shutil.which('prometheus') and shutil.which('promtool')),
@@ -56,15 +51,6 @@ def samples(text: str) -> dict[str, float]:
             name = sample.name.removeprefix('swarm_consensus_')
             found[name + (f'{{{",".join(labels)}}}' if labels else '')] = sample.value
     return found
-
-
-def eventually(condition: Callable[[], T]) -> T:
-    """Return the first true result of a condition."""
-    deadline = time.monotonic() + WAIT_S
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f'the condition did not hold within {WAIT_S} s'
-        time.sleep(0.1)
-    return result
 
 
 def promtool(*arguments: object, text: str = '') -> None:

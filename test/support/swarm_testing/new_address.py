@@ -6,12 +6,11 @@ from collections.abc import Callable
 from pathlib import Path
 import re
 import sys
-import time
 
 from swarm_testing.fleet import on_hosts
 from swarm_testing.namespaces import Namespaces
 from swarm_testing.onnx_models import mean_colour_model
-from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.processes import ProcessGroup
 
 SWARM = [sys.executable, '-m', 'swarm_consensus.cli.main']
@@ -74,15 +73,15 @@ def check_new_address(
             with hosts.entered(host):
                 return processes.start(command, name)
 
-        def until(pattern, *words):
+        def repeat_until(pattern, *words):
             """Repeat a command on the other host until its output matches."""
-            deadline = time.monotonic() + WAIT_S
-            while True:
+
+            def output():
                 command = start(0, words[0], [*SWARM, *words])
                 command.wait()
-                if re.search(pattern, command.output):
-                    return
-                assert time.monotonic() < deadline, command.output
+                return command.output
+
+            wait_until(output, re.compile(pattern).search)
 
         if fixed_address:
             hosts.wire(1, '10.78.0.1')
@@ -90,7 +89,7 @@ def check_new_address(
         robot = start(1, 'robot_2', launcher(file, 'robot_2'))
         robot.wait_for_output('in contact with a quorum')
         robot.wait_for_output(' a run')
-        until('stops in force', 'stop', '--robot', 'robot_2', '--timeout', '2')
+        repeat_until('stops in force', 'stop', '--robot', 'robot_2', '--timeout', '2')
         old = driver = start(1, 'driver', [sys.executable, '-c', DRIVER])
         driver.wait_for_output('stands')
 
@@ -102,10 +101,10 @@ def check_new_address(
             old.kill()
             driver = start(1, 'restarted driver', [sys.executable, '-c', DRIVER])
         # These answers need the driver, the gate, inference_node and consensus_node.
-        until(r'robot_2 +at rest', 'stop', '--look', '--robot', 'robot_1', '--timeout', '2')
-        until(r'robot_2 .*alive.*sees: yes', 'members', '--robot', 'robot_2')
+        repeat_until(r'robot_2 +at rest', 'stop', '--look', '--robot', 'robot_1', '--timeout', '2')
+        repeat_until(r'robot_2 .*alive.*sees: yes', 'members', '--robot', 'robot_2')
         assert 'drives' not in old.output + driver.output
-        until('released', 'stop', '--release', '--robot', 'robot_2')
+        repeat_until('released', 'stop', '--release', '--robot', 'robot_2')
         driver.wait_for_output('drives')
         assert 'node restarts' not in other.output
         assert 'Traceback' not in robot.output

@@ -19,6 +19,7 @@ from swarm_consensus.core.ros.context import make_executor
 from swarm_consensus.core.ros.dds_writes import retry_writes
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import spin_until
 
 # Seconds without a response after which a request is retried.
 AGAIN_S = 3.0
@@ -83,11 +84,7 @@ class NodeProbe:
         :param timeout: timeout in seconds.
         :raises AssertionError: the timeout expired.
         """
-        deadline = time.monotonic() + timeout
-        while not (result := condition()):
-            assert time.monotonic() < deadline, f'not in {timeout} s: {condition}'
-            self._executor.spin_once(timeout_sec=0.02)
-        return result
+        return spin_until(self._executor, condition, timeout_s=timeout)
 
     def turn(self, seconds: float) -> None:
         """Spin for the given duration."""

@@ -7,7 +7,7 @@ After `WAIT_S` it fails and shows the last answer, so let `ask` return the state
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator
 import inspect
 import time
 from typing import Any, TypeVar
@@ -16,9 +16,9 @@ from swarm_testing.patience import WAIT_S
 
 T = TypeVar('T')
 
-PERIOD_S = 0.02
-# A request costs a robot more than a look at a variable costs the test.
-REQUEST_PERIOD_S = 0.1
+# The pause doubles after each question: short waits end soon, and long ones cost the robots little.
+PAUSE_MIN_S = 0.02
+PAUSE_MAX_S = 0.1
 
 
 def wait_until(
@@ -26,24 +26,24 @@ def wait_until(
     holds: Callable[[T], object] = bool,
     *,
     pause: Callable[[float], object] = time.sleep,
-    period_s: float = PERIOD_S,
     timeout_s: float = WAIT_S,
 ) -> T:
     """
     Block until the answer holds.
 
-    :param pause: lets up to `period_s` pass between two questions, and may do work meanwhile.
+    :param pause: lets up to the given seconds pass, and may do work meanwhile.
     """
     deadline_s = time.monotonic() + timeout_s
+    pauses_s = _pauses_s()
     while not holds(answer := ask()):
         assert time.monotonic() < deadline_s, _timed_out(timeout_s, answer)
-        pause(period_s)
+        pause(next(pauses_s))
     return answer
 
 
 def spin_until(executor: Any, ask: Callable[[], T], *, timeout_s: float = WAIT_S) -> T:
     """Spin an rclpy executor until the answer is true."""
-    return wait_until(ask, pause=executor.spin_once, timeout_s=timeout_s)
+    return wait_until(ask, pause=lambda _: executor.spin_once(PAUSE_MIN_S), timeout_s=timeout_s)
 
 
 async def until(
@@ -54,19 +54,31 @@ async def until(
 ) -> T:
     """Wait in asyncio until the answer holds. `ask` may be a request, which is then awaited."""
     answer: Any = None
+    pauses_s = _pauses_s()
     try:
         async with asyncio.timeout(timeout_s) as timeout:
             while True:
                 asked = ask()
-                is_request = inspect.isawaitable(asked)
-                answer = await asked if is_request else asked
+                answer = await asked if inspect.isawaitable(asked) else asked
                 if holds(answer):
                     return answer
-                await asyncio.sleep(REQUEST_PERIOD_S if is_request else PERIOD_S)
+                await asyncio.sleep(next(pauses_s))
     except TimeoutError as error:
         if timeout.expired():
             raise AssertionError(_timed_out(timeout_s, answer)) from error
         raise
+
+
+async def until_decided(ask: Callable[[], Awaitable[T]]) -> T:
+    """Repeat a request of the client, since an election can happen at any time."""
+    return await until(ask, lambda answer: answer.status.name == 'DECIDED')
+
+
+def _pauses_s() -> Iterator[float]:
+    pause_s = PAUSE_MIN_S
+    while True:
+        yield pause_s
+        pause_s = min(2 * pause_s, PAUSE_MAX_S)
 
 
 def _timed_out(timeout_s: float, answer: object) -> str:

@@ -6,12 +6,12 @@ from datetime import datetime
 import io
 import json
 from pathlib import Path
-import time
 
 from hypothesis import given
 from hypothesis import strategies as st
 import pytest
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 
 from swarm_consensus.cli._support import console as console_module
 from swarm_consensus.cli._support.console import Console, DemoConsole, JsonConsole, log_variables
@@ -60,9 +60,7 @@ def test_traceback_becomes_a_single_json_record(monkeypatch: pytest.MonkeyPatch)
 
 def test_json_record_is_flushed_without_waiting_for_the_next() -> None:
     JsonConsole(stream := io.StringIO()).line('a/x', '[WARN] alone')
-    deadline = time.monotonic() + WAIT_S
-    while not stream.getvalue().endswith('\n') and time.monotonic() < deadline:
-        time.sleep(0.01)
+    wait_until(lambda: stream.getvalue().endswith('\n'))
     assert records(stream) == [('warn', 'a', 'x', 'alone')]
 
 

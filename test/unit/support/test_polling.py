@@ -9,8 +9,8 @@ from swarm_testing.polling import until, wait_until
 
 def test_wait_returns_the_first_answer_that_holds_and_pauses_between_questions():
     pauses = []
-    assert wait_until(count().__next__, lambda n: n > 1, pause=pauses.append, period_s=7) == 2
-    assert pauses == [7, 7]
+    assert wait_until(count().__next__, lambda n: n > 3, pause=pauses.append) == 4
+    assert pauses == [0.02, 0.04, 0.08, 0.1]
 
 
 def test_asyncio_wait_takes_requests_and_plain_functions():

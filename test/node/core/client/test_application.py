@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterator
-import time
 from typing import Any
 
 import pytest
 from rclpy.executors import SingleThreadedExecutor
 from rclpy.node import Node
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import spin_until, until
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_processes import shared_swarm
 
@@ -77,46 +77,35 @@ def test_task_handler_in_a_ros_node_awaits_futures_and_can_be_cancelled(
     serving = client.tasks.serve(work, position=lambda: (0.0, 0.0, 1.0))
     executor.add_node(node)
 
-    def turn(condition: Callable[[], Any]) -> None:
-        end = time.monotonic() + WAIT_S
-        while not condition():
-            assert time.monotonic() < end, 'not in time'
-            executor.spin_once(timeout_sec=0.05)
-
-    def until(task: str, status: TaskStatus) -> Any:
+    def reached(task: str, status: TaskStatus) -> Any:
         while True:
             asked = client.tasks.list(task)
-            turn(asked.done)
+            spin_until(executor, asked.done)
             found = asked.result().tasks
             if found and found[0].status is status:
                 return found[0]
 
     try:
-        turn(client.tasks.add('short', 0, 0, timeout=WAIT_S).done)
-        assert until('short', TaskStatus.DONE).robots == ('robot_2',)
-        turn(client.tasks.add('endless', 0, 0, timeout=WAIT_S).done)
-        until('endless', TaskStatus.STARTED)
+        spin_until(executor, client.tasks.add('short', 0, 0, timeout=WAIT_S).done)
+        assert reached('short', TaskStatus.DONE).robots == ('robot_2',)
+        spin_until(executor, client.tasks.add('endless', 0, 0, timeout=WAIT_S).done)
+        reached('endless', TaskStatus.STARTED)
         # A task is marked as started before its handler runs; if it ends first, the handler never
         # runs.
-        turn(lambda: 'endless' in begun)
-        turn(client.tasks.cancel('endless', 'enough', timeout=WAIT_S).done)
-        assert until('endless', TaskStatus.CANCELLED).reason == 'enough'
+        spin_until(executor, lambda: 'endless' in begun)
+        spin_until(executor, client.tasks.cancel('endless', 'enough', timeout=WAIT_S).done)
+        assert reached('endless', TaskStatus.CANCELLED).reason == 'enough'
         # The order to stop may arrive after the response.
-        turn(lambda: ends)
+        spin_until(executor, lambda: ends)
         assert ends == ['endless']
         serving.cancel()
-        turn(serving.done)
+        spin_until(executor, serving.done)
         assert serving.cancelled()
     finally:
         client.close()
         executor.shutdown()
         destroy_last_node(node)
         context.try_shutdown()
-
-
-async def until(condition: Callable[[], Any]) -> None:
-    while not condition():
-        await asyncio.sleep(0.05)
 
 
 def test_watches_miss_no_events_when_the_client_fails_over(swarm: RobotProcesses) -> None:

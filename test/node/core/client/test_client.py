@@ -5,11 +5,11 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Awaitable, Callable
 from pathlib import Path
-import time
 from typing import Any
 
 import pytest
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 
@@ -44,10 +44,7 @@ def with_client(work: Callable[[AsyncioSwarmClient], Awaitable[Any]]) -> Any:
 
 async def answered(ask: Callable[[], Awaitable[Any]]) -> Any:
     """Retry a request that times out in the client, as can happen on a loaded machine."""
-    end = time.monotonic() + WAIT_S
-    while (answer := await ask()).status is Status.UNKNOWN and time.monotonic() < end:
-        pass
-    return answer
+    return await until(ask, lambda answer: answer.status is not Status.UNKNOWN)
 
 
 def test_requests_without_quorum_return_no_quorum_or_unknown(swarm: RobotProcesses) -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-import time
 from typing import Any
 
 import pytest
@@ -13,6 +12,7 @@ from rclpy.executors import Executor, MultiThreadedExecutor, SingleThreadedExecu
 from rclpy.node import Node
 from swarm_testing.executors import shut_down
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import spin_until
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_processes import shared_swarm
 
@@ -61,10 +61,7 @@ class Home:
 
     def turn(self, condition: Callable[[], Any]) -> None:
         """Spin until a condition holds."""
-        deadline = time.monotonic() + WAIT_S
-        while not condition():
-            assert time.monotonic() < deadline, 'not in time'
-            self.executor.spin_once(timeout_sec=0.05)
+        spin_until(self.executor, condition)
 
     def end(self) -> None:
         shut_down(self.executor)

@@ -8,10 +8,10 @@ import re
 import select
 import signal
 import threading
-import time
 
 import pytest
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 
 from swarm_consensus.core.link import dds_link, inbox_topics
 from swarm_consensus.core.link.dds_topics import DdsTopics
@@ -41,13 +41,6 @@ def frame(to: str, batch: bytes, kind: int = TrafficClass.LOG, sender: str = 'a'
     return Frame(FrameHeader(1, kind, 1, sender, f'>{to}' if to else '', 1, 1, 1), batch)
 
 
-def until(condition: Callable[[], object]) -> None:
-    deadline_s = time.monotonic() + WAIT_S
-    while not condition():
-        assert time.monotonic() < deadline_s
-        time.sleep(0.02)
-
-
 def deliver(sender: FrameLink, sent: Frame, receiver: FrameLink) -> list[bytes]:
     """Repeat a frame until it arrives, and return all batches that the receiver has got."""
     batches: list[bytes] = []
@@ -58,7 +51,7 @@ def deliver(sender: FrameLink, sent: Frame, receiver: FrameLink) -> list[bytes]:
         batches.extend(each.batch for each in receiver.take(1000))
         return sent.batch in batches
 
-    until(arrived)
+    wait_until(arrived)
     return batches
 
 
@@ -100,10 +93,10 @@ def test_a_second_station_gets_an_inbox_publisher_until_it_leaves(ros_environmen
         robot.prune()
         return first._node.count_publishers('/swarm/frames/stations/to/second')
 
-    until(lambda: receivers() == [True, True])
-    until(lambda: receivers() == [True, False] and publishers() == 1)
+    wait_until(lambda: receivers() == [True, True])
+    wait_until(lambda: receivers() == [True, False] and publishers() == 1)
     second.destroy()
-    until(lambda: publishers() == 0)
+    wait_until(lambda: publishers() == 0)
     robot.destroy()
     first.destroy()
     for context in contexts:
@@ -124,9 +117,9 @@ def test_a_relay_that_dies_or_hangs_is_reported_and_replaced(join, monkeypatch):
     )
 
     a._relay.send_signal(signal.SIGSTOP)
-    until(lambda: a.send([frame('b', bytes(1000))] * 100) or a.problems())
+    wait_until(lambda: a.send([frame('b', bytes(1000))] * 100) or a.problems())
     deliver(a, frame('b', b'third'), b)
-    until(lambda: a.problems() == b.problems() == ())
+    wait_until(lambda: a.problems() == b.problems() == ())
 
 
 def test_urgent_frames_come_first_and_a_simulated_radio_applies(join):
@@ -135,17 +128,17 @@ def test_urgent_frames_come_first_and_a_simulated_radio_applies(join):
         # Each class has its own topic. Repetitions of the first frame arrive before the last one.
         deliver(a, frame('', b'first', kind), b)
         a.send([frame('', b'last', kind)])
-        until(lambda: b'last' in [each.batch for each in b.take(1000)])
+        wait_until(lambda: b'last' in [each.batch for each in b.take(1000)])
     a.send([frame('', b'forgotten')])
     b.wait(WAIT_S)
     b.forget()
 
     a.send([frame('', b'bulk', TrafficClass.BULK), frame('', b'belief', TrafficClass.BELIEF)])
     a.send([frame('', b'log'), frame('', b'lost', sender='far')])
-    until(lambda: select.select(b._queues, (), (), 0)[0] == b._queues)
+    wait_until(lambda: select.select(b._queues, (), (), 0)[0] == b._queues)
     b.wait(WAIT_S)
     arrived = b.take(10)
-    until(lambda: arrived.extend(b.take(10)) or len(arrived) >= 4)
+    wait_until(lambda: arrived.extend(b.take(10)) or len(arrived) >= 4)
     lost = arrived.pop()
     assert [each.batch for each in arrived] == [b'log', b'belief', b'bulk']
     assert lost == FramesOutOfReach(1)
@@ -158,7 +151,7 @@ def test_urgent_frames_come_first_and_a_simulated_radio_applies(join):
 def test_link_startup_failure_reports_the_cause(join):
     # The resolver refuses this name without asking a name server.
     link = join('a', **{'network.static_peers': ['no..host']})
-    until(lambda: 'has not started' not in link.problems()[0])
+    wait_until(lambda: 'has not started' not in link.problems()[0])
     assert re.match('the DDS link is down and restarts: .*no..host', link.problems()[0])
 
 

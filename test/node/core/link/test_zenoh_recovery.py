@@ -8,7 +8,7 @@ import time
 import pytest
 from swarm_testing.fleet import on_hosts
 from swarm_testing.namespaces import Namespaces
-from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.zenoh_network import COMMAND, make_certificates
 
 NAMES = ('robot_1', 'robot_2', 'robot_3')
@@ -28,11 +28,9 @@ def hears(member, name):
 
 
 def seconds_until(condition):
-    began = time.monotonic()
-    while not condition():
-        assert time.monotonic() - began < WAIT_S
-        time.sleep(0.02)
-    return time.monotonic() - began
+    began_s = time.monotonic()
+    wait_until(condition)
+    return time.monotonic() - began_s
 
 
 @pytest.mark.parametrize('kind', NETWORKS)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 import time
 
@@ -16,6 +16,7 @@ from rclpy.qos import ReliabilityPolicy
 from rclpy.signals import SignalHandlerOptions
 from swarm_testing.node_probe import AGAIN_S
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 
 from swarm_consensus.core.processes.node_commands import node_commands
 from swarm_consensus.core.processes.supervision import Phase
@@ -61,15 +62,6 @@ def supervisor(ros_environment: dict[str, str], tmp_path: Path) -> Iterator[Supe
         yield supervisor
 
 
-def until(holds: Callable[[], bool]) -> bool:
-    end = time.monotonic() + WAIT_S
-    while not holds():
-        if time.monotonic() > end:
-            return False
-        time.sleep(0.05)
-    return True
-
-
 def test_topic_names_and_qos_from_the_swarm_file_appear_in_the_ros_graph(
     supervisor: Supervisor, listener: Node
 ) -> None:
@@ -81,11 +73,11 @@ def test_topic_names_and_qos_from_the_swarm_file_appear_in_the_ros_graph(
 
     # The endpoints of a node are discovered one by one.
     wanted = {'/fleet/decision', '/fleet/alpha/status', '/radio/belief', '/swarm/frames/control'}
-    assert until(lambda: wanted <= topics()), topics()
+    wait_until(topics, wanted.issubset)
     wanted = {'/fleet/alpha/suggest', '/fleet/alpha/read', '/fleet/alpha/ask/_action/send_goal'}
-    assert until(lambda: wanted <= services()), services()
-    assert until(lambda: bool(listener.get_subscriptions_info_by_topic('/radio/belief')))
-    assert until(lambda: bool(listener.get_publishers_info_by_topic('/radio/belief')))
+    wait_until(services, wanted.issubset)
+    wait_until(lambda: bool(listener.get_subscriptions_info_by_topic('/radio/belief')))
+    wait_until(lambda: bool(listener.get_publishers_info_by_topic('/radio/belief')))
     assert not any(name.endswith(('/alpha/decision', '/swarm_status')) for name in topics())
     assert not any(name.endswith('/propose') for name in services())
 
@@ -97,7 +89,7 @@ def test_topic_names_and_qos_from_the_swarm_file_appear_in_the_ros_graph(
         )
 
     # An endpoint can be discovered before its node.
-    assert until(known)
+    wait_until(known)
     (decision,) = listener.get_publishers_info_by_topic('/fleet/decision')
     assert decision.node_namespace == '/fleet/alpha'
     assert decision.qos_profile.reliability == ReliabilityPolicy.BEST_EFFORT
@@ -113,7 +105,7 @@ def test_parameters_of_the_file_reach_the_node_with_their_types(
     client = listener.create_client(GetParameters, '/fleet/alpha/consensus_node/get_parameters')
     assert client.wait_for_service(WAIT_S)
     # A request sent before the node knows all of its parameters would find some unset.
-    assert until(lambda: bool(listener.get_publishers_info_by_topic('/fleet/decision')))
+    wait_until(lambda: bool(listener.get_publishers_info_by_topic('/fleet/decision')))
     names = [
         'robots',
         'weight',

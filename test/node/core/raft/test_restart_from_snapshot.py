@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import asyncio
 
-from swarm_testing.monitoring import eventually, free_ports, get, samples
+from swarm_testing.monitoring import free_ports, get, samples
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.client import Status, SwarmClient
@@ -44,8 +45,8 @@ def test_decisions_restored_from_a_snapshot_are_readable_but_emit_no_events(proc
     robots.start('robot_1')
     assert 'mode' not in asyncio.run(asyncio.wait_for(decide_and_read_stream(), WAIT_S))
     with Listener() as listener:
-        eventually(lambda: len(listener.look().subjects) == 3)
-        eventually(lambda: listener.look().decisions)
+        wait_until(lambda: len(listener.look().subjects) == 3)
+        wait_until(lambda: listener.look().decisions)
         seen = listener.look()
     assert [each.answer.choice for each in seen.subjects] == ['dock', 'a', 'night']
     assert [line.subject for line in seen.decisions] == ['goal']

@@ -10,7 +10,6 @@ from pathlib import Path
 import re
 import signal
 import sys
-import time
 
 from geometry_msgs.msg import TransformStamped
 import numpy as np
@@ -21,6 +20,7 @@ from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, secret_of, write_keys_
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import linear_model
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until, wait_until
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_processes import shared_processes
 from tf2_msgs.msg import TFMessage
@@ -48,20 +48,6 @@ inference: [{{subject: mode, model: {model}, input: tensor, exchange: net}}]
 """
 # Distance in front of the robot, in m.
 PLACES = {'cup': 2.0, 'jug': 4.0}
-
-
-def wait_until(condition) -> None:
-    deadline_s = time.monotonic() + WAIT_S
-    while not condition():
-        assert time.monotonic() < deadline_s
-        time.sleep(0.1)
-
-
-async def until(condition):
-    async with asyncio.timeout(WAIT_S):
-        while not (result := await condition()):
-            await asyncio.sleep(0.05)
-    return result
 
 
 def object_ids(*labels: str) -> dict[str, str]:

@@ -13,6 +13,7 @@ from rosbags.interfaces import QosDurability
 from rosbags.rosbag2 import Reader
 from std_msgs.msg import Bool, String
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import LATCHED, SwarmProbe
@@ -68,12 +69,11 @@ def patient_playback(monkeypatch) -> None:
 
 async def found(client, stream: str, count: int) -> list:
     """Wait until a stream has `count` records, and return its first records."""
-    end = time.monotonic() + WAIT_S
-    while True:
-        page = (await client.log.read(stream, wait=0.5)).raise_for_status()
-        if len(page.records) >= count:
-            return list(page.records)
-        assert time.monotonic() < end, f'{stream} has {len(page.records)} of {count} records'
+    page = await until(
+        lambda: client.log.read(stream, wait=0.5),
+        lambda page: len(page.raise_for_status().records) >= count,
+    )
+    return list(page.records)
 
 
 def test_records_are_appended_once_can_be_followed_and_survive_a_restart(swarm, probe, tmp_path):

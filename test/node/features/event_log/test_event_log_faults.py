@@ -15,6 +15,7 @@ import resource
 
 import pytest
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.seeds import seeds
 from swarm_testing.swarm_probe import LATCHED, SwarmProbe
@@ -43,12 +44,6 @@ def patient_clients() -> None:
 
 def data_of(robot: str, number: int) -> bytes:
     return f'{robot} {number} '.encode().ljust(LARGE_BYTES if number < LARGE_COUNT else 100)
-
-
-async def until(condition: Callable[[], object]) -> None:
-    async with asyncio.timeout(WAIT_S):
-        while not condition():
-            await asyncio.sleep(0.02)
 
 
 class Storm:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-import time
 
 import pytest
 import rclpy
@@ -11,7 +10,7 @@ from rclpy.context import Context
 from rclpy.executors import SingleThreadedExecutor
 from rclpy.lifecycle import LifecycleNode
 from rclpy.qos import DurabilityPolicy, QoSProfile
-from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import spin_until
 
 from swarm_consensus.core.ros.participant import destroy_last_node
 from swarm_consensus.features.keyvalue.node import convert
@@ -48,9 +47,7 @@ class Topic:
         return received
 
     def turn_until(self, received: list[tuple[int, int, str]], count: int) -> None:
-        deadline = time.monotonic() + WAIT_S
-        while len(received) < count and time.monotonic() < deadline:
-            self._executor.spin_once(timeout_sec=0.02)
+        spin_until(self._executor, lambda: len(received) >= count)
 
     def end(self) -> None:
         self._executor.shutdown()

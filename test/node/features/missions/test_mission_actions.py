@@ -5,12 +5,12 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 import sys
-import time
 
 import pytest
 from swarm_testing.action_server import BRAKE_S
 from swarm_testing.mission_robots import PARAMETERS, begun, ended
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until
 from swarm_testing.robot_processes import SUPPORT, RobotProcesses
 from swarm_testing.swarm_processes import shared_processes
 
@@ -49,10 +49,7 @@ class Works:
 
     async def until(self, mission, *words):
         """Wait until the server has logged exactly these words."""
-        deadline = time.monotonic() + WAIT_S
-        while self.said(mission) != list(words):
-            assert time.monotonic() < deadline, (self.said(mission), words)
-            await asyncio.sleep(0.05)
+        await until(lambda: self.said(mission), lambda said: said == list(words))
 
     def said(self, mission):
         file = self.folder / mission

@@ -8,6 +8,7 @@ from itertools import pairwise
 import pytest
 from swarm_testing.mission_robots import PARAMETERS, ended
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_processes import shared_processes
 
@@ -32,13 +33,6 @@ async def ran(client, *arguments, **more):
             return run
 
 
-async def when(condition):
-    """Wait until `condition` holds."""
-    async with asyncio.timeout(WAIT_S):
-        while not condition():
-            await asyncio.sleep(0.05)
-
-
 def test_cancelling_the_call_cancels_the_mission_but_a_timeout_does_not(swarm, tmp_path):
     """A timeout or a closed client does not cancel the mission, but cancelling the call does."""
     goal = {'folder': str(tmp_path), 'takes': 0.05}
@@ -54,7 +48,7 @@ def test_cancelling_the_call_cancels_the_mission_but_a_timeout_does_not(swarm, t
             waiting = asyncio.create_task(
                 client.run_mission('m', 'again', goal, on_progress=told.append)
             )
-            await when(lambda: told)
+            await until(lambda: told)
         with pytest.raises(Exception, match='closed'):
             await waiting
         async with SwarmClient.connect(robot) as client:
@@ -65,7 +59,7 @@ def test_cancelling_the_call_cancels_the_mission_but_a_timeout_does_not(swarm, t
             waiting = asyncio.create_task(
                 client.run_mission('m', 'again', goal, on_progress=told.append)
             )
-            await when(lambda: told)
+            await until(lambda: told)
             waiting.cancel()
             found = await ended(client, 'm')
             assert found.missions[0].status is MissionStatus.CANCELLED
@@ -92,7 +86,7 @@ def test_cancelled_call_cancels_the_mission_if_the_acceptance_is_lost(swarm, tmp
             waiting = asyncio.create_task(
                 client.run_mission('unconfirmed', 'again', goal, begin_timeout=WAIT_S)
             )
-            await when(lambda: lost)
+            await until(lambda: lost)
             waiting.cancel()
             assert (await ended(client, 'unconfirmed')).missions[
                 0
@@ -114,7 +108,7 @@ def test_run_mission_survives_a_restart_of_the_connected_robot(swarm, tmp_path):
             waiting = asyncio.create_task(
                 client.run_mission('restarted', 'again', goal, on_progress=told.append)
             )
-            await when(lambda: told)
+            await until(lambda: told)
             swarm[robot].kill()
             await asyncio.sleep(0.5)
             swarm.start(robot)

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from pathlib import Path
-import time
 from typing import Any
 
 from diagnostic_msgs.msg import DiagnosticArray
@@ -20,6 +19,7 @@ from std_msgs.msg import Float32MultiArray, MultiArrayLayout
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import linear_model
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 
@@ -102,15 +102,12 @@ class Fleet:
 
     def merge(self, robot: str, contributions: int) -> Merged:
         """Request a merge, retrying until enough contributions have arrived."""
-        deadline = time.monotonic() + WAIT_S
-        while time.monotonic() < deadline:
-            merged: Merged = self.ask(
-                self.clients[robot].merge('signs', contributions_min=contributions)
-            )
-            if 'are needed' not in merged.decision.reason:
-                return merged
-            self.probe.turn(0.2)
-        raise AssertionError(merged.decision.reason)
+        client = self.clients[robot]
+        return wait_until(
+            lambda: self.ask(client.merge('signs', contributions_min=contributions)),
+            lambda merged: 'are needed' not in merged.decision.reason,
+            pause=self.probe.turn,
+        )
 
     def version(self, robot: str) -> ModelVersion | None:
         """Return the current model version reported by consensus_node."""

@@ -7,10 +7,9 @@ from contextlib import AsyncExitStack
 import math
 from pathlib import Path
 import sys
-import time
 
 import pytest
-from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until
 from swarm_testing.processes import ProcessGroup
 
 from swarm_consensus.client import MapObject, SwarmClient
@@ -74,13 +73,11 @@ def is_one_map(maps: list[dict[str, MapObject]]) -> bool:
 async def until_one_map() -> None:
     async with AsyncExitStack() as stack:
         clients = [await stack.enter_async_context(SwarmClient.connect(each)) for each in ROBOTS]
-        deadline = time.monotonic() + WAIT_S
-        while True:
-            maps = [{x.id: x for x in (await each.objects()).objects} for each in clients]
-            if is_one_map(maps):
-                return
-            assert time.monotonic() < deadline, maps
-            await asyncio.sleep(0.5)
+
+        async def maps():
+            return [{x.id: x for x in (await each.objects()).objects} for each in clients]
+
+        await until(maps, is_one_map)
 
 
 def test_three_simulated_robots_build_the_same_object_map(

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-import time
 
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until
 from swarm_testing.released import SECOND_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
 
@@ -29,10 +29,7 @@ def texts(answer: MemoryList) -> list[str]:
 
 
 async def wait_until_found(robot: str, question: str) -> None:
-    end = time.monotonic() + WAIT_S
-    while not (answer := (await recall(robot, question))[0]).memories or answer.share < 1.0:
-        assert time.monotonic() < end, answer
-        await asyncio.sleep(0.2)
+    await until(lambda: recall(robot, question), lambda x: x[0].memories and x[0].share >= 1.0)
 
 
 def test_recall_works_across_releases_and_after_the_upgrade(processes, repository, tmp_path):

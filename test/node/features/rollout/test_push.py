@@ -8,10 +8,10 @@ import numpy as np
 import pytest
 from std_msgs.msg import Float32MultiArray
 from swarm_testing.commands import swarm as command
-from swarm_testing.monitoring import eventually
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import linear_model, with_ballast
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.smoke_swarms import ready_swarm, run_command
 
 from swarm_consensus.client.swarm_client import SwarmClient
@@ -68,18 +68,18 @@ def models(words='', expected_code=0):
 def wait_for_labels(beliefs, robots, labels):
     for robot in robots:
         beliefs[robot].clear()
-    eventually(lambda: all(beliefs[x] and beliefs[x][-1].labels == labels for x in robots))
+    wait_until(lambda: all(beliefs[x] and beliefs[x][-1].labels == labels for x in robots))
 
 
 def wait_for_choice(choice):
-    eventually(lambda: choice in command('decide', 'sign', '--robot', 'robot_1')[1])
+    wait_until(lambda: choice in command('decide', 'sign', '--robot', 'robot_1')[1])
 
 
 def switch_off_robot_3(swarm):
     swarm.kill(['robot_3'])
     # It may have been the leader. A write succeeds only after the election.
-    eventually(lambda: command('kv', 'put', 'ready', 'yes', '--robot', 'robot_1')[0] == 0)
-    eventually(lambda: 'away' in command('models', '--robot', 'robot_1')[1])
+    wait_until(lambda: command('kv', 'put', 'ready', 'yes', '--robot', 'robot_1')[0] == 0)
+    wait_until(lambda: 'away' in command('models', '--robot', 'robot_1')[1])
 
 
 def test_bad_files_are_refused_with_their_cause_and_nothing_changes(beliefs, tmp_path):

@@ -28,7 +28,7 @@ def fleet_of(robots, processes, tmp_path, repository):
     return fleet
 
 
-async def until(client, holds):
+async def held_path_when(client, holds):
     """Report a robot at rest until its held path meets a condition, and return that path."""
 
     async def report():
@@ -81,7 +81,7 @@ def test_a_driver_survives_invalid_values_and_restarts(processes, tmp_path, repo
 
     async def drive():
         async with SwarmClient.connect('robot_1', timeout=WAIT_S) as client:
-            await until(client, lambda held: held.phase is RoutePhase.UNREACHABLE)
+            await held_path_when(client, lambda held: held.phase is RoutePhase.UNREACHABLE)
             with pytest.raises(ValueError, match='invalid pose'):
                 await client.routes.report_pose(math.nan, 0)
             number = await client.routes.set_goal(GOAL)
@@ -89,11 +89,12 @@ def test_a_driver_survives_invalid_values_and_restarts(processes, tmp_path, repo
             def drives(held):
                 return held.goal == number and held.points and held.remaining
 
-            await until(client, drives)
+            await held_path_when(client, drives)
             fleet.nodes['robot_1/consensus_node'].kill()
-            assert not (await until(client, lambda held: 'sends no path' in held.reason)).points
+            held = await held_path_when(client, lambda held: 'sends no path' in held.reason)
+            assert not held.points
             fleet.start(1)
-            await until(client, drives)
+            await held_path_when(client, drives)
 
     asyncio.run(drive())
     run_example(processes)
@@ -109,14 +110,14 @@ def test_no_path_is_held_until_an_old_robot_is_updated(processes, tmp_path, repo
     async def wait_for_update():
         async with SwarmClient.connect('robot_1', timeout=WAIT_S) as client:
             number = await client.routes.set_goal(GOAL)
-            held = await until(client, lambda held: held.goal == number)
+            held = await held_path_when(client, lambda held: held.goal == number)
             assert (held.phase, held.floor) == (None, ()) and 'need format' in held.reason
             assert (
                 'need format' in (await client.routes.set_manual('robot_1', timeout=WAIT_S)).reason
             )
             fleet.nodes['robot_2/consensus_node'].kill()
             fleet.start(2)
-            await until(client, lambda held: held.points)
+            await held_path_when(client, lambda held: held.points)
 
     asyncio.run(wait_for_update())
     run_example(processes)

@@ -10,20 +10,12 @@ from swarm_testing.commands import swarm
 from swarm_testing.dashboard import Served
 from swarm_testing.doctor_fleet import Fleet
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until, until_decided
 
 from swarm_consensus.client import SwarmClient
-from swarm_consensus.core.decisions.types import Status
 
 ROUND = "schedules: {round: {every: 2 s, at: '1, 2', overlap: allow_all, catch_up: 1 h}}\n"
 YEARLY = {'cron': '0 0 29 2 *', 'time_zone': 'Asia/Tokyo', 'mission': 'm', 'overlap': 'allow_all'}
-
-
-async def until(ask, holds=lambda answer: answer.status is Status.DECIDED):
-    """Repeat a request, since an election can happen at any time."""
-    async with asyncio.timeout(WAIT_S):
-        while not holds(answer := await ask()):  # noqa: ASYNC110
-            await asyncio.sleep(0.2)
-    return answer
 
 
 async def started(client, count):
@@ -46,20 +38,22 @@ async def continue_and_change(robot):
         await until(
             schedules.list, lambda x: any(y.last and due(y.last) > now for y in x.schedules)
         )
-        await until(lambda: schedules.pause('round'))
-        (row,) = (await until(schedules.list)).schedules
+        await until_decided(lambda: schedules.pause('round'))
+        (row,) = (await until_decided(schedules.list)).schedules
         tasks = await until(client.tasks.list, lambda x: len(x.tasks) >= row.started)
         times = sorted(due(each.task) for each in tasks.tasks)
         assert len(times) == row.started and not row.failed
         assert {later - earlier for earlier, later in pairwise(times)} == {2}
 
-        await until(lambda: schedules.create('yearly', YEARLY, request_id='create'))
-        first = await until(lambda: schedules.trigger('yearly', request_id='trigger'))
-        assert await until(lambda: schedules.trigger('yearly', request_id='trigger')) == first
-        await until(lambda: schedules.delete('yearly', request_id='delete'))
+        await until_decided(lambda: schedules.create('yearly', YEARLY, request_id='create'))
+        first = await until_decided(lambda: schedules.trigger('yearly', request_id='trigger'))
+        assert (
+            await until_decided(lambda: schedules.trigger('yearly', request_id='trigger')) == first
+        )
+        await until_decided(lambda: schedules.delete('yearly', request_id='delete'))
         # The retry must not create it again.
-        await until(lambda: schedules.create('yearly', YEARLY, request_id='create'))
-        assert [each.name for each in (await until(schedules.list)).schedules] == ['round']
+        await until_decided(lambda: schedules.create('yearly', YEARLY, request_id='create'))
+        assert [each.name for each in (await until_decided(schedules.list)).schedules] == ['round']
         await until(client.missions, lambda x: [y.mission for y in x.missions] == [first.started])
 
 

@@ -18,6 +18,7 @@ from swarm_testing.doctor_fleet import meanwhile
 from swarm_testing.keyed_swarm import swarm_keys, write_keys_section
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until, until_decided
 from swarm_testing.released import THIRD_RELEASE, sources_of
 from swarm_testing.robot_processes import RobotProcesses
 from tf2_msgs.msg import TFMessage
@@ -88,13 +89,6 @@ def with_sensors(work, *, scan):
         meanwhile(probe, publish, lambda: asyncio.run(work))
 
 
-async def until(ask, holds=lambda answer: answer.status is Status.DECIDED):
-    async with asyncio.timeout(WAIT_S):
-        while not holds(answer := await ask()):  # noqa: ASYNC110
-            await asyncio.sleep(0.2)
-    return answer
-
-
 async def verb(line, code=0):
     words = *line.split(), '--robot', 'robot_1', '--timeout', str(WAIT_S)
     found, out, error = await asyncio.to_thread(swarm, *words)
@@ -146,11 +140,13 @@ def test_verbs_tools_and_retries_on_a_robot_without_a_scan(processes, tmp_path):
             calls, tools = client.search, SwarmTools(client)
             question = (await until(calls.list, lambda x: x.questions)).questions[0].name
             for label in ('jug', 'mug', 'jug'):
-                await until(lambda x=label: calls.answer(question, x, operator='ada', request_id=x))
+                await until_decided(
+                    lambda x=label: calls.answer(question, x, operator='ada', request_id=x)
+                )
             assert 'ada answered: mug' in await verb(f'questions {question}')
             for _ in range(2):
-                name = (await until(lambda: calls.start('mug', request_id='start'))).name
-                await until(lambda x=name: calls.cancel(x, request_id='cancel'))
+                name = (await until_decided(lambda: calls.start('mug', request_id='start'))).name
+                await until_decided(lambda x=name: calls.cancel(x, request_id='cancel'))
             assert json.loads(await verb('search --list --json'))['phase'] == 'CANCELLED'
 
             name = (await tools.start_search('mug', ['near', 'far']))['name']
@@ -211,12 +207,12 @@ def test_search_is_refused_until_the_last_robot_is_updated(processes, repository
 
     async def use():
         async with SwarmClient.connect('robot_1', timeout=WAIT_S) as client:
-            await until(lambda: client.put('before', '1'))
+            await until_decided(lambda: client.put('before', '1'))
             assert 'is not updated' in await verb('search --for cup', 1)
             robots['robot_1'].wait_for_output('no robot takes a second look')
-            await until(lambda: client.put('after', '1'))
+            await until_decided(lambda: client.put('after', '1'))
             assert robots['robot_2'].interrupt() == 0
             robots.start('robot_2', new)
-            await until(lambda: client.search.start('cup', request_id='start'))
+            await until_decided(lambda: client.search.start('cup', request_id='start'))
 
     asyncio.run(use())

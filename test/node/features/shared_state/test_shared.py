@@ -12,6 +12,7 @@ from swarm_testing import shared_checks
 from swarm_testing.fleet import Fleet, on_hosts
 from swarm_testing.namespaces import Namespaces
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until
 from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.client import SharedEvent, SharedItem, SharedKind, Status, SwarmClient
@@ -20,14 +21,6 @@ from swarm_consensus.srv import SharedChange
 CUT_S = 20.0
 # The robots are not queried for this long; their own stamps show when they learned each change.
 ALONE_S = 4.0
-
-
-async def until(condition) -> None:
-    """Wait until the coroutine function `condition` returns true."""
-    end = time.monotonic() + WAIT_S
-    while not await condition():
-        assert time.monotonic() < end, 'it does not come to be'
-        await asyncio.sleep(0.02)
 
 
 def test_shared_state_writes_replicate_and_survive_a_kill(swarm, probe):

@@ -15,6 +15,7 @@ from swarm_testing.client_paths import SERVICES, only_path
 from swarm_testing.dashboard import Served
 from swarm_testing.mission_robots import begun, ended
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until
 from swarm_testing.robot_processes import LONG_DUTY, RobotProcesses
 
 from swarm_consensus.cli.main import main
@@ -87,8 +88,7 @@ def test_names_work_wherever_coordinates_do(processes, tmp_path, capsys):
         return text
 
     async def listed(task, text):
-        while text not in await verb(f'tasks list {task}'):
-            await asyncio.sleep(0.3)
+        await until(lambda: verb(f'tasks list {task}'), lambda output: text in output)
 
     async def carry(task):
         if task.step == 'dropoff':

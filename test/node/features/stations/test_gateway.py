@@ -5,7 +5,6 @@ import json
 import os
 import struct
 import threading
-import time
 from types import SimpleNamespace
 import uuid
 
@@ -20,6 +19,7 @@ from swarm_testing.bare_station import BareStation, CallFailedError
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.keyed_swarm import holder, swarm_keys, write_keys_section
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_processes import shared_processes
 
@@ -77,13 +77,6 @@ def fleet(tmp_path_factory):
         for station in stations.values():
             station.wait_for_robot()
         yield SimpleNamespace(**stations, node=node, file=str(folder / 'swarm.yaml'))
-
-
-def wait_until(condition):
-    deadline = time.monotonic() + WAIT_S
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.05)
 
 
 def refused(reason):

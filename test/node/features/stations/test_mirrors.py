@@ -11,6 +11,7 @@ from rclpy.node import Node
 from rclpy.serialization import deserialize_message, serialize_message
 from std_msgs.msg import Bool
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.swarm_processes import shared_processes
 
 from swarm_consensus.action import RunMission
@@ -81,14 +82,13 @@ class Bench:
             del self.open[given.call]
 
     def until(self, condition: Callable[[], Any]) -> Any:
-        end = time.monotonic() + WAIT_S
-        while not (found := condition()):
-            assert time.monotonic() < end
+        def update(_: float) -> None:
             self.mirrors.update()
             self.report.update(self.mirrors)
             for _ in range(5):
                 self.executor.spin_once(timeout_sec=0.002)
-        return found
+
+        return wait_until(condition, pause=update)
 
     def settle(self) -> None:
         end = time.monotonic() + 0.2

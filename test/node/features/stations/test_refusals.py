@@ -14,6 +14,7 @@ from swarm_testing.guarded_swarm import KEYLESS, REQUESTS, REVOKED, ROBOTS, Guar
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR
 from swarm_testing.namespaces import Namespaces
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 
 from swarm_consensus.msg import Decision
 
@@ -46,9 +47,7 @@ def nothing_changes(swarm: GuardedSwarm) -> Iterator[Expect]:
 
     def expect(condition: Callable[[Counter[str]], bool]) -> None:
         nonlocal before
-        deadline = time.monotonic() + WAIT_S
-        while not condition((now := swarm.inspector.counters()) - before):
-            assert time.monotonic() < deadline, now - before
+        now = wait_until(swarm.inspector.counters, lambda now: condition(now - before))
         assert now[ACCEPTED] == before[ACCEPTED]
         before = now
 

@@ -19,8 +19,8 @@ from rclpy.node import Node
 from std_msgs.msg import Bool
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.keyed_swarm import OBSERVER, OPERATOR, secret_of, write_keys_section
-from swarm_testing.monitoring import eventually
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import spin_until, wait_until
 from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_processes import shared_processes
@@ -99,14 +99,8 @@ def user_node():
     executor, node = make_executor(context), Node('user', context=context)
     executor.add_node(node)
 
-    def until(condition):
-        end = time.monotonic() + WAIT_S
-        while not condition():
-            assert time.monotonic() < end
-            executor.spin_once(timeout_sec=0.05)
-
     try:
-        yield node, until
+        yield node, executor
     finally:
         executor.shutdown()
         destroy_last_node(node)
@@ -124,17 +118,17 @@ async def ask_as_an_observer() -> None:
 
 
 def test_observer_can_only_press_the_stop_button_and_refusals_name_the_right(yard):
-    with yard.station(OBSERVER) as station, user_node() as (node, until):
+    with yard.station(OBSERVER) as station, user_node() as (node, executor):
         asyncio.run(asyncio.wait_for(ask_as_an_observer(), 2 * WAIT_S))
         station.wait_for_output('lacks the right')
 
         states = []
         node.create_subscription(StopState, '/r2/stop_state', states.append, latched_qos(1))
         button = node.create_publisher(Bool, '/r1/stop_button', 10)
-        until(button.get_subscription_count)
+        spin_until(executor, button.get_subscription_count)
         for pressed in (False, False, True, False):
             button.publish(Bool(data=pressed))
-        until(lambda: states and states[-1].stops)
+        spin_until(executor, lambda: states and states[-1].stops)
         station.wait_for_output('lacks the right `publish_button`')
     assert run_swarm('stop', '--release', '--as', OPERATOR, yard.file, *PATIENT)[0] == 0
 
@@ -148,10 +142,7 @@ def test_concurrent_commands_start_their_own_stations_and_leave_no_process(yard)
     started = descendants(watch.pid)
     assert started
     os.kill(watch.pid, 9)
-    end = time.monotonic() + WAIT_S
-    while any(map(is_running, started)):
-        assert time.monotonic() < end
-        time.sleep(0.05)
+    wait_until(lambda: not any(map(is_running, started)))
 
 
 def test_mcp_server_and_views_work_through_a_station(yard, tmp_path):
@@ -223,7 +214,7 @@ def top_shows(yard: Yard, *words: str) -> bool:
 
 
 def test_beliefs_published_at_a_station_count_are_not_echoed_and_show_in_top(yard):
-    with yard.station(OPERATOR), user_node() as (node, until):
+    with yard.station(OPERATOR), user_node() as (node, executor):
         decisions, seen = [], []
         node.create_subscription(Decision, '/r3/decision', decisions.append, latched_qos(100))
         node.create_subscription(Belief, '/r1/belief', seen.append, 100)
@@ -237,41 +228,43 @@ def test_beliefs_published_at_a_station_count_are_not_echoed_and_show_in_top(yar
                 publisher.publish(belief)
 
         node.create_timer(0.1, publish)
-        until(lambda: any(x.subject == 'sign' and x.choice == 'b' for x in decisions))
+        spin_until(
+            executor, lambda: any(x.subject == 'sign' and x.choice == 'b' for x in decisions)
+        )
         count = len(seen)
-        until(lambda: len(seen) > count + 10)
+        spin_until(executor, lambda: len(seen) > count + 10)
         assert len({each.sequence for each in seen}) == len(seen)
         where = ('--robot', 'r1', '--swarm-file', yard.file, *PATIENT)
         audit = run_swarm('log', 'read', 'audit', *where)[1]
         assert audit.count('publish_beliefs:sign') == 1
 
         # `top` listens only for a few seconds, and discovery may take longer.
-        eventually(lambda: top_shows(yard, *ROBOTS, 'sign'))
+        wait_until(lambda: top_shows(yard, *ROBOTS, 'sign'))
 
 
 def test_a_latched_button_at_a_station_stops_until_it_is_released(yard):
     def release():
         run_swarm('stop', '--release', '--robot', 'r1', '--swarm-file', yard.file, *PATIENT)
 
-    with yard.station(OPERATOR), user_node() as (node, until):
+    with yard.station(OPERATOR), user_node() as (node, executor):
         states = []
         node.create_subscription(StopState, '/r2/stop_state', states.append, latched_qos(1))
         button = node.create_publisher(Bool, '/r1/stop_button', latched_qos(1))
         button.publish(Bool(data=True))
-        until(lambda: states and states[-1].stops)
+        spin_until(executor, lambda: states and states[-1].stops)
 
         def stopped_again():
             before = set(states[-1].stops)
             release()
-            until(lambda: not before & set(states[-1].stops))
+            spin_until(executor, lambda: not before & set(states[-1].stops))
             end = time.monotonic() + 1.0
-            until(lambda: time.monotonic() > end)
+            spin_until(executor, lambda: time.monotonic() > end)
             return states[-1].held
 
         # The robot receives the press twice, which could explain one new stop.
         assert stopped_again() and stopped_again()
         button.publish(Bool(data=False))
-        until(lambda: not stopped_again())
+        spin_until(executor, lambda: not stopped_again())
 
 
 def test_station_reports_a_killed_robot_as_unreachable_until_it_restarts(yard):

@@ -17,6 +17,7 @@ import rclpy
 from std_msgs.msg import Bool
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.client import FleetMotion, Motion, Status, SwarmClient
@@ -138,10 +139,8 @@ class Base:
         self._odometry.publish(odometry)
 
     def run_until(self, done: Callable[[], bool], timeout: float = WAIT_S) -> None:
-        until = time.monotonic() + timeout
-        while not done():
-            assert time.monotonic() < until, f'the speed is {self.speed}'
-            rclpy.spin_once(self._node, timeout_sec=0.05)
+        spin = lambda seconds: rclpy.spin_once(self._node, timeout_sec=seconds)
+        wait_until(lambda: f'speed {self.speed}', lambda _: done(), pause=spin, timeout_s=timeout)
 
     def intrude(self, robot: str) -> Callable[[], object]:
         """Add a publisher that bypasses the gate, and return a function that removes it."""

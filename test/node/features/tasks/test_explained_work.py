@@ -7,6 +7,7 @@ import asyncio
 from swarm_testing.browser import console_page, keep_screenshot
 from swarm_testing.dashboard import Served
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until
 from swarm_testing.released import THIRD_RELEASE, sources_of
 from swarm_testing.robot_processes import LONG_DUTY, RobotProcesses
 
@@ -19,13 +20,6 @@ from swarm_consensus.views.top.pages import PAGES
 
 ROBOT = ['--robot', 'robot_1', '--timeout', str(WAIT_S)]
 ADD = ['tasks', 'add', 'boiler', '1', '0', '--capability', 'termal', *ROBOT]
-
-
-async def until(wanted):
-    async with asyncio.timeout(WAIT_S):
-        while not (found := await wanted()):
-            await asyncio.sleep(0.1)
-    return found
 
 
 def see_page(url, texts):

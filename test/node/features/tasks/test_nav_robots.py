@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import asyncio
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Iterator
+from collections.abc import Callable, Iterator
 import json
 import math
 import sys
 import threading
-import time
 from typing import Any
 
 import pytest
@@ -18,6 +17,7 @@ from rclpy.context import Context
 from rclpy.executors import SingleThreadedExecutor
 from swarm_testing.nav_robot import Body, FaultyNavigator
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until
 from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
@@ -109,14 +109,6 @@ def start_worker(processes: ProcessGroup, robot: str) -> Process:
     command += ['-r', f'__ns:=/{robot}', '-p', f'works:={json.dumps(WORKS)}']
     command += ['-p', 'speed:=4.0', '-p', 'failure_pause:=1.0']
     return processes.start(command, f'{robot} worker')
-
-
-async def until(condition: Callable[[], Awaitable[Any]]) -> Any:
-    deadline = time.monotonic() + WAIT_S
-    while not (found := await condition()):
-        assert time.monotonic() < deadline, condition
-        await asyncio.sleep(0.3)
-    return found
 
 
 async def done(client: AsyncioSwarmClient, hall: Hall, names: list[str]) -> None:

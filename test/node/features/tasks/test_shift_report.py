@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections import Counter
 import json
 import sys
-import time
 from urllib.request import urlopen
 
 import pytest
@@ -13,6 +12,7 @@ from swarm_testing.browser import PHONE, assert_accessible, console_page, keep_s
 from swarm_testing.commands import swarm
 from swarm_testing.dashboard import EVIL, Served
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.robot_processes import RobotProcesses
 
 from swarm_consensus.cli._support.simulation_dashboard import fleet_survey, watched_simulation
@@ -57,10 +57,7 @@ def test_verb_and_dashboard_read_what_a_worker_has_stored(processes, floor):
     words = 'report', '--shift', '--hours', '1', '--timeout', str(WAIT_S)
 
     def report(wanted):
-        deadline_s = time.monotonic() + WAIT_S
-        while wanted not in ''.join((found := swarm(*words))[1:]):
-            assert time.monotonic() < deadline_s, found
-        return found
+        return wait_until(lambda: swarm(*words), lambda found: wanted in ''.join(found[1:]))
 
     assert report('no figures')[:2] == (1, '')
     arguments = '--ros-args', '-r', '__ns:=/robot_1', '-p', f'site_map:={floor}'

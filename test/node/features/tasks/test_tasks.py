@@ -15,6 +15,7 @@ from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.task import Future
 from swarm_testing.node_probe import AGAIN_S
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until
 from swarm_testing.robot_processes import LONG_DUTY, RobotProcesses
 
 from swarm_consensus.client import Status, SwarmClient, TaskStatus
@@ -108,16 +109,15 @@ def swarm(processes, request):
     return robots
 
 
-async def until(client, tasks, status=TaskStatus.DONE):
+async def all_reach(client, tasks, status=TaskStatus.DONE):
     """Wait until all the tasks have this status, and return their states."""
-    deadline = time.monotonic() + WAIT_S
-    while True:
+
+    async def states():
         answer = await client.tasks.list(ended=True)
-        states = {state.task: state for state in answer.tasks if state.task in tasks}
-        if len(states) == len(tasks) and all(s.status is status for s in states.values()):
-            return states
-        assert time.monotonic() < deadline, states
-        await asyncio.sleep(0.2)
+        return {state.task: state for state in answer.tasks if state.task in tasks}
+
+    wanted = [status] * len(tasks)
+    return await until(states, lambda found: [each.status for each in found.values()] == wanted)
 
 
 def test_task_of_a_killed_robot_is_reassigned(swarm, probe):
@@ -127,12 +127,12 @@ def test_task_of_a_killed_robot_is_reassigned(swarm, probe):
             async with SwarmClient.connect('robot_1') as client:
                 await client.tasks.add('t', 100.0, 0.0)
                 # The first robot to go on duty may get the task.
-                (holder,) = (await until(client, ['t'], TaskStatus.STARTED))['t'].holders
+                (holder,) = (await all_reach(client, ['t'], TaskStatus.STARTED))['t'].holders
                 return holder
 
         async def ended(by):
             async with SwarmClient.connect(by) as client:
-                return (await until(client, ['t']))['t'].robots
+                return (await all_reach(client, ['t']))['t'].robots
 
         victim = asyncio.run(begun())
         # The log records the start before the order arrives.
@@ -158,12 +158,12 @@ def test_robot_returns_its_task_before_graceful_shutdown(swarm, probe):
         async def begun():
             async with SwarmClient.connect('robot_1') as client:
                 await client.tasks.add('t', 100.0, 0.0)
-                (holder,) = (await until(client, ['t'], TaskStatus.STARTED))['t'].holders
+                (holder,) = (await all_reach(client, ['t'], TaskStatus.STARTED))['t'].holders
                 return holder
 
         async def ended(by):
             async with SwarmClient.connect(by) as client:
-                return (await until(client, ['t']))['t'].robots
+                return (await all_reach(client, ['t']))['t'].robots
 
         leaves = asyncio.run(begun())
         # The log records the start before the order arrives.
@@ -204,7 +204,7 @@ def test_all_tasks_finish_after_a_swarm_reboot_during_allocation(swarm, probe):
 
         async def end():
             async with SwarmClient.connect('robot_1') as client:
-                await until(client, names)
+                await all_reach(client, names)
 
         asyncio.run(add())
         swarm.kill(swarm.names)
@@ -219,12 +219,12 @@ async def bid_late(client, crew: Crew) -> None:
     """A task stays with its holder when a closer robot goes on duty later."""
     await client.tasks.add('t', 200.0, 0.0)
     # The holder is whichever other robot went on duty first.
-    holders = (await until(client, ['t'], TaskStatus.STARTED))['t'].holders
+    holders = (await all_reach(client, ['t'], TaskStatus.STARTED))['t'].holders
     assert len(holders) == 1 and 'robot_3' not in holders
     crew.silent.clear()
     # Shorten the work only now, or a busy machine might first poll after it is done.
     crew.work_s = 3.0
-    states = await until(client, ['t'])
+    states = await all_reach(client, ['t'])
     assert states['t'].robots == holders
     gone = await client.tasks.cancel('t')
     assert 'ended already' in gone.reason
@@ -243,7 +243,7 @@ async def add_a_burst(client, crew: Crew) -> None:
     assert 'there is a task of this name' in again.reason
     bad = await client.tasks.add('bad', 0.0, 0.0, worth=-1.0)
     assert bad.status is Status.REFUSED and 'worth is -1' in bad.reason
-    await until(client, names)
+    await all_reach(client, names)
     assert [len(crew.begun(name)) for name in names] == [1] * 7
 
 

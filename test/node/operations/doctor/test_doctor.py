@@ -27,10 +27,10 @@ from swarm_testing.commands import swarm
 from swarm_testing.dashboard import Served
 from swarm_testing.doctor_fleet import SUBJECTS, Fleet, meanwhile
 from swarm_testing.doctor_verdict import Verdict
-from swarm_testing.monitoring import eventually
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import answering_model
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.released import SECOND_RELEASE, sources_of
 from tf2_msgs.msg import TFMessage
@@ -288,7 +288,7 @@ def wait_for_top(fleet: Fleet, found: Finding) -> None:
         print(findings, result.stderr)
         return comparable(findings_from_text(json.dumps(findings))) == comparable([found])
 
-    eventually(shown)
+    wait_until(shown)
 
 
 def wait_for_diagnostics(probe: NodeProbe, found: Finding, publish: Callable[[], object]) -> None:
@@ -376,7 +376,7 @@ def test_doctor_reports_an_inference_node_that_has_exited(
     )
     fleet.nodes['robot_1/inference_node'].kill()
     (found,) = fleet.expect(verdicts.exited_inference_node, task).findings
-    eventually(lambda: shown() == (found,))
+    wait_until(lambda: shown() == (found,))
 
 
 @pytest.mark.soak

@@ -5,22 +5,16 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable
 import stat
-import time
 from typing import Any
 
 import aiohttp
 from swarm_testing.dashboard import Served
-from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import until
 
 
-async def until(viewer: Any, wanted: Callable[[dict[str, Any]], object]) -> dict[str, Any]:
+async def picture_when(viewer: Any, wanted: Callable[[dict[str, Any]], object]) -> dict[str, Any]:
     """Return the first snapshot that satisfies `wanted`."""
-    deadline = time.monotonic() + WAIT_S
-    while True:
-        picture = await viewer.receive_json(timeout=WAIT_S)
-        if wanted(picture):
-            return dict(picture)
-        assert time.monotonic() < deadline, picture
+    return await until(viewer.receive_json, wanted)
 
 
 def newest_is_shift_on_all_robots(picture: dict[str, Any]) -> bool:
@@ -39,7 +33,7 @@ def test_dashboard_views_show_an_http_proposal_and_a_leader_change(
             viewer = await session.ws_connect('/api/live')
             together = [swarm.names]
             # The dashboard calls the leader only if it receives from it directly.
-            picture = await until(
+            picture = await picture_when(
                 viewer,
                 lambda p: (
                     p['parts'] == together
@@ -59,7 +53,7 @@ def test_dashboard_views_show_an_http_proposal_and_a_leader_change(
                 'DECIDED',
                 picture['leader'],
             )
-            picture = await until(viewer, newest_is_shift_on_all_robots)
+            picture = await picture_when(viewer, newest_is_shift_on_all_robots)
             line = picture['decisions'][-1]
             assert (line['subject'], line['choice'], line['index']) == (
                 'shift',
@@ -76,7 +70,7 @@ def test_dashboard_views_show_an_http_proposal_and_a_leader_change(
             async with session.post('/api/transfer', json={}, headers=served.headers) as response:
                 answer = await response.json()
             assert answer['status'] == 'DECIDED' and answer['leader'] not in ('', before)
-            await until(viewer, lambda p: p['leader'] == answer['leader'])
+            await picture_when(viewer, lambda p: p['leader'] == answer['leader'])
             async with session.post('/api/stop', json={}) as response:
                 assert response.status == 401
             async with session.post('/api/stop', json={}, headers=served.headers) as response:

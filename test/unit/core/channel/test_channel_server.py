@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack, closing
 import json
 from queue import SimpleQueue
@@ -15,6 +15,7 @@ from typing import Any
 import pytest
 from swarm_testing.bare_channel import BareChannel
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.core.base.calls import HELD_BYTES_MAX, CallStatus
@@ -68,13 +69,6 @@ def served() -> Iterator[Served]:
     assert it.errors == []
 
 
-def wait_for(condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + WAIT_S
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.005)
-
-
 def test_payload_larger_than_socket_buffers_arrives_intact(served: Served) -> None:
     payload = Random(1).randbytes(REQUEST_BYTES_MAX)
     assert served.connect().call(ECHO, payload) == (CallStatus.OK, payload)
@@ -83,7 +77,7 @@ def test_payload_larger_than_socket_buffers_arrives_intact(served: Served) -> No
 def test_a_wrong_secret_ends_the_connection_before_any_call_or_answer(served: Served) -> None:
     client = served.connect(served.server.offer.robot_secret)
     assert client.socket.recv(100) == b''
-    wait_for(lambda: served.warnings)
+    wait_until(lambda: served.warnings)
     assert served.held.empty() and 'the secret is wrong' in served.warnings[0]
 
 
@@ -102,14 +96,14 @@ def test_an_invalid_unit_ends_the_connection_at_its_first_chunk(
     client.units.put(1, kind, bytes(size))
     client.socket.send(client.units.chunk(PACKET_BYTES_MAX))
     assert list(client.responses()) == []
-    wait_for(lambda: served.warnings)
+    wait_until(lambda: served.warnings)
     assert warning in served.warnings[0]
 
 
 def test_a_client_with_too_many_open_calls_is_paused_and_loses_none(served: Served) -> None:
     client, count = served.connect(), OPEN_CALLS_MAX + 100
     client.send([(HOLD, b'')] * OPEN_CALLS_MAX)
-    wait_for(lambda: served.held.qsize() == OPEN_CALLS_MAX)
+    wait_until(lambda: served.held.qsize() == OPEN_CALLS_MAX)
     client.send([(HOLD, b'')] * 100)
     other = served.connect()
     assert [other.call(ECHO, b'')[0] for _ in range(3)] == [CallStatus.OK] * 3

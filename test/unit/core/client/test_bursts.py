@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-import time
 from typing import Any
 
 import pytest
 import rclpy
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import spin_until
 
 from swarm_consensus.client import SwarmClient
 from swarm_consensus.core.client import calls
@@ -33,12 +32,6 @@ def test_request_burst_is_answered_without_retries(
     robots.add_node(node)
     users.add_node(user)
 
-    def turn(executor: Any, condition: Callable[[], Any]) -> None:
-        deadline = time.monotonic() + WAIT_S
-        while not condition():
-            assert time.monotonic() < deadline, 'not in time'
-            executor.spin_once(timeout_sec=0.05)
-
     asked: list[str] = []
 
     def propose(request: Any, response: Any) -> Any:
@@ -59,12 +52,12 @@ def test_request_burst_is_answered_without_retries(
             robots.spin_once(timeout_sec=0.05)
             return bool(first.done())
 
-        turn(users, answered)
+        spin_until(users, answered)
         # The robot does not spin while the requests arrive, nor the user while the responses do.
         wanted = [f'subject {number}' for number in range(COUNT)]
         answers = [client.propose(subject, 'a') for subject in wanted]
-        turn(robots, lambda: len(asked) > COUNT)
-        turn(users, lambda: all(answer.done() for answer in answers))
+        spin_until(robots, lambda: len(asked) > COUNT)
+        spin_until(users, lambda: all(answer.done() for answer in answers))
         assert asked[1:] == wanted
         assert [answer.result().subject for answer in answers] == wanted
     finally:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from typing import Any
 
 import pytest
+from swarm_testing.polling import until
 
 from swarm_consensus.core.client import failover, follow
 from swarm_consensus.core.client.administration import Member, MemberChanges
@@ -61,19 +62,17 @@ def test_follower_reads_missed_updates_and_reports_each_once(
         follows = follower(told, past)
         running = asyncio.create_task(follows.run(AsyncioLoop(), read))
 
-        async def until(count: int) -> None:
-            async with asyncio.timeout(10):
-                while len(told) < count:
-                    await asyncio.sleep(0.001)
+        async def told_at_least(count: int) -> None:
+            await until(lambda: len(told) >= count)
 
-        await until(2 + past)
+        await told_at_least(2 + past)
         follows.take(Thing('a', 4))
         follows.take(Thing('a', 3))
         # The robot restarted and published these updates before the client was subscribed.
         stands['a'], stands['c'] = Thing('a', 5), Thing('c', 7, ended=True)
         for incarnation in (1, 1, 2):
             follows.see_status(SwarmStatus(incarnation=incarnation))
-        await until(5 + past)
+        await told_at_least(5 + past)
         running.cancel()
 
     asyncio.run(main())

@@ -12,7 +12,7 @@ from rclpy.executors import MultiThreadedExecutor, SingleThreadedExecutor
 from rclpy.node import Node
 from rclpy.task import Future
 from swarm_testing.executors import shut_down
-from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import spin_until
 
 from swarm_consensus.core.client.loops import Deadline, NodeJob, NodeLoop, ended, first_ended
 from swarm_consensus.core.client.open_calls import OpenCalls
@@ -35,10 +35,7 @@ class Home:
         self.executor = EXECUTORS[kind](self.context)
 
     def turn(self, condition: Callable[[], Any]) -> None:
-        end = time.monotonic() + WAIT_S
-        while not condition():
-            assert time.monotonic() < end, 'not in time'
-            self.executor.spin_once(timeout_sec=0.05)
+        spin_until(self.executor, condition)
 
 
 @pytest.fixture(params=list(EXECUTORS))

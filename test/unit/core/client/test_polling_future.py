@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator
 import threading
-import time
 from typing import Any
 
 import pytest
 import rclpy
 from rclpy.executors import MultiThreadedExecutor, SingleThreadedExecutor
 from swarm_testing.executors import shut_down
-from swarm_testing.patience import WAIT_S as LIMIT_S
+from swarm_testing.polling import spin_until
 from swarm_testing.resumed import Counted
 
 from swarm_consensus.client import RobotNotFoundError, SwarmClient
@@ -52,10 +51,7 @@ class Home:
 
     def turn(self, condition: Callable[[], Any]) -> None:
         """Spin until a condition holds."""
-        deadline = time.monotonic() + LIMIT_S
-        while not condition():
-            assert time.monotonic() < deadline, 'not in time'
-            self.executor.spin_once(timeout_sec=0.05)
+        spin_until(self.executor, condition)
 
     def future(self) -> PollingFuture[Any]:
         return PollingFuture(self.node)

@@ -12,6 +12,7 @@ import time
 
 import pytest
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.zenoh_network import expire, frame, make_certificates, router_config, zenoh_link
 import zenoh
 
@@ -62,14 +63,6 @@ def open_router(tls, port):
     return zenoh.open(settings)
 
 
-def until(condition):
-    deadline = time.monotonic() + WAIT_S
-    while not (found := condition()):
-        assert time.monotonic() < deadline
-        time.sleep(0.02)
-    return found
-
-
 def deliver(sender, sent, receiver):
     """Repeat a frame until it arrives; return everything that the receiver got meanwhile."""
     got = []
@@ -79,7 +72,7 @@ def deliver(sender, sent, receiver):
         got.extend(receiver.take(10_000))
         return any((each.header, each.batch) == sent[:2] for each in got)
 
-    until(arrived)
+    wait_until(arrived)
     return got
 
 
@@ -104,13 +97,13 @@ def test_flooded_traffic_class_is_bounded_and_displaces_no_other(member):
     deliver(one, frame('robot_1'), two)
     urgent = frame('robot_1', kind=TrafficClass.ELECTION)
     queues = two._queues
-    until(lambda: one.send([urgent]) or queues[b'\0'])
+    wait_until(lambda: one.send([urgent]) or queues[b'\0'])
 
     def flooded():
         one.send([frame('robot_1', kind=TrafficClass.BULK)] * 300)
         return len(queues[b'\4']) == queues[b'\4'].maxlen
 
-    until(flooded)
+    wait_until(flooded)
     flooded()
     got = two.take(10_000)
     assert got[0].header == urgent.header
@@ -125,7 +118,7 @@ def test_invalid_frame_is_reported_as_unreadable(member):
         one._keeper.session.put('swarm/test/all', b'')
         return FrameUnreadable(0) in two.take(10_000)
 
-    until(unreadable)
+    wait_until(unreadable)
 
 
 def test_wait_returns_on_wakeup_or_frame(member):
@@ -138,7 +131,7 @@ def test_wait_returns_on_wakeup_or_frame(member):
     two.wait(WAIT_S)
     waiting = threading.Thread(target=two.wait, args=(WAIT_S,))
     waiting.start()
-    until(lambda: one.send([frame('robot_1')]) or not waiting.is_alive())
+    wait_until(lambda: one.send([frame('robot_1')]) or not waiting.is_alive())
     assert time.monotonic() - began < WAIT_S
     two.forget()
 
@@ -166,7 +159,7 @@ def test_peer_with_invalid_certificate_is_refused_with_reason(member, tls, certi
         outside.send([frame('robot_2')])
         return cause in ' '.join(outside.problems())
 
-    until(told)
+    wait_until(told)
     assert not inside.take(1) and not outside.take(1)
 
 
@@ -174,7 +167,7 @@ def test_members_fail_over_to_next_router_and_report_if_none_is_reachable(member
     first, second = free_port(), free_port()
     network = {'routers': [f'127.0.0.1:{first}', f'127.0.0.1:{second}'], 'certificates': tls['own']}
     one, two = member('robot_1', **network), member('laptop', 'station', **network)
-    problems = until(one.problems)
+    problems = wait_until(one.problems)
     assert f'router tls/127.0.0.1:{first} cannot be reached' in problems[0]
     assert 'Connection refused' in problems[1] and '.rs' not in problems[1]
     for port in (second, first):
@@ -197,7 +190,7 @@ def test_member_reports_cause_of_failed_router_connection(member, tls, certifica
     port = free_port()
     with open_router(tls, port) as router:
         link = member('robot_1', routers=[f'{host}:{port}'], certificates=tls[certificates])
-        until(lambda: cause in ' '.join(link.problems()))
+        wait_until(lambda: cause in ' '.join(link.problems()))
         assert not router.info.transports()
 
 
@@ -208,6 +201,6 @@ def test_config_file_cannot_add_plaintext_listener_with_tls(member, tls, tmp_pat
     server.write_text(json.dumps(quiet | {'listen': endpoint}))
     client.write_text(json.dumps(quiet | {'connect': endpoint}))
     secure = member('robot_3', zenoh_config=str(server), certificates=tls['own'])
-    assert 'Unsupported protocol: tcp' in until(secure.problems)[0]
+    assert 'Unsupported protocol: tcp' in wait_until(secure.problems)[0]
     one, two = member('robot_1', zenoh_config=str(server)), member('b', zenoh_config=str(client))
     deliver(one, frame('robot_1'), two)

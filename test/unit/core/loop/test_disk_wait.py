@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 from random import Random
 import threading
@@ -13,6 +13,7 @@ from unittest.mock import Mock
 
 import pytest
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.virtual_swarm import VirtualSwarm, names
 
 from swarm_consensus.core.base.records import Record
@@ -144,14 +145,6 @@ class Robot:
         return (report.status.leader, report.status.term) if report else ('', 0)
 
 
-def until(true: Callable[[], bool], seconds: float = WAIT_S) -> None:
-    """Wait until a condition is true."""
-    end = time.monotonic() + seconds
-    while not true():
-        assert time.monotonic() < end, 'not in time'
-        time.sleep(0.01)
-
-
 @pytest.fixture
 def robots(tmp_path: Path) -> Iterator[list[Robot]]:
     swarm: list[Robot] = []
@@ -165,7 +158,7 @@ def robots(tmp_path: Path) -> Iterator[list[Robot]]:
 
 def test_standby_thread_keeps_robot_alive_during_disk_stall(robots: list[Robot]) -> None:
     """The leader stays in office, and followers report their slow disks."""
-    until(lambda: len({robot.leader for robot in robots}) == 1 and robots[0].leader[0] != '')
+    wait_until(lambda: len({robot.leader for robot in robots}) == 1 and robots[0].leader[0] != '')
     before = robots[0].leader
     leader = next(robot for robot in robots if robot.name == before[0])
     followers = [robot for robot in robots if robot is not leader]
@@ -173,10 +166,10 @@ def test_standby_thread_keeps_robot_alive_during_disk_stall(robots: list[Robot])
         assert follower.storage is not None
         follower.storage.write_s = 1.0
     leader.driver.put(KeyValueRequest(1, Put('k', b'1'), '', 5 * SECOND))
-    until(lambda: leader.last(KeyValueResponse) is not None)
+    wait_until(lambda: leader.last(KeyValueResponse) is not None)
     answer = leader.last(KeyValueResponse)
     assert isinstance(answer, KeyValueResponse) and answer.status is Status.DECIDED
-    until(lambda: any('a disk write took' in str(follower.told) for follower in followers))
+    wait_until(lambda: any('a disk write took' in str(follower.told) for follower in followers))
     assert leader.leader == before
 
 
@@ -190,7 +183,7 @@ def test_fast_writes_do_not_wake_standby_thread(tmp_path: Path) -> None:
     driver.start()
     try:
         disk.write(Persist(None))
-        until(lambda: writing.clear.called)
+        wait_until(lambda: writing.clear.called)
         for _ in range(20):
             disk.write(Persist(None))
             time.sleep(0.002)
@@ -230,5 +223,5 @@ def test_driver_stops_right_after_a_write(tmp_path: Path, monkeypatch: pytest.Mo
     robot = Robot(names(3)[0], tmp_path, [])
     robot.driver.start()
     robot.driver.put(KeyValueRequest(1, Put('k', b'1'), '', SECOND))
-    until(lambda: disks[0].writing.is_set())
+    wait_until(lambda: disks[0].writing.is_set())
     robot.driver.stop()

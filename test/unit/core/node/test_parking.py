@@ -8,7 +8,6 @@ import os
 import subprocess
 import sys
 import threading
-import time
 from typing import Any
 
 import pytest
@@ -17,6 +16,7 @@ from rclpy.action import ActionClient, ActionServer
 from rclpy.callback_groups import ReentrantCallbackGroup
 from rclpy.impl.implementation_singleton import rclpy_implementation
 from swarm_testing.patience import WAIT_S as LIMIT_S
+from swarm_testing.polling import spin_until
 from swarm_testing.resumed import Counted
 
 from swarm_consensus.action import Decide
@@ -46,14 +46,6 @@ def executor(request: pytest.FixtureRequest, context: Any) -> Iterator[Any]:
         executor = parking.parking_single_executor(context)
     yield executor
     executor.shutdown()
-
-
-def turn(executor: Any, condition: Callable[[], Any]) -> None:
-    """Spin until a condition holds."""
-    deadline = time.monotonic() + LIMIT_S
-    while not condition():
-        assert time.monotonic() < deadline, 'not in time'
-        executor.spin_once(timeout_sec=0.1)
 
 
 def closed_file() -> io.TextIOBase:
@@ -137,7 +129,7 @@ def test_parked_coroutine_is_resumed_once_from_any_thread(executor: Any, count: 
 
     timer = threading.Timer(WAIT_S, answer)
     timer.start()
-    turn(executor, lambda: len(answers) == count)
+    spin_until(executor, lambda: len(answers) == count)
     timer.join()
     assert sorted(answers) == list(range(count))
     assert [counted.resumed for counted in waits] == [1] * count
@@ -159,9 +151,9 @@ def test_future_error_is_raised_at_await_and_ends_spin_if_unhandled(executor: An
     taking, taking_not = executor.create_task(take), executor.create_task(take_not)
     executor.create_task(future.set_exception, KeyError('lost'))
     with pytest.raises(KeyError, match='lost'):
-        turn(executor, taking_not.done)
-        turn(executor, lambda: False)
-    turn(executor, taking.done)
+        spin_until(executor, taking_not.done)
+        spin_until(executor, lambda: False)
+    spin_until(executor, taking.done)
     assert caught == ["'lost'"]
     assert isinstance(taking_not.exception(), KeyError)
 
@@ -178,7 +170,7 @@ def test_immediate_future_resumes_inline_and_raises_in_executor(executor: Any) -
 
     for counted in futures:
         executor.create_task(wait, counted)
-    turn(executor, lambda: all(counted.waiting for counted in futures))
+    spin_until(executor, lambda: all(counted.waiting for counted in futures))
 
     def answer() -> None:
         for counted in futures:
@@ -189,7 +181,7 @@ def test_immediate_future_resumes_inline_and_raises_in_executor(executor: Any) -
     thread.join()
     assert threads == [thread.ident] * 2
     with pytest.raises(KeyError, match='broken'):
-        turn(executor, lambda: False)
+        spin_until(executor, lambda: False)
 
 
 def test_awaiting_cancelled_future_returns_none(executor: Any) -> None:
@@ -200,7 +192,7 @@ def test_awaiting_cancelled_future_returns_none(executor: Any) -> None:
 
     task = executor.create_task(wait)
     executor.create_task(future.cancel)
-    turn(executor, task.done)
+    spin_until(executor, task.done)
     assert task.result() is None
 
 
@@ -213,7 +205,7 @@ def one_that_waits(executor: Any) -> tuple[YieldingFuture[int], Counted[int], An
         await counted
 
     task = executor.create_task(wait)
-    turn(executor, lambda: counted.waiting)
+    spin_until(executor, lambda: counted.waiting)
     return future, counted, task
 
 
@@ -223,7 +215,7 @@ def test_cancelled_task_stops_at_its_await(executor: Any) -> None:
     assert task.cancelled() and not counted.waiting
     future.set_result(1)
     after = executor.create_task(lambda: None)
-    turn(executor, after.done)
+    spin_until(executor, after.done)
     assert counted.resumed == 0 and not task.done()
 
 
@@ -242,9 +234,9 @@ def test_plain_rclpy_future_can_be_awaited(executor: Any) -> None:
         return await future
 
     task = executor.create_task(wait)
-    turn(executor, executor.create_task(lambda: None).done)
+    spin_until(executor, executor.create_task(lambda: None).done)
     executor.create_task(future.set_result, 5)
-    turn(executor, task.done)
+    spin_until(executor, task.done)
     assert task.result() == 5
 
 
@@ -290,22 +282,22 @@ def test_parked_service_and_action_callbacks_each_get_their_response(
 ) -> None:
     services = node.create_client(Propose, 'propose')
     actions = ActionClient(node, Decide, 'decide')
-    turn(executor, lambda: services.service_is_ready() and actions.server_is_ready())
+    spin_until(executor, lambda: services.service_is_ready() and actions.server_is_ready())
     asked, results = {}, []
     # Send and answer one at a time, since DDS keeps only ten unread messages.
     for number in range(30):
         asked[f's{number}'] = services.call_async(Propose.Request(subject=f's{number}'))
-        turn(executor, lambda: len(node.waits) == len(asked))
+        spin_until(executor, lambda: len(node.waits) == len(asked))
     for number in range(5):
         sent = actions.send_goal_async(Decide.Goal(subject=f'a{number}'))
-        turn(executor, sent.done)
+        spin_until(executor, sent.done)
         results.append(sent.result().get_result_async())
-    turn(executor, lambda: len(node.waits) == 35)
+    spin_until(executor, lambda: len(node.waits) == 35)
     for (subject, future), answer in zip(
         node.futures.items(), (*asked.values(), *results), strict=True
     ):
         future.set_result(f'answer to {subject}')
-        turn(executor, answer.done)
+        spin_until(executor, answer.done)
     assert all(
         future.result().request_id == f'answer to {subject}' for subject, future in asked.items()
     )
@@ -318,35 +310,35 @@ def test_parked_service_and_action_callbacks_each_get_their_response(
 
 def test_error_in_parked_service_callback_ends_spin(executor: Any, node: Waiting) -> None:
     services = node.create_client(Propose, 'propose')
-    turn(executor, services.service_is_ready)
+    spin_until(executor, services.service_is_ready)
     services.call_async(Propose.Request(subject='s'))
-    turn(executor, lambda: node.waits)
+    spin_until(executor, lambda: node.waits)
     node.futures['s'].set_exception(KeyError('broken'))
     with pytest.raises(KeyError, match='broken'):
-        turn(executor, lambda: False)
+        spin_until(executor, lambda: False)
 
 
 def test_an_error_inside_an_action_server_ends_the_spin(executor: Any, node: Waiting) -> None:
     """EventsExecutor creates this task itself and, with one node, crashes on its error."""
     node.action.register_goal_callback(lambda _: {}['broken'])
     actions = ActionClient(node, Decide, 'decide')
-    turn(executor, actions.server_is_ready)
+    spin_until(executor, actions.server_is_ready)
     actions.send_goal_async(Decide.Goal())
     with pytest.raises(KeyError, match='broken'):
-        turn(executor, lambda: False)
+        spin_until(executor, lambda: False)
     actions.destroy()
 
 
 def test_service_can_be_destroyed_while_callback_is_parked(executor: Any, node: Waiting) -> None:
     services = node.create_client(Propose, 'propose')
-    turn(executor, services.service_is_ready)
+    spin_until(executor, services.service_is_ready)
     asked = services.call_async(Propose.Request(subject='s'))
-    turn(executor, lambda: node.waits)
+    spin_until(executor, lambda: node.waits)
     node.destroy_service(node.service)
     node.futures['s'].set_result('too late')
-    turn(executor, lambda: not node.waits['s'].waiting)
+    spin_until(executor, lambda: not node.waits['s'].waiting)
     after = executor.create_task(lambda: None)
-    turn(executor, after.done)
+    spin_until(executor, after.done)
     assert not asked.done()
 
 
@@ -360,7 +352,7 @@ def test_response_without_an_event_reaches_a_new_client(context: Any) -> None:
     node.create_service(Propose, 'early', lambda _, response: response)
     caller = rclpy.create_node('caller', context=context)
     client = caller.create_client(Propose, 'early')
-    turn(of_server, client.service_is_ready)
+    spin_until(of_server, client.service_is_ready)
     asked = client.call_async(Propose.Request())
     waiting = rclpy_implementation.WaitSet(0, 0, 0, 1, 0, 0, context.handle)
 
@@ -370,13 +362,13 @@ def test_response_without_an_event_reaches_a_new_client(context: Any) -> None:
         waiting.wait(0)
         return bool(waiting.get_ready_entities('client'))
 
-    turn(of_server, arrived)
+    spin_until(of_server, arrived)
     # The executor loses sight of the client before it listens, so there is no event.
     holder = executors._NoNode()
     holder.clients = [client]
     ours.add_node(holder)
     holder.clients.clear()
-    turn(ours, asked.done)
+    spin_until(ours, asked.done)
     for each in ours, of_server:
         each.shutdown()
     caller.destroy_node()

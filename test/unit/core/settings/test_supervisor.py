@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 import os
 from pathlib import Path
 import signal
@@ -14,6 +14,7 @@ import time
 import pytest
 from swarm_testing.idleness import assert_idle, threads_of
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 
 from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.processes.supervision import (
@@ -83,15 +84,6 @@ def alive(pid: int) -> bool:
     return stat.rpartition(')')[2].split()[0] not in 'ZX'
 
 
-def until(holds: Callable[[], bool]) -> bool:
-    end = time.monotonic() + WAIT_S
-    while not holds():
-        if time.monotonic() > end:
-            return False
-        time.sleep(0.005)
-    return True
-
-
 class Watch:
     """A supervisor factory that records all output lines and events."""
 
@@ -120,7 +112,7 @@ class Watch:
         return [event.text for event in self.events if event.kind is kind]
 
     def has_line(self, label: str, line: str) -> bool:
-        return until(lambda: (label, line) in self.lines)
+        return wait_until(lambda: (label, line) in self.lines)
 
 
 @pytest.fixture
@@ -198,7 +190,7 @@ def test_process_killed_on_request_is_not_respawned(watch: Watch) -> None:
 def test_crashed_process_is_restarted_with_backoff(watch: Watch) -> None:
     supervisor = watch(command('raise SystemExit(3)'), respawn=QUICK)
     supervisor.start()
-    assert until(lambda: supervisor.states()['a/node'].starts >= 6)
+    wait_until(lambda: supervisor.states()['a/node'].starts >= 6)
     delays = [
         f'died (exit code 3); restart in {delay} s' for delay in (0.01, 0.02, 0.04, 0.08, 0.08)
     ]
@@ -210,7 +202,7 @@ def test_externally_killed_process_is_restarted(watch: Watch) -> None:
     supervisor.start()
     first = supervisor.states()['a/node'].pid
     os.kill(first, signal.SIGKILL)
-    assert until(lambda: supervisor.states()['a/node'].starts == 2)
+    wait_until(lambda: supervisor.states()['a/node'].starts == 2)
     assert watch.said(ProcessEventKind.RESTARTING) == ['died (SIGKILL); restart in 0.01 s']
     assert supervisor.states()['a/node'].pid not in (0, first)
 
@@ -225,7 +217,7 @@ def test_healthy_run_resets_restart_backoff(watch: Watch) -> None:
     rule = Respawn(delay_min=0.01, delay_max=10.0, healthy_after=0.0)
     supervisor = watch(command('raise SystemExit(3)'), respawn=rule)
     supervisor.start()
-    assert until(lambda: supervisor.states()['a/node'].starts >= 4)
+    wait_until(lambda: supervisor.states()['a/node'].starts >= 4)
     assert set(watch.said(ProcessEventKind.RESTARTING)) == {'died (exit code 3); restart in 0.01 s'}
 
 
@@ -237,7 +229,7 @@ def test_configuration_error_is_reported_and_not_restarted(watch: Watch) -> None
     )
     supervisor = watch(command(code), respawn=QUICK)
     supervisor.start()
-    assert until(lambda: supervisor.states()['a/node'].phase is Phase.FAILED)
+    wait_until(lambda: supervisor.states()['a/node'].phase is Phase.FAILED)
     assert watch.said(ProcessEventKind.FAILED) == [
         'not restarted, fix its configuration: cannot start: model m.onnx is missing; give its path'
     ]
@@ -256,7 +248,7 @@ def test_missing_executable_is_reported_as_failed(watch: Watch) -> None:
 def test_clean_exit_is_not_restarted(watch: Watch) -> None:
     supervisor = watch(command('print("done")'), respawn=QUICK)
     supervisor.start()
-    assert until(lambda: supervisor.states()['a/node'].phase is Phase.ENDED)
+    wait_until(lambda: supervisor.states()['a/node'].phase is Phase.ENDED)
     assert watch.said(ProcessEventKind.ENDED) == ['exited by itself; not restarted']
     assert ('a/node', 'done') in watch.lines
 
@@ -264,7 +256,7 @@ def test_clean_exit_is_not_restarted(watch: Watch) -> None:
 def test_crash_without_respawn_is_reported(watch: Watch) -> None:
     supervisor = watch(command('raise SystemExit(3)'))
     supervisor.start()
-    assert until(lambda: supervisor.states()['a/node'].phase is Phase.ENDED)
+    wait_until(lambda: supervisor.states()['a/node'].phase is Phase.ENDED)
     assert watch.said(ProcessEventKind.DIED) == ['died (exit code 3); not restarted']
 
 
@@ -281,13 +273,13 @@ def test_process_ignoring_signals_gets_sigkill(watch: Watch) -> None:
 def test_grandchildren_end_with_their_process(watch: Watch) -> None:
     supervisor = watch(command(PARENT))
     supervisor.start()
-    assert until(lambda: bool(watch.lines))
+    wait_until(lambda: bool(watch.lines))
     grandchild = int(watch.lines[0][1])
     assert alive(grandchild)
     # Killing only the parent, not its process group, must also stop the grandchild.
     os.kill(supervisor.states()['a/node'].pid, signal.SIGKILL)
-    assert until(lambda: supervisor.states()['a/node'].pid == 0)
-    assert until(lambda: not alive(grandchild))
+    wait_until(lambda: supervisor.states()['a/node'].pid == 0)
+    wait_until(lambda: not alive(grandchild))
 
 
 @pytest.mark.skipif(sys.platform != 'linux', reason='PR_SET_PDEATHSIG is of Linux')
@@ -310,7 +302,7 @@ time.sleep(600)
     process.kill()
     process.wait()
     process.stdout.close()
-    assert until(lambda: not alive(child))
+    wait_until(lambda: not alive(child))
 
 
 def test_children_outlive_requesting_thread(watch: Watch) -> None:
@@ -328,7 +320,7 @@ def test_unterminated_line_and_invalid_utf8_are_forwarded(watch: Watch) -> None:
     code = 'import os\nos.write(1, b"a\\xffb\\r\\n")\nos.write(2, b"no newline")'
     supervisor = watch(command(code))
     supervisor.start()
-    assert until(lambda: supervisor.states()['a/node'].phase is Phase.ENDED)
+    wait_until(lambda: supervisor.states()['a/node'].phase is Phase.ENDED)
     assert watch.lines == [('a/node', 'a\ufffdb'), ('a/node', 'no newline')]
 
 
@@ -377,7 +369,7 @@ def test_owner_thread_failure_reaches_caller_and_leaves_no_process() -> None:
     with pytest.raises(RuntimeError, match='the supervisor has failed'):
         supervisor.close()
     (pid,) = pids
-    assert until(lambda: not alive(pid))
+    wait_until(lambda: not alive(pid))
 
 
 def test_shutdown_timeouts_scale_to_requested_duration() -> None:

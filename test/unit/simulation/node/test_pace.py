@@ -8,6 +8,7 @@ from typing import Any, cast
 
 import pytest
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 
 from swarm_consensus.simulation.node.pace import BEHIND_S_MAX, Pace
 from swarm_consensus.simulation.node.world import Timer, WorldThread
@@ -125,9 +126,7 @@ def test_simulation_error_is_reported_and_graphics_are_released() -> None:
     told: list[Exception] = []
     thread, _ = thread_of(physics, 0.0, told.append)
     thread.start()
-    deadline = time.monotonic() + WAIT_S
-    while not told and time.monotonic() < deadline:
-        time.sleep(0.01)
+    wait_until(lambda: told)
     thread.stop()
     assert [str(each) for each in told] == ['no more']
     assert physics.calls == ['closed']

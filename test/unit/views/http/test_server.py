@@ -7,8 +7,8 @@ import socket
 from openapi_spec_validator import validate
 import pytest
 from swarm_testing.http_api import Api, problem
-from swarm_testing.monitoring import eventually
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 
 from swarm_consensus.core.base.reasons import EXPIRED
 from swarm_consensus.core.decisions.types import Status
@@ -142,7 +142,7 @@ def test_body_that_never_comes_times_out(api, monkeypatch):
 
 def test_flood_of_one_token_blocks_neither_its_stop_nor_another_token():
     with server(rate_max=1) as api, Api(api.url, NO_RIGHTS.secret) as other:
-        eventually(lambda: problem(api.get('tasks')) == '429 too-many-requests')
+        wait_until(lambda: problem(api.get('tasks')) == '429 too-many-requests')
         assert problem(api.post('fleet/stop')) == '503 unavailable'
         assert problem(other.get('tasks')) == '403 forbidden'
 
@@ -157,7 +157,7 @@ def test_stream_frees_its_place_when_its_caller_is_gone(monkeypatch):
             assert next(events)['event'] == 'current'
             assert problem(api.get('changes?wait=0.01')) == '429 too-many-requests'
             assert api.get('changes').is_success
-        eventually(lambda: api.get('changes?wait=0.01').is_success)
+        wait_until(lambda: api.get('changes?wait=0.01').is_success)
 
 
 def test_idle_connections_make_room_for_a_new_caller(monkeypatch):

@@ -9,7 +9,7 @@ from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, qos_profile_sensor_data
 from rclpy.serialization import deserialize_message
 from std_msgs.msg import Int32, String
-from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 
 from swarm_consensus.core.ros.context import make_context
 from swarm_consensus.core.ros.participant import destroy_last_node
@@ -33,12 +33,12 @@ class Rig:
             self.qos[self.values[-1]] = qos
 
     def until(self, condition):
-        end_s = time.monotonic() + WAIT_S
-        while not condition():
-            assert time.monotonic() < end_s, self.values
-            time.sleep(0.02)
+        def capture(seconds):
+            time.sleep(seconds)
             self.capture.look_around()
             self.capture.poll()
+
+        wait_until(lambda: self.values, lambda _: condition(), pause=capture)
 
     def send(self, publisher, message):
         """Publish until the message is captured; the first ones may precede the match."""
