@@ -168,7 +168,7 @@ def _shades_and_opacity(image: Image.Image) -> tuple[NDArray[Any], NDArray[np.bo
     pixels = np.asarray(image.convert('RGBA'))
     brightness = np.zeros(pixels.shape[:2], np.uint32)
     for channel, weight in enumerate(_BRIGHTNESS):
-        brightness += pixels[..., channel] * np.uint32(weight)
+        brightness += pixels[..., channel].astype(np.uint32) * weight
     return brightness >> 10, pixels[..., 3] == 255
 
 
