@@ -84,8 +84,9 @@ def generate_launch_description() -> LaunchDescription:
 
 
 def _actions(context: LaunchContext) -> list[Action]:
-    file, *own = (argument(context, name) for name in ('swarm_file', 'world', 'model', 'bridge'))
-    if file or any(own):
+    file = argument(context, 'swarm_file')
+    world, model, bridge = (argument(context, name) for name in ('world', 'model', 'bridge'))
+    if file or world or model or bridge:
         swarm = load(context, file or search_file().with_name('swarm.yaml'))
         make_plan = prepare_tour if flag(context, 'tasks') else prepare
     else:
@@ -101,7 +102,7 @@ def _actions(context: LaunchContext) -> list[Action]:
     stack = ExitStack()
     atexit.register(stack.close)
     directory = stack.enter_context(run_directory())
-    options = GazeboOptions(*own, gui=gui, ros_gz=True)
+    options = GazeboOptions(world=world, model=model, bridge=bridge, gui=gui, ros_gz=True)
     plan = make_plan(swarm, installation.find(bindings=False), options, directory)
     return [
         *(LogInfo(msg=note) for note in (*notes, *plan.notes)),

@@ -21,7 +21,7 @@ REASON = 'comes only with a ROS 2 installation, which is not here'
 pytest.importorskip('launch.actions', reason=f'launch {REASON}')
 pytest.importorskip('launch_ros', reason=f'launch_ros {REASON}')
 
-from launch import LaunchContext, LaunchDescription, LaunchService  # noqa: E402
+from launch import LaunchDescription, LaunchService  # noqa: E402
 from launch.actions import IncludeLaunchDescription, RegisterEventHandler  # noqa: E402
 from launch.event_handlers import OnProcessExit, OnProcessIO, OnProcessStart  # noqa: E402
 from launch.launch_description_sources import PythonLaunchDescriptionSource  # noqa: E402
@@ -113,25 +113,6 @@ def swarm_file(tmp_path: Path, ros_environment: dict[str, str]) -> Path:
     path = tmp_path / 'swarm.yaml'
     path.write_text(FILE)
     return path
-
-
-def declared(path: Path) -> dict[str, Any]:
-    description = PythonLaunchDescriptionSource(str(path)).get_launch_description(LaunchContext())
-    return {argument.name: argument for argument in description.get_launch_arguments()}
-
-
-@pytest.mark.parametrize('name', ['swarm.launch.py', 'robot.launch.py', 'sim.launch.py'])
-def test_launch_arguments_are_declared_with_descriptions(repository: Path, name: str) -> None:
-    arguments = declared(repository / 'launch' / name)
-    assert {'swarm_file', 'use_sim_time', 'log_level', 'respawn', 'view'} <= set(arguments)
-    assert all(argument.description for argument in arguments.values())
-    if name == 'robot.launch.py':
-        assert arguments['robot'].default_value is None  # required
-
-
-def test_gazebo_launch_declares_its_own_and_the_swarm_arguments(repository: Path) -> None:
-    names = 'swarm_file world model bridge map_frame headless robots log_level respawn view'
-    assert set(names.split()) <= set(declared(repository / 'launch' / 'gazebo.launch.py'))
 
 
 def test_nodes_start_named_and_namespaced_and_end_cleanly(

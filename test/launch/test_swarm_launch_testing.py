@@ -13,7 +13,7 @@ import pytest
 
 REASON = 'comes only with a ROS 2 installation, which is not here'
 # Import a submodule, because `launch` is also the name of one of our directories.
-for name in ('launch.actions', 'launch_ros', 'launch_testing', 'launch_testing_ros'):
+for name in ('launch.actions', 'launch_ros', 'launch_testing'):
     pytest.importorskip(name, reason=f'{name} {REASON}')
 
 from launch import LaunchDescription  # noqa: E402

@@ -286,7 +286,8 @@ def test_imports_of_tests_and_figures_are_declared_requirements(
     local |= {path.name for path in (ROOT / 'test' / 'support').iterdir()}
     # Tests are skipped with a reason if these are not installed. pytest depends on packaging, and
     # pytest-xdist provides xdist.
-    local |= {'launch', 'launch_ros', 'launch_testing', 'launch_testing_ros', 'packaging'}
+    local |= {'launch', 'launch_ros', 'launch_testing', 'packaging'}
+    local.add('ament_index_python')  # comes with rclpy
     local.add('rosidl_parser')  # comes with the generated messages
     local.add('orders_client')  # test_http_failover.py generates it
     # export_hub_models.py and export_gguf.py run in environments that their tests create.

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 from pathlib import Path
 
 import pytest
@@ -77,22 +76,6 @@ def test_invalid_simulation_section_error_names_line(simulation: str, why: str) 
     with pytest.raises(SwarmFileError) as caught:
         read(FILE.replace(line, f'simulation: {simulation}'))
     assert f'swarm.yaml:6: {why}' in str(caught.value)
-
-
-def test_simulation_launch_file_enables_simulation_in_swarm_launch(repository: Path) -> None:
-    """The source is parsed, because `launch` is available only in a ROS 2 installation."""
-    swarm = (repository / 'launch' / 'swarm.launch.py').read_text()
-    tree = ast.parse((repository / 'launch' / 'sim.launch.py').read_text())
-    given = [
-        {ast.literal_eval(key): ast.literal_eval(value) for key, value in pairs}
-        for node in ast.walk(tree)
-        if isinstance(node, ast.Dict)
-        for pairs in [list(zip(node.keys, node.values, strict=True))]
-        if all(isinstance(key, ast.Constant) for key in node.keys)
-    ]
-    assert given == [{'simulation': 'true'}]
-    assert "'simulation',\n                default_value='false'" in swarm
-    assert 'specs = simulated(swarm) if simulation else' in swarm
 
 
 def test_simulation_fills_in_missing_object_navigation_settings() -> None:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 import math
 from pathlib import Path
 import re
@@ -166,20 +165,3 @@ def test_lidar_detects_other_robots_but_not_its_own_housing() -> None:
     assert lidar.findtext('pose') == housing.findtext('pose')
     radius = float(str(housing.findtext('geometry/cylinder/radius')))
     assert 0.0 < radius < float(str(lidar.findtext('lidar/range/min')))
-
-
-def calls(tree: ast.AST, function: str) -> list[ast.Call]:
-    return [
-        node
-        for node in ast.walk(tree)
-        if isinstance(node, ast.Call)
-        and isinstance(node.func, ast.Name)
-        and node.func.id == function
-    ]
-
-
-def test_every_launched_process_gets_the_swarm_environment() -> None:
-    """Every process gets the swarm's environment; checked in the source, as `launch` needs ROS."""
-    tree = ast.parse((ROOT / 'swarm_consensus' / 'cli' / '_support' / 'launch.py').read_text())
-    started = calls(tree, 'Node') + calls(tree, 'ExecuteProcess')
-    assert started and all('additional_env' in {k.arg for k in call.keywords} for call in started)

@@ -1,0 +1,15 @@
+"""The base of descriptions and actions."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from launch.launch_context import LaunchContext
+
+
+class LaunchDescriptionEntity:
+    def visit(self, context: LaunchContext) -> Iterable[LaunchDescriptionEntity] | None:
+        return self.describe_sub_entities()
+
+    def describe_sub_entities(self) -> Iterable[LaunchDescriptionEntity]:
+        return []
