@@ -16,7 +16,6 @@ import socket
 
 import pytest
 from swarm_testing import doctor_swarm_verdicts as verdicts
-from swarm_testing.belief_flood import LABELS
 from swarm_testing.commands import swarm
 from swarm_testing.doctor_fleet import SUBJECTS, Fleet, meanwhile
 from swarm_testing.node_probe import NodeProbe
@@ -177,7 +176,8 @@ def test_doctor_reports_that_only_two_of_three_robots_are_voters(fleet: Fleet) -
 
 @pytest.mark.soak
 def test_doctor_reports_beliefs_that_exceed_the_byte_budget(fleet: Fleet, probe: NodeProbe) -> None:
-    subjects = f'subjects: {{sign: {{labels: {list(LABELS)}}}}}\n'
+    labels = [f'label_{number}' for number in range(200)]
+    subjects = f'subjects: {{sign: {{labels: {labels}}}}}\n'
     fleet.write(2, subjects + 'consensus: {bytes_per_second: 20000}\n')
     fleet.start(1, 2)
     fleet.wait()
@@ -186,7 +186,7 @@ def test_doctor_reports_beliefs_that_exceed_the_byte_budget(fleet: Fleet, probe:
 
     def publish() -> None:
         for number in range(20):
-            values = array('f', (-7 * random.random() for _ in LABELS))
+            values = array('f', (-7 * random.random() for _ in labels))
             belief = Belief(subject=f'sign/{number}', log_likelihood=values)
             belief.header.stamp = probe.node.get_clock().now().to_msg()
             one.publish(belief)

@@ -76,6 +76,24 @@ def swarm_of(robots: int, radio: Radio, seed: int = 1, **changes: object) -> Vir
     return VirtualSwarm(robots, seed, policies=[policy(robots), many], observer=radio, **settings)
 
 
+def swarm_with_a_robot_behind(radio: Radio) -> tuple[VirtualSwarm, str]:
+    """Return a swarm, and its stopped robot, whose snapshot takes six seconds of the budget."""
+    swarm = swarm_of(3, radio, snapshot_entries=20, trailing_entries=0, bytes_per_second=0)
+    leader = swarm.elect()
+    away = next(robot for robot in swarm.robots if robot != leader)
+    swarm.world.crash(away)
+    random = Random(1)
+    for number in range(60):
+        swarm.change(leader, Put(f'key{number}', random.randbytes(2_000)))
+        swarm.run(0.02)
+    for robot in swarm.robots:
+        swarm.reconfigure(robot, bytes_per_second=RATE)
+        if robot != away:
+            swarm.world.crash(robot)
+            swarm.world.start(robot)
+    return swarm, away
+
+
 def flood(swarm: VirtualSwarm, seconds: float, hz: float = 250.0) -> None:
     """Make every robot publish beliefs at more than ten times its budget."""
     random = Random(1)
@@ -227,19 +245,7 @@ def test_proposals_over_budget_are_refused_without_retransmissions() -> None:
 @pytest.mark.slow
 def test_snapshot_is_sent_in_small_chunks_while_log_advances() -> None:
     radio = Radio()
-    swarm = swarm_of(3, radio, snapshot_entries=20, trailing_entries=0, bytes_per_second=0)
-    leader = swarm.elect()
-    away = next(robot for robot in swarm.robots if robot != leader)
-    swarm.world.crash(away)
-    random = Random(1)
-    for number in range(60):
-        swarm.change(leader, Put(f'key{number}', random.randbytes(2_000)))
-        swarm.run(0.02)
-    for robot in swarm.robots:
-        swarm.reconfigure(robot, bytes_per_second=RATE)
-        if robot != away:
-            swarm.world.crash(robot)
-            swarm.world.start(robot)
+    swarm, away = swarm_with_a_robot_behind(radio)
     leader = swarm.elect()
     swarm.run(2)
     idle = max(latency(swarm, leader) for _ in range(10))
@@ -257,6 +263,22 @@ def test_snapshot_is_sent_in_small_chunks_while_log_advances() -> None:
     swarm.run(2)
     assert len(set(swarm.digests().values())) == 1
     check_counts(swarm)
+
+
+@pytest.mark.slow
+def test_belief_flood_and_snapshot_share_the_budget_while_the_log_advances() -> None:
+    radio = Radio()
+    swarm, away = swarm_with_a_robot_behind(radio)
+    leader = swarm.elect()
+    swarm.world.start(away)
+    flood(swarm, 3)
+    begun_ns = swarm.world.now_ns
+    for _ in range(10):
+        flood(swarm, 0.3)
+        assert latency(swarm, leader) < 0.1
+    assert radio.of(SnapshotChunk, away, since_ns=begun_ns)
+    assert RATE * 0.7 <= radio.rate(leader, away, begun_ns, swarm.world.now_ns) <= RATE * 1.05
+    assert check_counts(swarm)[leader].traffic[TrafficClass.BELIEF].pressure == 1.0
 
 
 def test_invalid_budget_settings_are_rejected() -> None:
