@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import fields
 from random import Random
 import subprocess
@@ -13,15 +14,17 @@ from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.loop.feature_loader import request_types
 from swarm_consensus.core.loop.robot import RobotRuntime, input_types
 from swarm_consensus.core.manifest import manifests
 from swarm_consensus.core.runtime.features import Feature
-from swarm_consensus.core.runtime_types.events import RobotStatus
+from swarm_consensus.core.runtime_types.events import Notice, Output, RobotStatus, StatusReport
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput
 from swarm_consensus.core.storage.memory import MemoryDisk
 from swarm_consensus.core.storage.recovery import open_recovering
 from swarm_consensus.features.agreed.runtime.feature import AgreedFeature
+from swarm_consensus.features.backup.runtime import BackupFeature
 from swarm_consensus.features.event_log.messages import StepsNotification, TrailRequest
 from swarm_consensus.features.keyvalue.protocol.operations import Grant, Put
 from swarm_consensus.features.missions.messages import MissionRequest
@@ -137,7 +140,16 @@ def test_peers_load_feature_on_message_log_entry_snapshot_or_restart(
     assert 'r3' in loaded(swarm, kind)
 
 
-class Eager(Trace):
+class Activity(Trace):
+    """Also traces the findings, and the time of each step, which shows a needless timer."""
+
+    def stepped(self, now_ns: int, robot: str, outputs: Sequence[Output]) -> None:
+        super().stepped(now_ns, robot, outputs)
+        findings = [each.status.findings for each in outputs if isinstance(each, StatusReport)]
+        self.noted(now_ns, f'{robot} steps with {findings}')
+
+
+class Eager(Activity):
     """Loads every feature that can be loaded as soon as a robot has booted."""
 
     def booted(self, now_ns: int, robot: str, runtime: RobotRuntime, restored: Any) -> None:
@@ -167,13 +179,46 @@ def use_everything_late(observer: Observer) -> VirtualSwarm:
     return swarm
 
 
-@pytest.mark.slow
-def test_lazy_loading_changes_no_frame_write_or_output() -> None:
-    lazy, eager = Trace(), Eager()
+def test_lazy_loading_changes_no_frame_write_output_or_timer() -> None:
+    lazy = Activity()
+    eager = Eager()
     swarm = use_everything_late(lazy)
     use_everything_late(eager)
     assert swarm.outputs('r1', StepsNotification)
-    assert lazy.digest == eager.digest
+    assert lazy.digest == eager.digest, 'a feature is active before its first use; see `dormant`'
+
+
+@pytest.mark.parametrize(
+    ('hook', 'planted'),
+    [
+        ('step', lambda self, ticked, now_ns, outputs: outputs.append(Notice('active'))),
+        ('idle_ticks', lambda self, now_ns: 1),
+        ('findings', lambda self, now_ns: [Finding('active', 'active')]),
+    ],
+)
+def test_comparison_detects_a_feature_that_is_active_once_loaded(
+    hook: str, planted: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def idle_digest(trace: Activity) -> str:
+        VirtualSwarm(1, observer=trace).run(5.0)
+        return trace.digest
+
+    assert idle_digest(Activity()) == idle_digest(Eager())
+    monkeypatch.setattr(BackupFeature, hook, planted)
+    assert idle_digest(Activity()) != idle_digest(Eager())
+
+
+def test_idle_robot_loads_only_the_features_that_every_robot_needs() -> None:
+    """The comparison with eager loading cannot detect a feature that always loads."""
+    swarm = VirtualSwarm()
+    swarm.elect()
+    swarm.run(3.0)
+    assert {
+        manifest.name
+        for manifest in manifests()
+        for part in manifest.runtime
+        if loaded(swarm, manifest.load(part.reference))
+    } == {'keyvalue', 'stop'}
 
 
 def test_first_write_after_lazy_load_does_not_wait_for_peers() -> None:
