@@ -7,9 +7,7 @@ The arguments come from the parsers, so a new one is tested without a change her
 from __future__ import annotations
 
 import argparse
-from collections.abc import Iterator
 from contextlib import redirect_stderr, redirect_stdout
-import importlib
 import io
 from itertools import count
 import json
@@ -22,91 +20,12 @@ from swarm_testing.patience import WAIT_S
 from swarm_testing.seeds import BASE, TIMES
 from swarm_testing.unicode_robot import ROBOT, STREAM, unicode_robot
 from swarm_testing.unicode_texts import blank_texts, invalid_texts, mixed_text
+from swarm_testing.unicode_verbs import COMMANDS, NEW, arguments_by_command
 
-from swarm_consensus.cli._support.verbs import verb_modules
-from swarm_consensus.cli.main import main, verbs
+from swarm_consensus.cli.main import main
 from swarm_consensus.core.cli.printing import escaped
 
 NUMBERS = count()
-# Valid arguments by their `dest`. NEW becomes a name that no earlier command has used.
-NEW = 'NEW'
-COMMANDS: dict[str, dict[str, str]] = {
-    'acknowledge': {'code': 'tasks-failed'},
-    'approve': {},
-    'backup': {'archive': NEW, 'robot': ROBOT},
-    'check': {'file': 'swarm.yaml'},
-    'completion': {'shell': 'bash'},
-    'dashboard': {'certificate': 'missing.pem', 'key': 'missing.pem'},
-    'decide': {'subject': 'animal'},
-    'demo': {},
-    'doctor': {'swarm_file': 'missing.yaml'},
-    'echo': {},
-    'feed': {'source': 'missing.mp4'},
-    'foxglove': {'file': 'swarm.yaml'},
-    'init': {'path': NEW},
-    'keys': {'file': 'swarm.yaml', 'out': NEW},
-    'kv delete': {'key': NEW},
-    'kv get': {'key': 'known'},
-    'kv list': {},
-    'kv put': {'key': NEW, 'value': 'v'},
-    'kv watch': {},
-    'locations': {'action': 'add', 'name': NEW, 'at': '1,1'},
-    'log append': {'stream': STREAM, 'text': 't', 'key': ''},
-    'log export': {'stream': STREAM, 'target': NEW},
-    'log list': {},
-    'log play': {'stream': STREAM, 'topic': 'played'},
-    'log read': {'stream': STREAM},
-    'log tail': {'stream': STREAM, 'last': '1', 'count': '1'},
-    'mcp': {},
-    'members': {},
-    'missions begin': {'mission': NEW, 'name': 'echo'},
-    'missions cancel': {'mission': 'ended'},
-    'missions forget': {'mission': NEW},
-    'missions list': {},
-    'missions query': {'mission': 'listening', 'name': 'echo'},
-    'missions show': {'mission': 'ended'},
-    'missions signal': {'mission': 'listening', 'name': 'other'},
-    'missions wait': {'mission': 'ended'},
-    'monitoring': {'file': 'swarm.yaml', 'output': NEW},
-    'objects': {},
-    'params': {},
-    'park': {},
-    'models': {},
-    'propose': {'subject': NEW, 'choice': 'c'},
-    'questions': {'name': 'question_1'},
-    'recall': {},
-    'record': {'output': NEW, 'seconds': '0.01'},
-    'recover': {'file': 'missing.yaml'},
-    'remember': {'text': NEW},
-    'replay': {'file': 'missing.mcap'},
-    'report': {'swarm_file': 'missing.yaml', 'output': NEW},
-    'restore': {'archive': 'missing.tar', 'file': 'swarm.yaml'},
-    'robots': {'action': 'go', 'name': ROBOT, 'place': '1,1'},
-    'routes': {'action': 'close', 'name': NEW, 'at': 'door'},
-    'schedules': {'action': 'create', 'name': NEW},
-    'search': {'label': 'box'},
-    'service install': {'file': 'swarm.yaml', 'output': NEW},
-    'sim': {'file': 'missing.yaml'},
-    'simulate': {},
-    'site': {'file': 'missing.yaml'},
-    'state add': {'key': NEW, 'element': 'e'},
-    'state get': {'key': NEW},
-    'state increment': {'key': NEW},
-    'state list': {},
-    'state put': {'key': NEW, 'value': 'v'},
-    'state remove': {'key': NEW},
-    'state watch': {},
-    'station': {'file': 'missing.yaml'},
-    'stop': {},
-    'tasks add': {'task': NEW, 'x': '1', 'y': '1'},
-    'tasks cancel': {'task': NEW},
-    'tasks confirm': {'task': NEW},
-    'tasks list': {},
-    'tasks resolve': {'task': NEW, 'load': 'delivered'},
-    'top': {},
-    'transfer': {},
-    'up': {'file': 'swarm.yaml'},
-}
 # These arguments get only invalid text: with valid text, the command runs for seconds or until
 # Ctrl-C, or looks up a host.
 ONLY_INVALID = {
@@ -134,24 +53,9 @@ UNCLEAR = re.compile(r'codec|null byte|Traceback|incompatible|Invalid \w+ name')
 OBEYED_BY_TERMINALS = re.compile('[\x00-\x06\x08\x0b-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u2069]')
 
 
-def parsers(parser: argparse.ArgumentParser, name: str) -> Iterator[tuple[str, list]]:
-    """Yield each subcommand of a parser, with its arguments that take a value."""
-    below = [each for each in parser._actions if isinstance(each, argparse._SubParsersAction)]
-    if not below:
-        yield name, [each for each in parser._actions if each.nargs != 0]
-    for each in below:
-        for action, subparser in each.choices.items():
-            yield from parsers(subparser, f'{name} {action}')
-
-
 @pytest.fixture(scope='module')
 def arguments() -> dict[str, list[argparse.Action]]:
-    found = {}
-    for verb in verbs():
-        parser = argparse.ArgumentParser()
-        importlib.import_module(verb_modules()[verb]).add_arguments(parser)
-        found |= parsers(parser, verb)
-    return found
+    return arguments_by_command()
 
 
 def swarm(*words: str) -> tuple[int, str, str]:
@@ -221,10 +125,6 @@ def robot(tmp_path_factory):
         ask('missions', 'begin', 'ended', 'echo')
         ask('missions', 'begin', 'listening', 'listen')
         yield process
-
-
-def test_every_verb_has_a_unicode_test_case(arguments):
-    assert COMMANDS.keys() == arguments.keys()
 
 
 def texts_for(command: str, action: argparse.Action, seed: int) -> list[str]:

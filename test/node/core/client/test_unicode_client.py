@@ -7,7 +7,7 @@ Each argument gets each text in turn, while the other arguments are valid.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator, Callable
 from contextlib import AsyncExitStack, suppress
 from functools import reduce
 import inspect
@@ -18,21 +18,25 @@ from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from swarm_testing.client_attributes import attribute_classes
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
 from swarm_testing.seeds import BASE, TIMES
-from swarm_testing.unicode_robot import ARRAYS, MODEL, ROBOT, STREAM, unicode_robot
+from swarm_testing.unicode_methods import (
+    CASES,
+    METHODS,
+    NEW,
+    has_key,
+    new_mission,
+    new_task,
+    shared_log,
+    text_arguments,
+)
+from swarm_testing.unicode_robot import ROBOT, STREAM, unicode_robot
 from swarm_testing.unicode_texts import invalid_texts, is_invalid, mixed_text, texts
 
-from swarm_consensus.client import LoadResolution, NoAnswerError, Status, SwarmClient
-from swarm_consensus.client.reference import GROUPS
-from swarm_consensus.features.dispatch.messages import PageKind
-from swarm_consensus.features.recall.store.sharing import stored_kind
+from swarm_consensus.client import NoAnswerError, Status, SwarmClient
 
-NEW = object()  # Replaced by a name that no earlier call has used.
 NUMBERS = count()
-Check = Callable[[Any, SimpleNamespace, Any], Awaitable[None]]
 # Converters that wrap a text for arguments that are not plain strings.
 SHAPES: dict[str, Callable[[str], object]] = {
     'Sequence[str]': lambda text: [text],
@@ -42,242 +46,6 @@ SHAPES: dict[str, Callable[[str], object]] = {
     'Mapping[str, int] | None': lambda text: {text: 0},
     'Mapping[str, ArrayLike]': lambda text: {text: [1.0]},
 }
-
-
-def public_methods(kind: type) -> dict[str, Any]:
-    found = inspect.getmembers(kind, inspect.isfunction)
-    return {name: each for name, each in found if name == '__call__' or name[0] != '_'}
-
-
-def text_arguments(method: Any) -> dict[str, str]:
-    """Return the annotations of the arguments that can hold text."""
-    return {
-        name: each.annotation
-        for name, each in inspect.signature(method).parameters.items()
-        if re.match(r'(?!Callable).*\b(str|object|Any|Data)\b', str(each.annotation))
-    }
-
-
-METHODS = {
-    f'{owner}.{name}': method
-    for _, owner, group in GROUPS
-    for name, method in public_methods(group).items()
-    if text_arguments(method)
-}
-
-
-async def proposed(swarm, given, _):
-    (decision,) = (await swarm.read(given.subject)).decisions
-    found = (decision.subject, decision.choice, decision.value.decode())
-    assert found == (given.subject, given.choice, given.value)
-
-
-async def has_key(swarm, key, value):
-    item = (await swarm.get(key)).item
-    assert (item.key, item.value.decode()) == (key, value)
-
-
-async def was_put(swarm, given, _):
-    await has_key(swarm, given.key, given.value)
-    assert (await swarm.delete(given.key)).done
-
-
-async def were_put(swarm, given, _):
-    for key, value in given.put.items():
-        await was_put(swarm, SimpleNamespace(key=key, value=value), None)
-
-
-async def is_locked(swarm, given, lock):
-    await has_key(swarm, given.key, given.owner or lock.owner)
-
-
-async def is_elected(swarm, given, election):
-    await has_key(swarm, given.key, given.candidate or election.owner)
-    assert await election.leader() == election.owner
-
-
-async def is_shared(swarm, given, _):
-    items = (await swarm.shared.get(given.key)).items
-    stored = {(item.key, value.decode()) for item in items for value in item.values}
-    assert (given.key, given.value if 'value' in vars(given) else given.element) in stored
-
-
-async def was_counted(swarm, given, _):
-    items = (await swarm.shared.get(given.key)).items
-    assert given.key in [item.key for item in items if item.count]
-
-
-async def task_added(swarm, given, _):
-    assert [each.task for each in (await swarm.tasks.list(given.task)).tasks] == [given.task]
-    assert ((await swarm.tasks.data(given.task)).value or b'').decode() == given.data
-    assert (await swarm.tasks.cancel(given.task)).done
-
-
-async def task_cancelled(swarm, given, _):
-    (task,) = (await swarm.tasks.list(given.task)).tasks
-    assert task.status.name == 'CANCELLED' and given.why in task.reason
-
-
-def appended(log: Callable[[Any], Any]) -> Check:
-    async def check(swarm, given, answer):
-        record = (await log(swarm).read(given.stream, offset=answer.offset)).records[0]
-        assert (record.data.decode(), record.key) == (given.data, given.key)
-
-    return check
-
-
-async def remembered(swarm, given, _):
-    found = (await swarm.memory.recall(count=30, about=given.about)).memories
-    stored = [(each.text, each.kind, each.about, list(each.relations)) for each in found]
-    # A blank kind means the default kind.
-    assert (given.text, stored_kind(given.kind), given.about, given.relations) in stored
-
-
-async def mission_returns(swarm, mission, result):
-    report = (await swarm.wait_mission(mission)).mission
-    assert (report.mission, report.result) == (mission, result)
-    assert (await swarm.forget_mission(mission)).done
-
-
-async def mission_begun(swarm, given, _):
-    # Any mission code name is accepted, because another robot may have that code.
-    (report,) = (await swarm.mission(given.mission)).missions
-    assert report.name == given.name
-    if given.name == 'echo':
-        await mission_returns(swarm, given.mission, given.input)
-
-
-async def signalled(swarm, given, _):
-    if given.name == 'go':
-        await mission_returns(swarm, given.mission, given.payload)
-
-
-async def answered(swarm, given, answer):
-    assert answer.answer == given.argument
-
-
-async def new_task(swarm, name):
-    assert (await swarm.tasks.add(name, 1.0, 1.0)).done
-
-
-async def new_mission(swarm, name):
-    assert (await swarm.begin_mission(name, 'listen')).done
-
-
-def shared_log(swarm):
-    return swarm.log.shared([ROBOT])
-
-
-def case(check: Check | None = None, **valid: object) -> tuple[Check | None, dict[str, object]]:
-    """Describe a method: how to read back what it stored, and valid arguments."""
-    return check, valid
-
-
-APPEND = {'stream': STREAM, 'data': 'd', 'key': ''}
-# An argument that is a function creates an object under a new name, and that name is passed.
-CASES = {
-    'swarm.propose': case(proposed, subject=NEW, choice='c', value='v'),
-    'swarm.decide': case(subject='animal', timeout=0.02),
-    'swarm.read': case(),
-    'swarm.on_decision': case(callback=id),
-    'swarm.decisions': case(),
-    'swarm.put': case(was_put, key=NEW, value='v'),
-    'swarm.delete': case(key=NEW),
-    'swarm.grant': case(ttl=60.0),
-    'swarm.keep_alive': case(lease=1),
-    'swarm.revoke': case(lease=1),
-    'swarm.transaction': case(were_put, put={}),
-    'swarm.get': case(),
-    'swarm.range': case(),
-    'swarm.lock': case(is_locked, key=NEW, owner='o'),
-    'swarm.election': case(is_elected, key=NEW, candidate='c'),
-    'swarm.on_key_event': case(callback=id),
-    'swarm.key_events': case(),
-    'swarm.shared.put': case(is_shared, key=NEW, value='v'),
-    'swarm.shared.assign': case(is_shared, key=NEW, value='v'),
-    'swarm.shared.add': case(is_shared, key=NEW, element='e'),
-    'swarm.shared.grow': case(is_shared, key=NEW, element='e'),
-    'swarm.shared.discard': case(key=NEW, element='e'),
-    'swarm.shared.increment': case(was_counted, key=NEW),
-    'swarm.shared.remove': case(key=NEW),
-    'swarm.shared.get': case(),
-    'swarm.shared.list': case(),
-    'swarm.shared.on_change': case(callback=id),
-    'swarm.shared.changes': case(),
-    'swarm.tasks.add': case(task_added, task=NEW, x=1.0, y=1.0, data='d'),
-    'swarm.tasks.data': case(),
-    'swarm.tasks.cancel': case(task_cancelled, task=new_task, why='w'),
-    'swarm.tasks.wait': case(timeout=0.02),
-    'swarm.tasks.list': case(),
-    'swarm.tasks.explain': case(),
-    'swarm.tasks.changes': case(),
-    'swarm.tasks.serve': case(handler=asyncio.sleep, position=(0.0, 0.0)),
-    'swarm.tasks.resolve': case(task=new_task, load=LoadResolution.GIVE_UP),
-    'swarm.tasks.confirm': case(task=new_task),
-    'swarm.controls.go_to': case(robot=ROBOT, at=(1.0, 1.0)),
-    **{
-        f'swarm.controls.{x}': case(robot=ROBOT) for x in ('out_of_service', 'charge', 'in_service')
-    },
-    **{f'swarm.controls.{x}_location': case(name=NEW) for x in ('add', 'move', 'remove')},
-    'swarm.dispatch.add': case(name=NEW, content={'at': {'x': 1, 'y': 2}}),
-    'swarm.dispatch.read': case(kind=PageKind.TASKS),
-    'swarm.rollout.push': case(model=NEW, file=NEW),
-    'swarm.rollout.cancel': case(model=NEW),
-    'swarm.rollout.roll_back': case(model=NEW),
-    'swarm.controls.park_all': case(),
-    'swarm.controls.release': case(),
-    'swarm.site.location': case(),
-    'swarm.routes.close': case(area=NEW, place=(0.0, 0.0, 1.0, 1.0)),
-    'swarm.routes.reopen': case(area=NEW),
-    'swarm.routes.clear': case(robot='robot_2'),
-    'swarm.routes.set_manual': case(robot='robot_2'),
-    'swarm.schedules.create': case(name=NEW, definition={}),
-    **{f'swarm.schedules.{x}': case(name=NEW) for x in ('delete', 'pause', 'resume', 'trigger')},
-    **{f'swarm.search.{x}': case(name=NEW) for x in ('start', 'list', 'cancel')},
-    'swarm.search.answer': case(question=NEW, label='cup'),
-    'swarm.search.wait': case(timeout=0.02),
-    'swarm.fleet.release': case(),
-    'swarm.log.__call__': case(follow=False),
-    'swarm.log.consume': case(stream=STREAM, name=NEW, robots=[ROBOT]),
-    'swarm.log.shared': case(),
-    'swarm.log.of': case(),
-    'swarm.log.append': case(appended(lambda swarm: swarm.log), **APPEND),
-    'swarm.log.read': case(),
-    'shared.__call__': case(follow=False),
-    'shared.consume': case(stream=STREAM, name=NEW),
-    'shared.append': case(appended(shared_log), **APPEND),
-    'shared.read': case(),
-    'swarm.memory.remember': case(remembered, text=NEW, kind='note', about=NEW, relations=[]),
-    'swarm.memory.recall': case(),
-    'swarm.begin_mission': case(mission_begun, mission=NEW, name='echo', input='i'),
-    'swarm.run_mission': case(mission_begun, mission=NEW, name='echo', input='i', timeout=0.05),
-    'swarm.wait_mission': case(timeout=0.02),
-    'swarm.signal_mission': case(signalled, mission=new_mission, name='go', payload='p'),
-    'swarm.cancel_mission': case(mission=new_mission),
-    'swarm.forget_mission': case(),
-    'swarm.acknowledge': case(code='tasks-failed'),
-    'swarm.query_mission': case(answered, mission=new_mission, query='echo', argument='a'),
-    'swarm.missions': case(),
-    'swarm.mission': case(),
-    'swarm.mission_changes': case(),
-    'swarm.transfer_leadership': case(),
-    'swarm.change_membership': case(voters=[ROBOT]),
-    'swarm.read_model': case(),
-    'swarm.contribute': case(model=MODEL, arrays=ARRAYS),
-    'swarm.merge': case(),
-}
-
-
-def test_every_client_method_with_a_text_argument_is_covered():
-    assert CASES.keys() == METHODS.keys()
-    features = [methods for methods, _ in attribute_classes().values()]
-    offered = {
-        method
-        for kind in (SwarmClient, *features)
-        for method in public_methods(kind).values()
-        if text_arguments(method)
-    }
-    assert offered - set(METHODS.values()) == {SwarmClient.connect}
 
 
 @pytest.fixture(scope='module')

@@ -217,7 +217,6 @@ def prefixes_in(path):
             yield f'{text.partition("/")[0]}/'
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize('manifest', manifests(), ids=lambda each: each.name)
 def test_a_feature_declares_each_prefix_that_its_source_uses(manifest):
     features = ROOT / 'swarm_consensus' / 'features'
