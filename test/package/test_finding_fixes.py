@@ -6,7 +6,7 @@ from pathlib import Path
 import re
 import shlex
 
-import pytest
+from swarm_testing.finding_codes import WITH_BUTTON
 
 from swarm_consensus.cli._support.verbs import verb_modules
 from swarm_consensus.core.cli.arguments import Parser
@@ -75,10 +75,10 @@ def test_each_suggested_command_is_complete(capsys):
             assert not getattr(module, '_misuse', lambda _: '')(arguments), command
 
 
-@pytest.mark.parametrize('feature', FLEET)
-def test_each_finding_that_needs_an_operator_has_a_button(feature):
-    source = ''.join(file.read_text() for file in (SOURCE / 'features' / feature).rglob('*.py'))
+def test_each_finding_of_the_fleet_has_a_button_or_a_reason():
+    """test_dashboard_frame.py makes a browser show the buttons."""
+    files = [file for feature in FLEET for file in (SOURCE / 'features' / feature).rglob('*.py')]
+    source = ''.join(file.read_text() for file in files)
     codes = set(re.findall(r"Finding\(\s*'([a-z0-9-]+)'", source))
-    script = (SOURCE / 'views/live/page/finding_actions.js').read_text()
-    assert codes
-    assert {code for code in codes if f"'{code}':" not in script} <= ACKNOWLEDGED | ELSEWHERE
+    assert 'robot-lost' in codes
+    assert codes <= WITH_BUTTON | ACKNOWLEDGED | ELSEWHERE

@@ -6,6 +6,8 @@ from pathlib import Path
 
 from PIL import Image
 import pytest
+from swarm_testing.manual import ROOT
+from swarm_testing.readme import readme_command, recipe
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.settings.swarm_file import load_swarm
@@ -42,8 +44,9 @@ def test_demo_passes_with_its_ten_robots_and_three_faults(tmp_path, capsys, monk
 
     monkeypatch.setattr(UnattendedShift, 'result', record_result)
     gif = tmp_path / 'shift.gif'
-    options = ['--shift', '--seconds', str(SHORT_SHIFT_S), '--animation', str(gif)]
-    code = main(['sim', str(FILE.with_name('doors.yaml')), *options])
+    monkeypatch.chdir(ROOT)
+    _, *arguments = recipe(readme_command('make demo-shift'))
+    code = main([*arguments, '--seconds', str(SHORT_SHIFT_S), '--animation', str(gif)])
     text = capsys.readouterr().out
     assert code == 0, text
     assert '10 robots' in text

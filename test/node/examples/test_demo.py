@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from pathlib import Path
-import sys
 import urllib.error
 import urllib.request
 
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
 from swarm_testing.processes import ProcessGroup
+from swarm_testing.readme import readme_command, recipe
 
 
 def test_short_demo_exits_successfully_and_writes_a_plot(
@@ -19,7 +19,7 @@ def test_short_demo_exits_successfully_and_writes_a_plot(
     output = tmp_path / 'demo'
     demo = processes.start(
         [
-            sys.executable, '-m', 'swarm_consensus.cli.main', 'demo',
+            *recipe(readme_command('make demo')),
             '--robots', '3', '--signs', '8', '--pace', '0.05', '--hold', '0.2',
             '--output', str(output),
         ],
@@ -46,8 +46,8 @@ def test_demo_serves_the_dashboard_and_ctrl_c_leaves_no_process(
 ) -> None:
     output = tmp_path / 'demo'
     demo = processes.start(
-        [sys.executable, '-m', 'swarm_consensus.cli.main', 'demo', '--robots', '3',
-         '--signs', '100000', '--dashboard', '--output', str(output)],
+        [*recipe(readme_command('make demo') + readme_command('DASHBOARD=1')), '--robots', '3',
+         '--signs', '100000', '--output', str(output)],
         name='demo',
     )  # fmt: skip
     address = demo.wait_for_output('dashboard: ').split()[1].partition('#')[0]

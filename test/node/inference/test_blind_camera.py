@@ -5,12 +5,16 @@ import numpy as np
 import pytest
 from sensor_msgs.msg import Image
 from std_msgs.msg import Header
+from swarm_testing.finding_codes import produces
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.robot_processes import RobotProcesses
 from vision_msgs.msg import Detection2DArray
 
+from swarm_consensus.core.health.finding import findings_from_text
+
 
 @pytest.mark.parametrize('mode', ['report', 'drop'])
+@produces('camera-blind')
 def test_dark_camera_is_a_finding_and_gives_evidence_only_without_the_setting(
     processes, repository, tmp_path, mode
 ):
@@ -32,7 +36,14 @@ def test_dark_camera_is_a_finding_and_gives_evidence_only_without_the_setting(
                 Image(header=header, height=60, width=80, step=80, encoding='mono8', data=pixels)
             )
             probe.turn(0.1)
-            return 'camera-blind' in str(statuses[-1:])
+            return any(
+                finding.code == 'camera-blind'
+                for message in statuses[-1:]
+                for status in message.status
+                for pair in status.values
+                if pair.key == 'findings'
+                for finding in findings_from_text(pair.value)
+            )
 
         probe.wait_for(lambda: not is_reported(120, 'wall') and detections)
         probe.wait_for(lambda: is_reported(2, 'dark') and blind)

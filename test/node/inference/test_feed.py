@@ -23,6 +23,7 @@ from swarm_testing.onnx_models import answering_model
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
 from swarm_testing.processes import ProcessGroup
+from swarm_testing.readme import readme_command
 from swarm_testing.sensor_files import SECOND, read_video, stamped, write_bag, write_video
 from tf2_msgs.msg import TFMessage
 from vision_msgs.msg import Detection3DArray
@@ -75,6 +76,7 @@ def test_documented_feed_commands_detect_objects_in_a_video(
         for line in examples(repository / 'docs' / 'feed.md', 'sh')[0].splitlines()
     )
     assert (install, top) == (['pip', 'install', '.[feed]'], ['swarm', 'top'])
+    assert feed[:2] == ['swarm', 'feed']
     ball = Thing('ball', 2.0, 0.0, 0.0, (0.8, 0.2, 0.1))
     with Physics(Arena((), (ball,), {'camera': (0.0, 0.0, 0.0)}), (320, 240)) as physics:
         view = physics.look('camera')
@@ -82,7 +84,7 @@ def test_documented_feed_commands_detect_objects_in_a_video(
     monkeypatch.chdir(tmp_path)
     write_video(Path('street.mp4'), [np.roll(view, shift, axis=1) for shift in shifts], fps=10)
     shutil.copy(repository / 'models' / 'object_detector.onnx', 'detector.onnx')
-    feeding = processes.start([*COMMAND, *feed[1:]], 'swarm feed')
+    feeding = processes.start([*readme_command('swarm feed'), *feed[2:]], 'swarm feed')
     feeding.wait_for_output(f'wrote boxes.mp4: {len(shifts)} frames')
     times, originals = read_video(Path('street.mp4'))
     drawn_times, drawn = read_video(Path('boxes.mp4'))

@@ -11,6 +11,7 @@ from swarm_testing.manual import README, ROOT, examples, spans
 from swarm_testing.onnx_models import mean_colour_model
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
+from swarm_testing.readme import readme_command
 
 
 def span_starting(start: str) -> str:
@@ -29,12 +30,11 @@ def test_robots_of_the_readme_decide_from_their_cameras(
     (cameras,) = (program for program in guide if program.startswith('# cameras.py'))
     Path('cameras.py').write_text(cameras)
 
-    up = span_starting('swarm up ').split()[1:]
-    robots = processes.start([sys.executable, '-m', 'swarm_consensus.cli.main', *up], 'swarm up')
+    robots = processes.start(readme_command('swarm up swarm.yaml'), 'swarm up')
     robots.wait_for_output('ready after')
     processes.start([sys.executable, 'cameras.py'], 'cameras')
 
-    decide = span_starting('swarm decide ').split()[1:]
+    _, *decide = readme_command('swarm decide sign --why --robot robot_1')
     code, printed, error = swarm(*decide, '--timeout', str(WAIT_S))
     assert code == 0, error
     assert printed.startswith('sign: DECIDED stop (')

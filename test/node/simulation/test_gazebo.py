@@ -19,6 +19,7 @@ from sensor_msgs.msg import Image
 from swarm_testing import gazebo
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
+from swarm_testing.readme import readme_command, recipe
 from swarm_testing.released import SECOND_RELEASE
 
 from swarm_consensus.client import Status, SwarmClient, TaskStatus
@@ -209,7 +210,9 @@ def test_repeated_false_detections_are_not_decided_as_objects(processes, tmp_pat
 
 @pytest.mark.alone
 def test_the_search_finds_the_objects_although_the_leader_is_killed(processes, tmp_path):
-    run = gazebo.start(processes, '--animation', tmp_path / 'search.gif')
+    gazebo.require()
+    demo = recipe(readme_command('make demo-gazebo'))
+    run = processes.start([*demo, '--animation', str(tmp_path / 'search.gif')], 'swarm sim')
     assert run.wait(7 * WAIT_S) == 0
     assert 'consensus_node died (SIGKILL)' in run.output
     (time_s, seen, _, right, false), (alone_s, seen_alone, *_) = (

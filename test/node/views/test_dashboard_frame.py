@@ -17,6 +17,8 @@ from swarm_testing.browser import (
     keep_screenshot,
 )
 from swarm_testing.dashboard import EVIL, Served
+from swarm_testing.finding_codes import WITH_BUTTON, documented_codes
+from swarm_testing.polling import wait_until
 from swarm_testing.processes import ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.swarm_probe import SwarmProbe
@@ -117,6 +119,28 @@ def test_pages_and_sheets_are_accessible_and_escape_html(console: Console) -> No
             assert_accessible(page)
             assert page.locator('img[src=x]').count() == 0
             keep_screenshot(page, f'dashboard_{name}')
+
+
+def test_each_finding_that_needs_an_operator_has_a_button(console: Console) -> None:
+    script = """async (codes) => {
+        const { findingButtons } = await import('/page/finding_actions.js');
+        const { collection } = await import('/page/store.js');
+        // Some buttons appear only in a fleet with a site.
+        collection('fleet').set('', {});
+        collection('right_of_way').set('', { manual: [] });
+        collection('locations').set('dock', { charger: true });
+        collection('areas').set('spill', {});
+        const shown = codes.filter((code) => [findingButtons({ code, about: 'a', robots: ['b'] })]
+            .flat().some((element) => element instanceof HTMLButtonElement));
+        for (const name of ['fleet', 'right_of_way', 'locations', 'areas']) {
+            collection(name).clear();
+        }
+        return shown;
+    }"""
+    with console_page(console.served.url, token=console.served.token) as page:
+        wait_until_live(page)
+        wait_until(lambda: page.evaluate("import('/page/api.js').then((api) => api.mayChange())"))
+        assert set(page.evaluate(script, sorted(documented_codes()))) == WITH_BUTTON
 
 
 def test_the_keyboard_opens_and_closes_a_sheet_and_updates_keep_the_focus(console: Console) -> None:

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from swarm_testing.commands import swarm
 from swarm_testing.doctor import DoctorOutput
+from swarm_testing.finding_codes import produces
 
 from swarm_consensus.core.health.finding import Severity
 
@@ -15,6 +16,7 @@ from swarm_consensus.core.health.finding import Severity
 @pytest.mark.parametrize(
     'content', [None, 'swarm: ward\nrobots: 1\nsubjcts: {}\n'], ids=['missing', 'typo']
 )
+@produces('file-invalid')
 def test_doctor_reports_an_invalid_swarm_file_as_json(tmp_path: Path, content: str | None) -> None:
     file = tmp_path / 'swarm.yaml'
     if content:

@@ -6,14 +6,18 @@ test/node/operations/doctor has the scenarios; swarm_testing/doctor_views.py say
 
 from __future__ import annotations
 
+from functools import cache
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import pytest
 from swarm_testing import doctor_network_verdicts, doctor_swarm_verdicts
 from swarm_testing.commands import swarm
+from swarm_testing.declarations import passed_to
 from swarm_testing.doctor import DoctorOutput
 from swarm_testing.doctor_verdict import Verdict
 from swarm_testing.doctor_views import VIEWS, decode, read_view
+from swarm_testing.finding_codes import documented_codes, produces
 from swarm_testing.zenoh_network import expire, make_certificates
 
 VERDICTS = {
@@ -25,16 +29,27 @@ VERDICTS = {
 }
 
 
+@cache
+def judged(name: str) -> DoctorOutput:
+    with TemporaryDirectory() as directory:
+        if name == 'expired_certificate':
+            # The doctor reads certificates from their files, so they are no part of a view.
+            expire(make_certificates(Path(directory)), 'robot_2')
+        diagnosis = decode(read_view(name)).judge(Path(directory))
+    return DoctorOutput.from_json(diagnosis.to_json())
+
+
 @pytest.mark.parametrize('name', VERDICTS)
-def test_verdict_on_a_recorded_view(name: str, tmp_path: Path) -> None:
-    if name == 'expired_certificate':
-        # The doctor reads certificates from their files, so they are no part of a view.
-        expire(make_certificates(tmp_path), 'robot_2')
-    diagnosis = decode(read_view(name)).judge(tmp_path)
-    output = DoctorOutput.from_json(diagnosis.to_json())
+def test_verdict_on_a_recorded_view(name: str) -> None:
+    output = judged(name)
     # pytest shows no values for assertions outside test files.
     print(output)
     VERDICTS[name].check(output)
+
+
+def test_each_documented_code_is_produced_from_a_view_or_in_another_test() -> None:
+    from_views = {code for name in VERDICTS for code in judged(name).codes}
+    assert from_views | passed_to(produces) == documented_codes()
 
 
 def test_each_recorded_view_has_a_verdict() -> None:

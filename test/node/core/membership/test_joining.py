@@ -7,12 +7,12 @@ from collections import Counter
 from collections.abc import Awaitable, Callable
 from functools import partial
 import itertools
-import sys
 from uuid import uuid4
 
 import pytest
 from swarm_testing.patience import WAIT_S
 from swarm_testing.processes import ProcessGroup
+from swarm_testing.readme import readme_command
 from swarm_testing.robot_processes import RobotProcesses, names
 
 from swarm_consensus.client import (
@@ -98,10 +98,9 @@ def test_robots_join_a_running_swarm_under_load(processes: ProcessGroup) -> None
     for robot in FIRST:
         robots[robot].wait_for_output('in contact with a quorum')
 
-    async def members(*words: str) -> None:
+    async def change(*command: str) -> None:
         """Retry `swarm members` until it succeeds; new robots may be undiscovered."""
         while True:
-            command = [sys.executable, '-m', 'swarm_consensus.cli.main', 'members', *words]
             typed = processes.start(command, 'members')
             code = await asyncio.to_thread(typed.wait, WAIT_S)
             # The previous attempt may have succeeded after its timeout.
@@ -110,15 +109,16 @@ def test_robots_join_a_running_swarm_under_load(processes: ProcessGroup) -> None
             assert 'Traceback' not in typed.output
 
     async def play() -> Load:
+        *members, add = readme_command('swarm members --add')
         load = Load()
         for robot in BUSY:
             load.begin(robot)
         robots.start(NEW[0])
-        await members('--robot', 'robot_2', '--add', NEW[0])
+        await change(*members, '--robot', 'robot_2', add, NEW[0])
         load.begin(NEW[0])
         for robot in NEW[1:]:
             robots.start(robot)
-        await members('--robot', NEW[0], '--add', *NEW[1:])
+        await change(*members, '--robot', NEW[0], add, *NEW[1:])
         for robot in NEW[1:]:
             load.begin(robot)
         async with SwarmClient.connect(NEW[-1], timeout=WAIT_S) as swarm:
@@ -129,7 +129,7 @@ def test_robots_join_a_running_swarm_under_load(processes: ProcessGroup) -> None
             assert await swarm.tasks._stop_time() == 0.9, 'a handler has as long to stop'
             out = next(voter for voter in status.voters if voter != status.leader)
             # A learner can be promoted to a voter.
-            await members('--robot', NEW[-1], '--promote', NEW[-1], '--demote', out)
+            await change(*members, '--robot', NEW[-1], '--promote', NEW[-1], '--demote', out)
             while NEW[-1] not in (await swarm.status()).voters:
                 await asyncio.sleep(0.2)
             while not set(NEW) <= set(load.workers):

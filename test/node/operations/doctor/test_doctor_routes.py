@@ -10,6 +10,7 @@ from rclpy.action import ActionServer
 from rclpy.node import Node
 from rclpy.parameter import Parameter
 from swarm_testing.doctor import doctor
+from swarm_testing.finding_codes import produces
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.robot_processes import RobotProcesses
 
@@ -67,6 +68,7 @@ def check_parameters(probe, reports):
     amcl.destroy_node()
 
 
+@produces('follow-path-missing')
 def test_follow_path_map_and_parameters_of_nav2_are_checked(processes, repository, monkeypatch):
     monkeypatch.setattr(health, 'MISSING_S', 0.0)
     monkeypatch.setattr(health, 'REPORT_S', 0.2)

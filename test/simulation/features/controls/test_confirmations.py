@@ -3,6 +3,7 @@
 import math
 
 from swarm_testing.depot import Depot
+from swarm_testing.finding_codes import produces
 
 from swarm_consensus.features.controls.messages import ConfirmButton
 from swarm_consensus.features.tasks.messages import TaskRequest
@@ -17,6 +18,7 @@ def is_at(depot, location):
     return math.dist(depot.body('robot_1').position, depot.site.location(location).point) < 0.5
 
 
+@produces('confirmation-overdue')
 def test_each_step_waits_through_a_restart_and_park_all_until_it_is_confirmed():
     depot = Depot(1)
     assert depot.add(
@@ -55,6 +57,7 @@ def test_stuck_button_confirms_nothing():
     assert depot.finishes('tray')
 
 
+@produces('load-waiting')
 def test_cancelled_transport_needs_its_load_resolved_and_a_new_pickup_waits_again():
     depot = Depot(1)
     assert depot.add('tray', 'west_1', 'west_2', confirm_pickup=True) and waits_at(depot, 'pickup')

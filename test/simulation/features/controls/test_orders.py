@@ -6,6 +6,7 @@ from random import Random
 
 import pytest
 from swarm_testing.depot import LOCATIONS, Depot
+from swarm_testing.finding_codes import produces
 
 from swarm_consensus.features.controls.messages import ControlRequest, ParkAlarm
 from swarm_consensus.features.missions.messages import MissionRequest
@@ -108,6 +109,7 @@ def test_park_all_clears_the_passages_and_each_load_is_then_delivered_once(robot
     assert depot.fleet.floor.robot_contacts == 0
 
 
+@produces('order-failed')
 def test_stop_overrides_park_all_and_a_dead_robot_is_not_reported_as_parked():
     depot = Depot(3)
     assert depot.order('robot_1', 'GO_TO', 'west_2') and arrives(depot, 'robot_1')
@@ -123,6 +125,7 @@ def test_stop_overrides_park_all_and_a_dead_robot_is_not_reported_as_parked():
     assert depot.run(70, lambda: 'robot_3' in depot.findings().get('order-failed', ''))
 
 
+@produces('alarm-pending')
 def test_alarm_without_a_quorum_is_a_finding_and_parks_the_fleet_later():
     depot = Depot(2)
     depot.fleet.power_off('robot_2')
@@ -134,6 +137,7 @@ def test_alarm_without_a_quorum_is_a_finding_and_parks_the_fleet_later():
     assert not depot.run(10, lambda: depot.state.controls.parked)
 
 
+@produces('fleet-parked')
 def test_mission_keeps_its_robot_while_all_park_and_starts_no_step():
     codes = 'missions: [swarm_testing.depot:hold, swarm_testing.depot:nudge]'
     depot = Depot(1, consensus=f'{codes}, activities: [swarm_testing.depot:move]')
@@ -163,6 +167,7 @@ def test_controls_are_refused_while_an_older_release_would_ignore_them():
     assert depot.park_all() and arrives(depot, 'robot_1', 'robot_2')
 
 
+@produces('worker-silent')
 def test_worker_that_has_died_out_of_service_is_reported_once_it_should_work():
     depot = Depot(1)
     assert depot.order('robot_1', 'OUT_OF_SERVICE') and arrives(depot, 'robot_1')

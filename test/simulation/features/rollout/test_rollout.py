@@ -1,6 +1,7 @@
 """The swarm's side of a push, in virtual time. The test plays the inference nodes."""
 
 from swarm_testing.depot import MAP, TIMEOUT_NS, Depot
+from swarm_testing.finding_codes import produces
 
 from swarm_consensus.core.base.blobs import cut
 from swarm_consensus.core.subjects.messages import BeliefSeen
@@ -54,6 +55,7 @@ def believe(depot, robot, labels):
     depot.run(3)
 
 
+@produces('model-behind')
 def test_no_decision_mixes_the_labels_of_two_files():
     depot = fleet()
     believe(depot, 'robot_1', OLD)

@@ -5,6 +5,7 @@ import math
 from pathlib import Path
 
 import pytest
+from swarm_testing.finding_codes import produces
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
@@ -155,6 +156,7 @@ def test_a_robot_holds_less_only_if_its_file_and_a_covariance_allow_it(
 
 
 @pytest.mark.slow
+@produces('floor-too-narrow')
 def test_a_robot_without_a_way_to_more_room_is_a_finding_until_the_other_moves():
     floor = Floor(r1=WEST, r2=EAST)
     floor.stuck.add('r2')

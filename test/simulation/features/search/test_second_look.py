@@ -5,6 +5,7 @@ import math
 from random import Random
 
 import pytest
+from swarm_testing.finding_codes import produces
 from swarm_testing.seeds import half_in_soak
 from swarm_testing.simulations.search import Searchers, scripted
 
@@ -82,6 +83,7 @@ def test_reflection_is_not_there_and_does_not_hide_a_later_object(tmp_path):
 
 
 @pytest.mark.slow
+@produces('question-waiting')
 def test_person_gets_the_images_and_can_correct_the_answer(tmp_path):
     searchers = watching(tmp_path, lambda _: {'crate': 0.4}, 2, 'second_look_views: 1')
     question = settled(searchers)

@@ -3,6 +3,7 @@
 from contextlib import closing
 
 import pytest
+from swarm_testing.finding_codes import produces
 from swarm_testing.simulations.search import Pillar, Searchers, scripted
 
 from swarm_consensus.core.base.units import SECOND
@@ -66,6 +67,7 @@ def test_floor_behind_an_unknown_obstacle_is_unseen_or_the_result_warns(tmp_path
 
 
 @pytest.mark.slow
+@produces('search-stalled')
 def test_search_without_a_camera_is_reported_and_sees_nothing(tmp_path):
     searchers = Searchers(tmp_path, robots=1, **ROOM)
     searchers.blind.add('robot_1')
@@ -128,6 +130,7 @@ def test_search_continues_from_a_backup(tmp_path):
 
 
 @pytest.mark.slow
+@produces('second-look-inactive')
 def test_older_format_refuses_searches_and_reports_second_looks(tmp_path):
     searchers = Searchers(tmp_path, robots=1, more='second_look: true, format_max: 22', **ROOM)
     assert 'need format 23' in searchers.change(SearchOrder()).reason

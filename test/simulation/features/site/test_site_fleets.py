@@ -12,6 +12,7 @@ from swarm_testing.drawn_sites import (
     write_map,
     write_swarm,
 )
+from swarm_testing.finding_codes import produces
 from swarm_testing.sized_fleets import ACROSS_THE_DOOR, MIR100, WORLDS, deliveries, sized_shift
 
 from swarm_consensus.cli.main import main
@@ -139,6 +140,7 @@ def test_robot_leaves_a_keepout_zone_by_a_short_way_and_works(tmp_path):
 
 
 @pytest.mark.parametrize(('y_m', 'right_of_way'), [(2.0, True), (4.7, False)])
+@produces('worker-paused')
 def test_robot_that_cannot_leave_a_keepout_zone_says_so(tmp_path, y_m, right_of_way):
     world = OneRobot(tmp_path, with_zone(tmp_path), (6, y_m, 0), right_of_way)
     world.add('a')

@@ -6,6 +6,7 @@ import pytest
 from swarm_testing.depot import DOOR, Depot
 from swarm_testing.depot_checker import TOWED, DepotChecker
 from swarm_testing.depot_storm import DepotStorm
+from swarm_testing.finding_codes import produces
 from swarm_testing.seeds import seeds
 
 from swarm_consensus.features.routes.blockage_watch import BlockageWatch
@@ -169,6 +170,7 @@ def test_spare_vouches_for_neither_the_load_nor_the_floor(down_s, resolution, co
     assert depot.finishes('pallet') and not depot.findings()
 
 
+@produces('robot-replaced')
 def test_spare_that_restarts_before_it_has_a_worker_still_does_not_vouch():
     depot = Depot(3, starts=ONE_WEST_TWO_EAST)
     carry(depot, 'pallet', 'west_1', 'east_3')
@@ -194,6 +196,7 @@ def test_parked_robot_that_has_lost_its_disk_needs_no_person():
 
 
 @pytest.mark.parametrize('keeps_loads', [True, False])
+@produces('transport-may-repeat')
 def test_restored_mission_does_not_repeat_its_pickup(keeps_loads):
     daily = 'schedules: {daily: {every: 24 h, mission: restock}}'
     depot = Depot(1, starts=WEST, consensus=RESTOCK, more=daily)
@@ -216,6 +219,7 @@ def test_restored_mission_does_not_repeat_its_pickup(keeps_loads):
     assert not depot.findings()
 
 
+@produces('load-unknown')
 def test_each_unknown_load_needs_its_own_acknowledgement():
     depot = Depot(2, starts=f'{WEST}, 13.45,1.275,0')
     backup = depot.backup()
@@ -229,6 +233,7 @@ def test_each_unknown_load_needs_its_own_acknowledgement():
 
 
 @pytest.mark.parametrize('is_triggered', [False, True])
+@produces('schedule-stuck')
 def test_run_that_does_not_end_is_a_finding_of_its_schedule(is_triggered):
     daily = 'schedules: {daily: {every: 1 min, at: east_1}}'
     depot = Depot(1, starts=WEST, consensus='schedules_stuck_after: 180', more=daily)

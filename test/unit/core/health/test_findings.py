@@ -5,9 +5,9 @@ from __future__ import annotations
 import ast
 from dataclasses import replace
 from pathlib import Path
-import re
 
 import pytest
+from swarm_testing.finding_codes import documented_codes
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.health.finding import (
@@ -73,7 +73,6 @@ def test_alarms_report_number_of_omitted_findings():
     assert len(lines) == ALARMS_PER_CODE + 1 and lines[-1] == 'and 2 more of the kind a'
 
 
-@pytest.mark.slow
 def test_the_manual_explains_every_code():
     texts = (each.read_text() for each in (ROOT / 'swarm_consensus').rglob('*.py'))
     codes = {
@@ -84,6 +83,5 @@ def test_the_manual_explains_every_code():
         if isinstance(call, ast.Call) and getattr(call.func, 'id', '') == 'Finding' and call.args
         if isinstance(value := call.args[0], ast.Constant)
     }
-    cells = re.findall(r'^\| ([^|]+) \|', (ROOT / 'docs' / 'doctor.md').read_text(), re.MULTILINE)
     assert 'no-quorum' in codes
-    assert codes <= set(re.findall(r'`([a-z0-9-]+)`', ' '.join(cells)))
+    assert codes <= documented_codes()

@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 from swarm_testing.deciding_swarm import DecidingSwarm
+from swarm_testing.finding_codes import produces
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions import ledger
@@ -109,6 +110,7 @@ def test_leader_with_a_shorter_keep_than_the_majority_does_not_erase(keep_s: int
     assert bool(swarm.subjects()) == (keep_s == 0)
 
 
+@produces('keep-not-in-force')
 def test_older_format_forgets_nothing_and_reports_it() -> None:
     swarm = DecidingSwarm('keep: 1', 'format_max: 28', robots=1)
     swarm.propose('sign/1')

@@ -5,6 +5,7 @@ import math
 
 import numpy as np
 import pytest
+from swarm_testing.finding_codes import produces
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
@@ -314,6 +315,7 @@ def test_fall_in_confidence_is_sent_at_once_although_the_label_stays():
         assert site.read().confidence <= true + 0.01
 
 
+@produces('belief-period-too-long')
 def test_long_period_gives_a_finding_that_names_the_settings():
     site = Site(EXPIRES).cameras((0.5, 0.1), (0.5, 0.1), (2.0, 1.0))
     site.show(11, door(0.99))
@@ -322,6 +324,7 @@ def test_long_period_gives_a_finding_that_names_the_settings():
     assert not site.findings('robot_1')
 
 
+@produces('model-too-slow')
 def test_model_that_misses_every_final_decision_gives_a_finding():
     site = Site('revise: never')
     for number in range(10):

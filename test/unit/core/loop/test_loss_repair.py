@@ -7,6 +7,7 @@ from functools import partial
 from random import Random
 
 import pytest
+from swarm_testing.finding_codes import produces
 from swarm_testing.virtual_swarm import VirtualSwarm, policy
 
 from swarm_consensus.core.base.units import MILLISECOND
@@ -120,6 +121,7 @@ def test_a_full_channel_is_offered_about_as_many_packets_as_without_repair(queue
 
 
 @pytest.mark.slow
+@produces('radio-congested')
 def test_congestion_is_reported_and_repair_resumes_after_it_each_time():
     swarm = started(robots=3, loss=0.2)
     for _ in range(2):

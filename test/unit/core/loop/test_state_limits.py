@@ -6,6 +6,7 @@ from typing import get_args, get_type_hints
 
 import pytest
 from swarm_testing.deciding_swarm import DecidingSwarm
+from swarm_testing.finding_codes import produces
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions import ledger
@@ -99,6 +100,7 @@ def command(subject: str) -> Command:
 
 
 @pytest.mark.parametrize('format_max', [28, 29])
+@produces('decisions-filling', 'decisions-full')
 def test_full_ledger_warns_early_and_refuses_only_new_subjects(
     format_max: int, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -143,6 +145,7 @@ def test_ledger_limits_its_bytes(monkeypatch: pytest.MonkeyPatch) -> None:
         assert swarm.propose(subject, value=bytes(size)).status.answered == is_accepted
 
 
+@produces('state-full')
 def test_full_state_refuses_additions_until_data_is_deleted(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
@@ -168,6 +171,7 @@ def test_full_state_refuses_additions_until_data_is_deleted(
     assert change(swarm, Put('new', b'1')).status is Status.DECIDED
 
 
+@produces('state-filling')
 def test_finding_comes_before_the_state_is_full(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(raft_settings, 'STATE_BYTES_MAX', 100_000)
     swarm = DecidingSwarm(consensus='snapshot_entries: 10', robots=1)
@@ -187,6 +191,7 @@ def test_additions_cannot_outrun_the_measurement(monkeypatch: pytest.MonkeyPatch
     assert len(encode_state(swarm.state())) <= 200_000
 
 
+@produces('snapshot-failed')
 def test_state_that_cannot_be_encoded_is_reported_and_the_robot_goes_on() -> None:
     swarm = DecidingSwarm(consensus='snapshot_entries: 10', robots=1)
     swarm.state().ledger.apply(1, 1, command('too long' * 100))

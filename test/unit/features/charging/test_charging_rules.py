@@ -6,6 +6,7 @@ import math
 
 import pytest
 from swarm_testing.charging_hall import CHARGERS, ROADMAP, Hall
+from swarm_testing.finding_codes import produces
 
 from swarm_consensus.features.charging.protocol.battery import BatteryGauge
 from swarm_consensus.features.charging.protocol.board import PREFIX
@@ -89,6 +90,7 @@ def test_emptiest_goes_first_and_a_charged_robot_makes_room():
     assert first.calls[-2:] == ['undock', 'drive'] and math.dist(first.at, second.at) > 1.0
 
 
+@produces('charger-held')
 def test_silent_robot_loses_its_turn_but_not_its_charger():
     hall = Hall(1, 0.1, 0.12, 0.15)
     holder, silent, last = hall.robots
@@ -132,6 +134,7 @@ def test_robot_on_loan_to_a_mission_does_not_charge_early():
         ({'dock_attempts': 3}, {'dock': CallEnd.ABORTED}, 50),
     ],
 )
+@produces('charger-faulty')
 def test_faulty_charger_is_reported_and_retried(options, ends, seconds):
     hall = Hall(1, 0.1, **options)
     (robot,) = hall.robots
@@ -208,6 +211,7 @@ def test_robot_with_an_unknown_level_makes_room_after_the_timeout():
     assert hall.run(25) == ['', 'charging']
 
 
+@produces('robot-stranded')
 def test_robot_that_runs_empty_on_its_way_calls_for_help():
     hall = Hall(1, 0.1)
     (robot,) = hall.robots
@@ -311,6 +315,7 @@ def test_robot_whose_only_charger_is_closed_says_so_and_goes_once_it_is_open():
     assert hall.run(15) == ['charging']
 
 
+@produces('charger-blocked')
 def test_charger_that_cannot_be_reached_is_blocked_and_the_other_one_is_used():
     hall = Hall(2, 0.1, at=(3.0, 7.0))
     (robot,) = hall.robots
@@ -398,6 +403,7 @@ def test_level_that_jumps_on_the_way_is_no_measurement_of_the_range():
     assert robot.charging.meter.measured_m == 0.0
 
 
+@produces('battery-range-differs')
 def test_range_far_from_the_setting_is_a_finding_and_is_not_used():
     hall = Hall(1, 1.0, battery_range=4000.0)
     (robot,) = hall.robots

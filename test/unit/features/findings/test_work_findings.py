@@ -1,6 +1,7 @@
 """Each finding about work is read alone from a swarm on virtual time; healthy work gives none."""
 
 import pytest
+from swarm_testing.finding_codes import produces
 from swarm_testing.mission_driver import MissionDriver
 from swarm_testing.virtual_swarm import VirtualSwarm
 
@@ -99,23 +100,37 @@ def only(fleet, finding, text, robots=()):
     [
         ('task-impossible', 'termal', 14, lambda x: x.add('t', capabilities=('termal',))),
         ('tasks-failed', "'t' expired", 6, lambda x: x.add('t', closes_ms=500, payload_kg=9.0)),
-        ('mission-failed', 'no shelf', 4, lambda x: x.missions.begin('r1', 'm', 'fail')),
-        ('mission-stalled', "its code 'typo'", 36, lambda x: x.missions.begin('r1', 'm', 'typo')),
-        (
-            'mission-stalled',
-            'r9 does not start',
-            36,
-            lambda x: x.missions.begin('r1', 'm', 'step', 'r9'),
-        ),
-        (
-            'mission-stalled',
-            'keeps failing',
-            56,
-            lambda x: x.missions.begin('r1', 'm', 'step', 'r1'),
-        ),
     ],
 )
-def test_all_robots_report_one_finding(finding, text, seconds, cause):
+def test_all_robots_report_a_task(finding, text, seconds, cause):
+    check_all_robots_report(finding, text, seconds, cause)
+
+
+@pytest.mark.slow
+@produces('mission-failed')
+def test_all_robots_report_a_failed_mission():
+    check_all_robots_report(
+        'mission-failed', 'no shelf', 4, lambda x: x.missions.begin('r1', 'm', 'fail')
+    )
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ('mission', 'text', 'seconds'),
+    [
+        (['typo'], "its code 'typo'", 36),
+        (['step', 'r9'], 'r9 does not start', 36),
+        (['step', 'r1'], 'keeps failing', 56),
+    ],
+)
+@produces('mission-stalled')
+def test_all_robots_report_a_stalled_mission(mission, text, seconds):
+    check_all_robots_report(
+        'mission-stalled', text, seconds, lambda x: x.missions.begin('r1', 'm', *mission)
+    )
+
+
+def check_all_robots_report(finding, text, seconds, cause):
     fleet = Fleet()
     cause(fleet)
     fleet.work(seconds)
@@ -124,6 +139,7 @@ def test_all_robots_report_one_finding(finding, text, seconds, cause):
 
 
 @pytest.mark.slow
+@produces('tasks-stalled')
 def test_tasks_stall_while_all_robots_charge():
     fleet = Fleet()
     fleet.states = dict.fromkeys(fleet.swarm.robots, 'charging')
@@ -144,17 +160,25 @@ def test_tasks_stall_while_all_robots_charge():
         ('worker-paused', 'over 30 s: <battery_low>', ['battery_low'] * 18),
         ('worker-paused', 'repeatedly', ['not_localized', ''] * 4),
         ('worker-paused', '<nav2_inactive>', ['nav2_inactive', *[''] * 30]),
-        ('worker-suspect', 'suspect', ['broken'] * 10),
     ],
 )
 def test_a_robot_reports_its_worker(finding, text, states):
     fleet = Fleet()
-    for number, state in enumerate(states):
+    for state in states:
         fleet.states['r1'] = state
-        if state == 'broken':
-            fleet.add(f't{number}')
         fleet.work(2)
     only(fleet, finding, text, ('r1',))
+
+
+@pytest.mark.slow
+@produces('worker-suspect')
+def test_a_robot_that_fails_its_tasks_is_suspect():
+    fleet = Fleet()
+    fleet.states['r1'] = 'broken'
+    for number in range(10):
+        fleet.add(f't{number}')
+        fleet.work(2)
+    only(fleet, 'worker-suspect', 'suspect', ('r1',))
 
 
 @pytest.mark.parametrize(('reason', 'count'), [('Nav2 is inactive', 1), ('the battery is low', 2)])

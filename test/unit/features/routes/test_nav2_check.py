@@ -6,6 +6,7 @@ import json
 import math
 
 import pytest
+from swarm_testing.finding_codes import produces
 import yaml
 
 from swarm_consensus.core.health.finding import Severity, findings_to_text, merged
@@ -132,6 +133,7 @@ def is_sound(nodes, **settings):
 
 
 @pytest.mark.parametrize('controller', CONTROLLERS)
+@produces('nav2-slow')
 def test_stock_nav2_only_costs_speed(controller):
     expected = [
         (SLOW, 'set laser_model_type to "likelihood_field_prob"'),
@@ -282,6 +284,7 @@ def test_nav2_must_check_the_footprint_of_the_site(fleet):
     assert is_sound(nodes, shape=shape)
 
 
+@produces('nav2-assumption', 'nav2-plugin-unknown')
 def test_only_the_selected_plugin_is_checked(fleet):
     nodes = fleet(MPPI)
     nodes[SERVER]['controller_plugins'] = ['Other', 'FollowPath']

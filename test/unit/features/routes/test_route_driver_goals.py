@@ -6,6 +6,7 @@ from unittest.mock import Mock
 
 import numpy as np
 import pytest
+from swarm_testing.finding_codes import produces
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.settings.compose import compose
@@ -198,6 +199,7 @@ def test_robot_of_a_worker_parks_when_its_mission_has_ended(has_worker, next_mis
     assert robot.goal.point == (None if has_worker else HERE)
 
 
+@produces('robot-in-the-way')
 def test_robot_that_a_script_keeps_in_the_way_reports_the_command_that_frees_it():
     robot = Robot(has_worker=True)
     robot.goals.work_s = None

@@ -5,6 +5,7 @@ import math
 import numpy as np
 from PIL import Image
 import pytest
+from swarm_testing.finding_codes import produces
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.cli.main import main
@@ -97,6 +98,7 @@ class Fleet:
 
 
 @pytest.mark.slow
+@produces('robot-lost')
 def test_lost_robot_names_its_passage_and_queue_until_it_is_cleared(settings):
     fleet = Fleet(settings, {'r1': (3.0, 2.0), 'r2': (0.6, 0.6)})
     fleet.go('r1', (4.0, 2.0))
@@ -124,6 +126,7 @@ def test_lost_robot_names_its_passage_and_queue_until_it_is_cleared(settings):
 
 
 @pytest.mark.slow
+@produces('floor-conflict')
 def test_overlapping_claims_are_a_finding_and_cannot_be_cleared(settings):
     fleet = Fleet(settings, {'r1': (2.0, 2.0), 'r2': (2.2, 2.0)})
     fleet.work(12)
@@ -135,6 +138,7 @@ def test_overlapping_claims_are_a_finding_and_cannot_be_cleared(settings):
 
 
 @pytest.mark.slow
+@produces('goal-closed-off')
 def test_goal_behind_a_closed_area_is_a_finding_until_it_is_reopened(settings):
     fleet = Fleet(settings, {'r1': (0.6, 0.6)})
     spill = CloseFloor(closure_of(settings.site, 'spill', 'door', 0.5, 'oil'))
@@ -154,6 +158,7 @@ def test_goal_behind_a_closed_area_is_a_finding_until_it_is_reopened(settings):
 
 
 @pytest.mark.slow
+@produces('right-of-way-inactive')
 def test_right_of_way_that_is_not_in_force_is_a_finding(settings):
     fleet = Fleet(settings, {}, format_max=20)
     fleet.work(32)
@@ -227,15 +232,23 @@ def test_goal_with_very_long_work_is_reached(settings):
 
 
 @pytest.mark.slow
+@produces('localization-poor')
+def test_uncertain_pose_is_a_finding(settings):
+    pose = messages.RoutePose((2.0, 2.0), uncertainty=1.6)
+    check_bad_pose(settings, pose, 'localization-poor', 'lost: its pose is uncertain by 1.60 m')
+
+
+@pytest.mark.slow
 @pytest.mark.parametrize(
-    ('point', 'uncertainty', 'code', 'text'),
-    [
-        ((2.0, 2.0), 1.6, 'localization-poor', 'lost: its pose is uncertain by 1.60 m'),
-        ((4.0, 0.5), 0.0, 'robot-off-map', 'in a wall of site.map, at (4.0, 0.5)'),
-        ((-3.0, 2.0), 0.0, 'robot-off-map', 'outside site.map'),
-    ],
+    ('point', 'text'),
+    [((4.0, 0.5), 'in a wall of site.map, at (4.0, 0.5)'), ((-3.0, 2.0), 'outside site.map')],
 )
-def test_pose_that_does_not_fit_the_site_is_a_finding(settings, point, uncertainty, code, text):
+@produces('robot-off-map')
+def test_pose_that_does_not_fit_the_site_is_a_finding(settings, point, text):
+    check_bad_pose(settings, messages.RoutePose(point, uncertainty=0.0), 'robot-off-map', text)
+
+
+def check_bad_pose(settings, bad, code, text):
     fleet = Fleet(settings, {})
 
     def report(pose, seconds):
@@ -244,19 +257,19 @@ def test_pose_that_does_not_fit_the_site_is_a_finding(settings, point, uncertain
             fleet.work(1)
 
     good = messages.RoutePose((2.0, 2.0), uncertainty=0.7)
-    bad = messages.RoutePose(point, uncertainty=uncertainty)
     for pose, seconds in ((good, 8), (bad, 2), (good, 6)):
         report(pose, seconds)
     assert not fleet.seen
     report(bad, 8)
     found = {each.code: each for each in fleet.findings()}
     # A robot that is too uncertain stops reporting, so the others see it as lost.
-    assert found.keys() == fleet.seen == ({code, 'robot-lost'} if uncertainty else {code})
+    assert found.keys() == fleet.seen == ({code, 'robot-lost'} if bad.uncertainty else {code})
     assert text in found[code].text and found[code].robots == ('r1',)
     report(good, 4)
     assert not fleet.findings()
 
 
+@produces('map-differs')
 def test_maps_differ_by_their_walls_and_not_by_resolution_or_padding(settings):
     floor = settings.site.floor
     walls, padded = floor.walls, np.pad(floor.walls, 10, constant_values=True)

@@ -4,6 +4,7 @@ from contextlib import closing
 import sys
 
 import pytest
+from swarm_testing.finding_codes import produces
 from swarm_testing.schedule_driver import ROBOTS, ROUND, ScheduleDriver, ids, robots_with
 
 from swarm_consensus.core.base.units import SECOND
@@ -105,6 +106,7 @@ def test_refusals():
 
 
 @pytest.mark.slow
+@produces('schedule-failed')
 def test_a_refused_task_is_reported_until_one_begins(monkeypatch):
     driver = started()
     with monkeypatch.context() as patch:
@@ -155,6 +157,7 @@ def test_without_a_majority_of_clocks_the_agreed_time_runs_on_until_a_restart():
 
 
 @pytest.mark.slow
+@produces('schedule-clock')
 def test_clocks_that_all_go_back_repeat_nothing():
     driver = started()
     driver.simulation.clock_errors_s = dict.fromkeys(ROBOTS, -DAY_S)
@@ -227,6 +230,7 @@ def test_replicas_need_no_cron_library(monkeypatch):
 
 
 @pytest.mark.slow
+@produces('schedules-inactive')
 def test_schedules_wait_for_their_format():
     driver = ScheduleDriver(robots=[*robots_with(ROUND)[:2], robots_with('', 'format_max: 21')[2]])
     driver.swarm.run_to(40)

@@ -12,6 +12,7 @@ from typing import Any
 from aiohttp import WSMsgType, web
 from aiohttp.test_utils import TestClient, TestServer
 import pytest
+from swarm_testing.finding_codes import produces
 from swarm_testing.patience import WAIT_S
 
 from swarm_consensus.views.console import changes, feed
@@ -131,6 +132,7 @@ def test_a_stalled_viewer_delays_no_other_and_then_skips_to_the_newest_state(
     serve(test)
 
 
+@produces('dashboard-failed')
 def test_a_failed_panel_loses_its_items_and_becomes_a_finding() -> None:
     async def test(client: TestClient, panel: Counting, _: EmptySwarm) -> None:
         page: dict[str, Any] = {}

@@ -8,6 +8,7 @@ from random import Random
 
 import pytest
 from swarm_testing.agreed_subjects import in_force, start_agreed
+from swarm_testing.finding_codes import produces
 from swarm_testing.virtual_swarm import VirtualSwarm
 
 from swarm_consensus.core.base.units import SECOND
@@ -156,6 +157,7 @@ def test_nothing_is_forgotten_while_a_robot_has_an_older_format() -> None:
     swarm.run_until(lambda: held(swarm, 'goal/a') == {NOTHING}, 10.0)
 
 
+@produces('agreed-subjects-full')
 def test_finding_comes_early_and_new_subjects_are_refused_at_the_limit(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:

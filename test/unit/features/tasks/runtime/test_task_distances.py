@@ -6,6 +6,7 @@ from types import SimpleNamespace
 
 import numpy as np
 import pytest
+from swarm_testing.finding_codes import produces
 from swarm_testing.scripted_workers import ScriptedWorkers
 
 from swarm_consensus.features.site.graph import paths
@@ -83,6 +84,7 @@ def test_robots_with_different_maps_agree_on_one_winner(roadmap, method):
 @pytest.mark.parametrize(
     ('x', 'text'), [(13.5, 'no path to (13.50, 0.00) from r1 at'), (40.0, 'no floor for a robot')]
 )
+@produces('task-impossible')
 def test_an_unreachable_task_says_so_at_once(roadmap, x, text):
     workers = fleet(roadmap)
     workers.says = {name: [WorkerUpdate(Worker(name, 2.0, 0.0))] for name in workers.says}

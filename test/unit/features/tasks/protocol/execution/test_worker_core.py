@@ -2,6 +2,7 @@
 
 import numpy as np
 import pytest
+from swarm_testing.finding_codes import produces
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.features.charging.protocol.battery import BatteryGauge
@@ -188,6 +189,7 @@ def test_gate_stays_open_for_the_goal_of_an_operator():
     assert not robot.core.gate_hold
 
 
+@produces('robot-stuck')
 def test_robot_that_only_recovers_is_reported_until_it_moves():
     robot = Robot()
     robot.begin(90.0)
@@ -199,6 +201,15 @@ def test_robot_that_only_recovers_is_reported_until_it_moves():
         assert codes == ['robot-stuck'] * (recoveries > 3)
     robot.run(1.0, 0.5)
     assert not worker_findings(robot.core, robot.now_ns)
+
+
+@produces('long-wait')
+def test_wait_on_a_route_is_reported_after_five_minutes():
+    robot = Robot()
+    waits = 'waits for robot_3 at door_1'
+    assert not worker_findings(robot.core, robot.now_ns, waits, waited_s=299)
+    (finding,) = worker_findings(robot.core, robot.now_ns, waits, waited_s=300)
+    assert finding.code == 'long-wait' and waits in finding.text
 
 
 @pytest.mark.parametrize(('x_m', 'outcome'), [(0.85, FAILED), (0.55, FAILED), (0.35, DONE)])
