@@ -129,7 +129,7 @@ _RUNTIME = (
     'pyyaml >= 6.0',
     'rich >= 13.0',
     'scipy >= 1.11',
-    'shtab >= 1.7',
+    'shtab >= 1.14.1',
     'zstandard >= 0.22',
 )
 
@@ -148,7 +148,7 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
     # `make docs`.
     'docs': ('furo >= 2024.8', 'myst-parser >= 4.0', 'sphinx >= 8.0'),
     # `swarm feed`: video files and webcams, recordings, conversion of ROS 1 bags.
-    'feed': ('av >= 18', 'mcap >= 1.1', 'rosbags >= 0.11'),
+    'feed': ('av >= 18', 'mcap >= 1.5', 'rosbags >= 0.11'),
     # `make fuzz`.
     'fuzz': ('atheris >= 3.0',),
     # `swarm log export` to Kafka.
@@ -195,7 +195,7 @@ _EXTRAS: dict[str, tuple[str, ...]] = {
     # `network: {link: zenoh}`.
     'zenoh': (_ZENOH,),
     # Browser dashboard and robot recording. Only plotly's JavaScript file is used.
-    'view': ('aiohttp >= 3.9', 'mcap >= 1.1', 'plotly >= 7.1'),
+    'view': ('aiohttp >= 3.9', 'mcap >= 1.5', 'plotly >= 7.1'),
 }
 
 
