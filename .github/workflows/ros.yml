@@ -41,14 +41,14 @@ jobs:
           # shellcheck source=/dev/null
           source "/opt/ros/$ROS_DISTRO/setup.bash"
           colcon build --packages-select swarm_consensus --event-handlers console_direct+
-      - name: Run the launch tests
+      - name: Test
         run: |
           # shellcheck source=/dev/null
           source install/setup.bash
-          colcon test --packages-select swarm_consensus --event-handlers console_direct+ --ctest-args -R '^launch$' --no-tests=error
+          colcon test
           colcon test-result --verbose
 
-  # The tests on the ROS 2 wheels: one part of `make test-all` for each change, and all every night.
+  # All test files, on the ROS 2 wheels. The nightly run also takes all of the rotating cases.
   wheels:
     runs-on: ubuntu-24.04
     timeout-minutes: 300
@@ -60,6 +60,6 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - name: Run the tests
         env:
-          PART: ${{ github.event_name == 'schedule' && 'all' || '' }}
+          ROTATION: ${{ github.event_name == 'schedule' && 'all' || '' }}
         # Network namespaces and mounts need root.
-        run: sudo env PATH="$PATH" PART="$PART" bash .ci/run
+        run: sudo env PATH="$PATH" ROTATION="$ROTATION" bash .ci/run

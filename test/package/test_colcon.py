@@ -1,5 +1,5 @@
 """
-`colcon build` of a clean copy, against the ROS 2 of this environment.
+`colcon build` and `colcon test` of a clean copy, against the ROS 2 of this environment.
 
 The tests locate the result as `ros2 run` and `ros2 launch` do: through the ament index and the
 directories lib/swarm_consensus and share/swarm_consensus of a sourced workspace.
@@ -14,6 +14,7 @@ import shutil
 import subprocess
 import sys
 import sysconfig
+from xml.etree import ElementTree
 
 import pytest
 from swarm_testing.environment import process_environment, without_bootstrap
@@ -24,6 +25,11 @@ from swarm_testing.source_tree import copy_source
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(3600)]
 
 SCRIPTS = Path(sysconfig.get_path('scripts'))
+# Modules of the optional extras, which a robot does not have.
+OPTIONAL_MODULES = (
+    'av confluent_kafka httpx huggingface_hub matplotlib mcap mcp mujoco playwright plotly '
+    'prometheus_client rosbags sklearn tokenizers xdist zenoh'
+).split()
 
 
 def colcon() -> str | None:
@@ -83,6 +89,8 @@ def workspace(
             *(str(colcon()), '--log-base', 'log', 'build'),
             *('--packages-select', 'swarm_consensus', '--event-handlers', 'console_direct+'),
             *('--cmake-args', f'-DPython3_EXECUTABLE={sys.executable}', '-G', 'Ninja'),
+            # The same compiler flags as by default, but more sources in each run of the compiler.
+            '-DCMAKE_BUILD_TYPE=None',
         ],
         env=base_environment,
         cwd=folder,
@@ -151,11 +159,20 @@ def test_ros2_run_executables_print_usage(
     assert 'usage' in sourced(workspace, f'{program} --help', environment).lower()
 
 
-def test_colcon_test_is_configured_to_run_the_test_suite(
-    workspace: Path, environment: dict[str, str]
+def test_plain_colcon_test_passes_without_the_optional_extras(
+    workspace: Path, environment: dict[str, str], tmp_path: Path
 ) -> None:
-    listed = sourced(workspace, 'ctest -N --test-dir build/swarm_consensus', environment)
-    for folder in ('unit', 'smoke', 'node', 'launch'):
-        tests = workspace / 'src' / 'swarm_consensus' / 'test' / folder
-        if any(tests.rglob('test_*.py')):
-            assert f': {folder}\n' in listed, listed
+    for name in OPTIONAL_MODULES:
+        (tmp_path / f'{name}.py').write_text('raise ModuleNotFoundError(__name__, name=__name__)')
+    environment |= {
+        'PYTHONPATH': str(tmp_path),
+        'PYTEST_DISABLE_PLUGIN_AUTOLOAD': '1',
+        'PYTEST_PLUGINS': 'pytest_timeout',
+    }
+    # Only the second command fails if a test has failed.
+    sourced(workspace, 'colcon test && colcon test-result --verbose', environment)
+    results = workspace / 'build' / 'swarm_consensus' / 'test_results' / 'swarm_consensus'
+    for name in ('models', 'maps', 'signatures', 'launch_descriptions', 'main_job'):
+        report = ElementTree.parse(results / f'{name}.xunit.xml')
+        assert report.findall('.//testcase'), name
+        assert not report.findall('.//skipped'), name
