@@ -127,7 +127,7 @@ def test_each_finding_that_needs_an_operator_has_a_button(console: Console) -> N
         const { collection } = await import('/page/store.js');
         // Some buttons appear only in a fleet with a site.
         collection('fleet').set('', {});
-        collection('right_of_way').set('', { manual: [] });
+        collection('right_of_way').set('', { manual: [], denied: [] });
         collection('locations').set('dock', { charger: true });
         collection('areas').set('spill', {});
         const shown = codes.filter((code) => [findingButtons({ code, about: 'a', robots: ['b'] })]
