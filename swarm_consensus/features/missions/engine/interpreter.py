@@ -24,19 +24,18 @@ from swarm_consensus.features.missions.engine.errors import (
 )
 from swarm_consensus.features.missions.engine.handles import ActivityHandle, ChildHandle
 from swarm_consensus.features.missions.engine.loop import RunawayError
+from swarm_consensus.features.missions.engine.matching import matches, matches_except_rounding
 from swarm_consensus.features.missions.engine.payload import pack, unpack
 from swarm_consensus.features.missions.engine.places import begin_of, place_text, waits_at
 from swarm_consensus.features.missions.engine.robots import RobotHandle
 from swarm_consensus.features.missions.engine.run import MissionExecution
 from swarm_consensus.features.missions.engine.texts import describe
 from swarm_consensus.features.missions.protocol.events import (
-    CLOSING_TYPES,
     COMMAND_TYPES,
     ActivityCancelled,
     ActivityCompleted,
     ActivityFailed,
     ActivityLost,
-    ActivityScheduled,
     ActivityStarted,
     ActivityTimedOut,
     CancelRequested,
@@ -63,11 +62,13 @@ class Interpreter(MissionExecution):
 
     :param function: the mission function.
     :param mission_id: ID of the mission.
+    :param exact: whether a difference in rounding halts the run.
     """
 
-    def __init__(self, function: MissionFunction, mission_id: str) -> None:
+    def __init__(self, function: MissionFunction, mission_id: str, *, exact: bool = False) -> None:
         super().__init__(function, mission_id)
         self.mission = Mission(self)
+        self._matches = matches if exact else matches_except_rounding
         self._matched = 0
         # Number of history events scanned, including those not yet processed.
         self._scanned = 0
@@ -212,7 +213,7 @@ class Interpreter(MissionExecution):
                 f'the code {waits}, but event {self.position} of its history is {describe(event)}',
             )
         command, place = pending[0]
-        if not _fits(command, event):
+        if not self._matches(command, event):
             raise NonDeterminismError(
                 place_text(place),
                 self.position,
@@ -294,32 +295,6 @@ class Interpreter(MissionExecution):
             if found:
                 return ', '.join(dict.fromkeys(found))
         return place_text(begin_of(self.function))
-
-
-def _fits(command: MissionCommandEvent, event: MissionCommandEvent) -> bool:
-    """
-    Return whether a command matches the one in the history.
-
-    Timeouts and retry policies may differ; those in the history apply. Closing commands are
-    compared only by type, since nothing follows them.
-    """
-    if type(command) is not type(event):
-        return False
-    if isinstance(event, ActivityScheduled):
-        assert isinstance(command, ActivityScheduled)
-        return (
-            command.number == event.number
-            and command.name == event.name
-            and command.input == event.input
-            and command.robot == event.robot
-            and command.delivery == event.delivery
-        )
-    if isinstance(event, SideEffectRecorded):
-        assert isinstance(command, SideEffectRecorded)
-        return command.number == event.number
-    if type(event) in CLOSING_TYPES:
-        return True
-    return command == event
 
 
 _TAKE: dict[type, Callable[[Interpreter, Any], None]] = {

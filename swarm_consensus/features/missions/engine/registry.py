@@ -18,7 +18,7 @@ from types import CodeType, FunctionType
 from typing import Any
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.features.missions.engine.interpreter import MissionFunction
+from swarm_consensus.features.missions.engine.interpreter import Interpreter, MissionFunction
 from swarm_consensus.features.missions.protocol.bounds import NAME_CHARACTERS_MAX
 
 _WORDS = r'[A-Za-z_]\w*(\.[A-Za-z_]\w*)*'
@@ -37,21 +37,35 @@ class MissionCode:
 
     :param fingerprint: hash of the code, so that a mission halted for diverging from its history
         resumes once the code changes.
+    :param exact: see `Registry`.
     """
 
     name: str
     function: MissionFunction
     fingerprint: int
+    exact: bool = False
+
+    def interpreter(self, mission_id: str) -> Interpreter:
+        """Return a new interpreter of this code."""
+        return Interpreter(self.function, mission_id, exact=self.exact)
 
 
 class Registry:
-    """The missions and activities of one robot."""
+    """
+    The missions and activities of one robot.
+
+    :param exact: whether rounding halts a mission, and only other code resumes it. Recordings of
+        releases before 0.6.0 are replayed in this way.
+    """
 
     def __init__(
         self,
         missions: Mapping[str, str | MissionFunction] | None = None,
         activities: Mapping[str, str | Callable[..., object]] | None = None,
+        *,
+        exact: bool = False,
     ) -> None:
+        self._exact = exact
         self._missions: dict[str, MissionCode] = {}
         self._activities: dict[str, Callable[..., object]] = {}
         for name, mission in (missions or {}).items():
@@ -81,7 +95,7 @@ class Registry:
         if not isinstance(function, FunctionType) or not inspect.iscoroutinefunction(function):
             raise RegistryError(f"mission '{name}' must be an `async def` function")
         _bind(function, f"mission '{name}'", 'mission and input', 2)
-        self._missions[name] = MissionCode(name, function, fingerprint(function))
+        self._missions[name] = MissionCode(name, function, fingerprint(function), self._exact)
 
     def add_activity(self, activity: str | Callable[..., object], name: str = '') -> None:
         """

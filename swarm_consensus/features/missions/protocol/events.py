@@ -45,7 +45,7 @@ class MissionStatus(IntEnum):
     COMPLETED = 2
     FAILED = 3
     CANCELLED = 4
-    # The code diverged from the history; the mission waits for different code.
+    # The code diverged from the history; the mission waits for a robot that can replay it.
     NONDETERMINISTIC = 5
 
     @property

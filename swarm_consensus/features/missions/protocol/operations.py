@@ -52,7 +52,8 @@ class ClaimMission:
     Become the worker of a mission that has lost its worker or needs different code.
 
     :param epoch: the mission's current epoch.
-    :param code: fingerprint of the robot's copy of the mission code.
+    :param code: fingerprint of the robot's copy of the mission code; an unused number if code with
+        that fingerprint has halted the mission, but this robot can replay it.
     """
 
     mission: MissionId

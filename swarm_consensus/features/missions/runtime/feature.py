@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 import hashlib
+from itertools import count
 
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.health.finding import Finding
@@ -58,6 +59,7 @@ from swarm_consensus.features.missions.runtime.lease import MissionLease
 from swarm_consensus.features.missions.runtime.observer import MissionObserver
 from swarm_consensus.features.missions.runtime.requests import MISSIONS, MissionRequests
 from swarm_consensus.features.missions.runtime.robots import MissionRobots
+from swarm_consensus.features.missions.runtime.trials import ReplayTrials
 from swarm_consensus.features.missions.settings import MissionSettings
 from swarm_consensus.features.tasks.protocol.control_values import (
     CONTROL_FORMAT,
@@ -158,7 +160,7 @@ class _Local:
         self.code = code
         self.run = row.run
         self.epoch = row.epoch
-        self.interpreter = Interpreter(code.function, row.mission)
+        self.interpreter = code.interpreter(row.mission)
         self.under_way = False
         self.retry_ns = 0
         self.describe_ns = 0
@@ -199,6 +201,7 @@ class MissionFeature(Feature):
         )
         self._observer.view = self._requests.view_of
         self._locals: dict[str, _Local] = {}
+        self._trials = ReplayTrials(self._advance)
         # Missions to revisit even though they have not changed.
         self._unfinished: dict[str, None] = {}
         # Time since which each mission, or one of its activities, has been free to claim.
@@ -265,7 +268,8 @@ class MissionFeature(Feature):
         self.dormant = not self._core.state.missions.used
         self._observer.installed(outputs)
         # Missions that ended or were forgotten in the meantime produce no other notification.
-        for mission in {**self._locals, **self._free_ns, **dict.fromkeys(sorted(self._mine))}:
+        known = (*self._locals, *self._free_ns, *sorted(self._mine), *self._trials.missions())
+        for mission in dict.fromkeys(known):
             if mission not in self._core.state.missions.running:
                 self._let_go(mission)
 
@@ -345,10 +349,12 @@ class MissionFeature(Feature):
         code = self._registry.mission(row.name)
         if code is None:
             return None
-        if row.status is MissionStatus.NONDETERMINISTIC:
-            # Only a version of the code that has not failed on this history may try again.
-            return None if code.fingerprint in row.codes else code
-        return None if row.lease else code
+        if row.status is not MissionStatus.NONDETERMINISTIC:
+            self._trials.end(row.mission)
+            return None if row.lease else code
+        if code.fingerprint not in row.codes:
+            return code
+        return code if not code.exact and self._trials.passes(row, code) else None
 
     def _has_open_step(self, row: MissionRow) -> bool:
         """Return whether a step waits for any robot, and this robot has its code."""
@@ -397,8 +403,22 @@ class MissionFeature(Feature):
             self._free_ns.pop(mission, None)
             self._unfinished[mission] = None
 
-        claim = ClaimMission(mission, row.epoch, self._robot, lease, code.fingerprint)
+        fingerprint = code.fingerprint
+        if row.status is MissionStatus.NONDETERMINISTIC:
+            # The table of every release refuses a fingerprint that has halted the mission. Code
+            # that has passed its trial therefore claims under an unused one.
+            fingerprint = next(number for number in count(fingerprint) if number not in row.codes)
+        claim = ClaimMission(mission, row.epoch, self._robot, lease, fingerprint)
         self._core.proposals.propose(MISSIONS, claim, ended)
+
+    def _advance(self, interpreter: Interpreter, row: MissionRow) -> bool:
+        """Replay as many events as this step allows; return whether the replay has finished."""
+        before = interpreter.position
+        is_finished = interpreter.advance(row.history, max(1, REPLAY_EVENTS_MAX - self._replayed))
+        self._replayed += interpreter.position - before
+        if not is_finished:
+            self._unfinished[row.mission] = None
+        return is_finished
 
     def _work_on(self, row: MissionRow, now_ns: int, outputs: list[Output]) -> None:
         """Run a mission's code to the end of its history and propose its commands."""
@@ -415,13 +435,7 @@ class MissionFeature(Feature):
             local.interpreter.core = self._core
         interpreter = local.interpreter
         interpreter.locations = locations_of(self._core)
-        before = interpreter.position
-        whole = interpreter.advance(row.history, max(1, REPLAY_EVENTS_MAX - self._replayed))
-        self._replayed += interpreter.position - before
-        if not whole:
-            self._unfinished[mission] = None
-            return
-        if local.under_way:
+        if not self._advance(interpreter, row) or local.under_way:
             return
         if now_ns < local.retry_ns:
             self._unfinished[mission] = None
@@ -429,6 +443,7 @@ class MissionFeature(Feature):
         if interpreter.problem is not None:
             reason = str(interpreter.problem)[:MESSAGE_CHARACTERS_MAX]
             outputs.append(Notice(f"mission '{mission}' was stopped: {reason}", warning=True))
+            self._trials.note_failure(row)
             halt = Halt(mission, row.epoch, local.code.fingerprint, reason)
             self._propose(mission, local, halt, now_ns)
             return
@@ -525,6 +540,7 @@ class MissionFeature(Feature):
         self._claiming.discard(mission)
         self._mine.discard(mission)
         self._robots.drop(mission)
+        self._trials.forget(mission)
 
 
 def _names(signals: Iterable[object]) -> tuple[str, ...]:

@@ -230,7 +230,7 @@ class MissionRequests:
         interpreter = self._running(row)
         own = interpreter is None
         if interpreter is None:
-            interpreter = Interpreter(code.function, row.mission)
+            interpreter = code.interpreter(row.mission)
             interpreter.advance(row.history)
         try:
             if interpreter.problem is not None:
