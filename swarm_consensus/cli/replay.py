@@ -64,18 +64,33 @@ def describe(found: Replayed, quiet: bool = False) -> list[str]:
             *damage,
             '  READ, NOT RUN AGAIN: only the release that recorded it can replay it',
         ]
+    if found.rounding is not None:
+        lines.append(
+            f'  {found.rounding.results} results differ only by rounding, as between processors: '
+            f'by at most {found.rounding.error_max:.2g}'
+        )
     if found.correction is not None:
         return [*lines, *_correction_lines(found, found.correction, quiet), *damage]
+    verdict = 'the replay is ' + ('otherwise the same' if found.rounding else 'identical')
     if found.damage:
         return [
             *lines,
-            f'  DAMAGED {found.seconds:.3f} s after the beginning; the replay is identical up to '
-            'there:',
+            f'  DAMAGED {found.seconds:.3f} s after the beginning; {verdict} up to there:',
             f'    {found.damage}',
         ]
     if found.divergence is None:
-        return [*lines, '  the replay is identical, to the last frame']
-    return [*lines, *_difference_lines('NOT THE SAME', found.divergence)]
+        return [*lines, f'  {verdict}, to the last frame']
+    return [*lines, *_difference_lines('NOT THE SAME', found.divergence), *_platform_lines(found)]
+
+
+def _platform_lines(found: Replayed) -> Iterator[str]:
+    from swarm_consensus.core.recording.rounded import this_platform
+
+    is_foreign = found.platform not in ('', this_platform())
+    if is_foreign:
+        yield f'  recorded on {found.platform}, replayed on {this_platform()}'
+    if is_foreign or found.rounding:
+        yield '  rounding can tip a close comparison; to rule that out, replay on the robot'
 
 
 def _decision_lines(decisions: Sequence[Decision]) -> list[str]:
@@ -154,7 +169,7 @@ def _explain(folders: Sequence[Path], mission: str) -> int:
 
 
 def run(arguments: argparse.Namespace) -> int:
-    """Run the verb; return 0 if identical, 1 if different, 2 for a damaged or invalid file."""
+    """Run the verb; return 0 if the same, 1 if different, 2 for a damaged or invalid file."""
     if arguments.mission is not None:
         return _explain(arguments.file, arguments.mission)
     try:
@@ -164,6 +179,7 @@ def run(arguments: argparse.Namespace) -> int:
         return 2
     from swarm_consensus.core.node.recording import runtime_maker
     from swarm_consensus.core.recording.replay import replay
+    from swarm_consensus.core.recording.rounded import RoundingFilter
     from swarm_consensus.core.transport.errors import KeysError
     from swarm_consensus.features.objects.cli.replay import pages_in
 
@@ -171,7 +187,12 @@ def run(arguments: argparse.Namespace) -> int:
     for path in _files(arguments.file):
         try:
             _refuse_sensor_data(path)
-            found = replay(path, lambda begun: runtime_maker(begun, arguments.keys), pages_in)
+            found = replay(
+                path,
+                lambda begun: runtime_maker(begun, arguments.keys),
+                pages_in,
+                rounding=RoundingFilter(),
+            )
         except (ValueError, KeysError, OSError) as error:
             text = str(error)
             print(text if str(path) in text else f'{path}: {text}', file=sys.stderr)

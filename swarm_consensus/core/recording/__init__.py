@@ -3,6 +3,6 @@ Recording and replay of a robot.
 
 A runtime is fully determined by its settings, its restored storage, its random seed and, for each
 call, the inputs, clock readings and rejected disk writes. All of these are recorded while the robot
-runs. On replay the runtime must produce the same frames and responses; any difference means that
-something has changed.
+runs. On replay the runtime must produce the same frames and responses; any difference beyond
+rounding (rounded.py) means that something has changed.
 """

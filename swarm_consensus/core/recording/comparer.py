@@ -8,6 +8,7 @@ import re
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.recording.former_names import FORMER_NAMES, FORMER_TEXTS
+from swarm_consensus.core.recording.rounded import RoundingFilter
 from swarm_consensus.core.recording.tape import Sent
 from swarm_consensus.core.subjects.messages import DecisionMade, DecisionRepeated
 
@@ -60,10 +61,12 @@ class Diverged(Exception):
         return Divergence(call, seconds, self.what, self.recorded, self.replayed)
 
 
-def compare_outputs(recorded: Sequence[str], replayed: Sequence[str]) -> None:
+def compare_outputs(
+    recorded: Sequence[str], replayed: Sequence[str], rounding: RoundingFilter | None = None
+) -> None:
     """Raise `Diverged` at the first output that differs."""
     for old, new in zip_longest(recorded, replayed, fillvalue=NO_OUTPUT):
-        if not same_output(old, new):
+        if not same_output(old, new, rounding):
             raise Diverged('tells', old, new)
 
 
@@ -73,9 +76,13 @@ def compare_frames(recorded: Sequence[Sent], replayed: Sequence[Sent]) -> None:
         raise Diverged('sends frames', _frames(recorded), _frames(replayed))
 
 
-def same_output(recorded: str, replayed: str) -> bool:
-    """Return whether two outputs differ at most in names and wording."""
-    return recorded == replayed or _comparable(recorded) == _comparable(replayed)
+def same_output(recorded: str, replayed: str, rounding: RoundingFilter | None = None) -> bool:
+    """Return whether two outputs differ at most in names, wording and accepted rounding."""
+    if recorded == replayed:
+        return True
+    old = _comparable(recorded)
+    new = _comparable(replayed)
+    return old == new or (rounding is not None and rounding.accepts(old, new))
 
 
 def type_of(output: str) -> str:
@@ -87,12 +94,12 @@ def type_of(output: str) -> str:
     return FORMER_NAMES.get(name, name)
 
 
-def _comparable(output: str) -> tuple[str, str]:
+def _comparable(output: str) -> str:
     """Return an output's type, and its content without log text, former wording or nested names."""
     output = _NOTICE_TEXT.sub('Notice(', output)
     for former, now in FORMER_TEXTS.items():
         output = output.replace(former, now)
-    return type_of(output), _NESTED_NAME.sub(r'\1', output.partition('(')[2])
+    return type_of(output) + '(' + _NESTED_NAME.sub(r'\1', output.partition('(')[2])
 
 
 def _frames(frames: Sequence[Sent]) -> str:

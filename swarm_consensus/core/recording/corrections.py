@@ -32,6 +32,7 @@ from swarm_consensus.core.recording.comparer import (
     type_of,
 )
 from swarm_consensus.core.recording.recorder import Make
+from swarm_consensus.core.recording.rounded import RoundingFilter
 from swarm_consensus.core.runtime.ports import Clock, Transport
 from swarm_consensus.core.runtime.wire import MESSAGE_KINDS
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
@@ -133,10 +134,13 @@ class CorrectionComparer:
     :ivar first: the first difference that the correction explains; None if there is none yet.
     """
 
-    def __init__(self, robot: UncorrectedRobot) -> None:
+    def __init__(self, robot: UncorrectedRobot, rounding: RoundingFilter | None = None) -> None:
+        self._rounding = rounding
         self._robot = robot
         self._is_affected = robot.differs_from_boot
-        self._streams: defaultdict[str, _OutputStream] = defaultdict(_OutputStream)
+        self._streams: defaultdict[str, _OutputStream] = defaultdict(
+            lambda: _OutputStream(rounding)
+        )
         self.first: Divergence | None = None
 
     def compare(
@@ -154,7 +158,7 @@ class CorrectionComparer:
             self._is_affected |= self._robot.detector.has_evidence
             self._is_affected |= any(type(item) is BeliefSeen for item in inputs)
             try:
-                compare_outputs(old, new)
+                compare_outputs(old, new, self._rounding)
                 compare_frames(recorded.frames, replayed.frames)
                 return
             except Diverged as diverged:
@@ -179,7 +183,8 @@ class CorrectionComparer:
 class _OutputStream:
     """Pairs the recorded and replayed outputs of one type, up to the first unexplained pair."""
 
-    def __init__(self) -> None:
+    def __init__(self, rounding: RoundingFilter | None) -> None:
+        self._rounding = rounding
         # The outputs of the side that is ahead, as (call, seconds, text).
         self._unpaired: deque[tuple[int, float, str]] = deque()
         self._recording_is_ahead = False
@@ -202,7 +207,7 @@ class _OutputStream:
     def _pair(self, later: str) -> None:
         call, seconds, earlier = self._unpaired.popleft()
         old, new = (earlier, later) if self._recording_is_ahead else (later, earlier)
-        if not (same_output(old, new) or _is_result(old) or _is_result(new)):
+        if not (same_output(old, new, self._rounding) or _is_result(old) or _is_result(new)):
             self._difference = Divergence(call, seconds, 'tells', old, new)
 
 

@@ -15,12 +15,14 @@ from swarm_consensus.core.loop.robot import RobotRuntime, input_types
 from swarm_consensus.core.raft.entry import Restored
 from swarm_consensus.core.recording.former_names import FORMER_NAMES, FORMER_QUALIFIED_NAMES
 from swarm_consensus.core.recording.journal import JournalWriter
+from swarm_consensus.core.recording.rounded import this_platform
 from swarm_consensus.core.recording.tape import Tape, TapedClock, TapedStorage, TapedTransport
 from swarm_consensus.core.recording.values import ValueFormError, Values
 from swarm_consensus.core.runtime.ports import Clock, Transport
 from swarm_consensus.core.runtime_types.events import Input, Notice, Output
 from swarm_consensus.core.storage.port import Storage
 from swarm_consensus.core.storage.recovery import Opened
+from swarm_consensus.core.transport.codec import tapped_encoding
 from swarm_consensus.core.transport.frame import TrafficClass
 
 # Version of the recording format; other versions are rejected.
@@ -105,6 +107,7 @@ class RecordedRuntime:
             'records': VALUES.plain(tuple(opened.records)),
             'records_lost': opened.records_lost,
             'before': opened.before,
+            'platform': this_platform(),
             # The seed is too large for a msgpack integer.
             'seed': seed.to_bytes(SEED_BITS // 8, 'big'),
         }
@@ -114,13 +117,15 @@ class RecordedRuntime:
         """See RobotRuntime."""
         outputs: list[Output] = []
         try:
-            outputs = self._runtime.step(inputs)
+            with tapped_encoding(self._tape.note_message):
+                outputs = self._runtime.step(inputs)
         finally:
             self._write(
                 RecordedCall.STEP,
                 lambda: [VALUES.plain(item) for item in inputs],
                 lambda: [repr(output) for output in outputs],
                 lambda: self._tape.slow,
+                lambda: self._tape.messages,
             )
         return self._with_problem(outputs)
 

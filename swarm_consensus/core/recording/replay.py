@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import ast
 from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import replace
 from pathlib import Path
 from random import Random
@@ -37,11 +37,13 @@ from swarm_consensus.core.recording.corrections import (
 )
 from swarm_consensus.core.recording.journal import JournalDamaged, JournalError, read_journal
 from swarm_consensus.core.recording.recorder import FORMAT, VALUES, Make, RecordedCall
+from swarm_consensus.core.recording.rounded import RoundingFilter, RoundingSummary
 from swarm_consensus.core.recording.tape import Sent, sent
 from swarm_consensus.core.runtime_types.events import Input, Output
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.storage.port import RecordsCopy, Recovered
 from swarm_consensus.core.subjects.messages import DecisionMade
+from swarm_consensus.core.transport.codec import tapped_encoding
 from swarm_consensus.core.transport.frame import Frame
 
 # Matches a string literal, which is left unchanged, or an Enum member with its number.
@@ -72,8 +74,9 @@ def decision_in(output: str) -> Decision | None:
 _INVALID = (ValueError, TypeError, LookupError, RecursionError, msgspec.MsgspecError)
 # The start of each call: its method, clock readings, rejected writes and sent frames.
 _Taped = tuple[RecordedCall, list[int], list[int], list[Sent]]
-# The rest of a step: inputs, outputs and slow writes. Earlier releases lack the last.
-_STEP_PARTS = (list[Any], list[str], list[int])
+# The rest of a step: inputs, outputs, slow writes and messages with floats. Earlier releases lack
+# the last one or two.
+_STEP_PARTS = (list[Any], list[str], list[int], list[bytes])
 # A recorded step that is at most this late counts as the planned wake-up.
 _WAKE_DELAY_NS_MAX = 10 * MILLISECOND
 # The rest of a longer gap between two steps is replayed as a stall.
@@ -92,6 +95,7 @@ class Begun:
     records_lost: bool
     seed: int
     before: int | None
+    platform: str = ''
 
 
 @value
@@ -112,6 +116,8 @@ class Replayed:
         not run.
     :param correction: the differences since a result that this release corrects; None if there is
         no such result.
+    :param rounding: the differences that were accepted as rounding; None if there were none.
+    :param platform: the recorded robot's processor and numpy; '' before release 0.6.0.
     """
 
     robot: str
@@ -126,6 +132,8 @@ class Replayed:
     extracted: tuple[Any, ...] = ()
     other_release: bool = False
     correction: Correction | None = None
+    rounding: RoundingSummary | None = None
+    platform: str = ''
 
 
 class OtherRelease(ValueError):
@@ -259,6 +267,7 @@ class _Calls:
             whole=self._last is RecordedCall.FAREWELL,
             divergence=None,
             damage=self._damage,
+            platform=self.begun.platform,
         )
 
 
@@ -266,6 +275,8 @@ def replay(
     path: Path,
     make: Callable[[Begun], Make],
     extract: Callable[[Begun, Iterable[Input | Output]], Iterable[object]] = lambda *_: (),
+    *,
+    rounding: RoundingFilter | None = None,
 ) -> Replayed:
     """
     Replay a recording up to its end, the first corruption or the first divergence.
@@ -275,6 +286,8 @@ def replay(
     :param make: returns the runtime factory for the recording's header. If it raises
         `OtherRelease`, the recording is only read.
     :param extract: returns the values to keep from the inputs and outputs of one step.
+    :param rounding: a new filter, to accept the rounding of another processor; None compares every
+        bit.
     :raises JournalError: if the file is not a recording, its content is invalid, or the runtime
         raises an exception; the message then has the traceback.
     :raises OSError: if the file cannot be read.
@@ -286,7 +299,7 @@ def replay(
         return _read(calls)
     corrections = None
     if isinstance(make_runtime, UncorrectedRobot):
-        corrections = CorrectionComparer(make_runtime)
+        corrections = CorrectionComparer(make_runtime, rounding)
     world = _World()
     decisions: list[Decision] = []
     extracted: list[object] = []
@@ -304,17 +317,20 @@ def replay(
                 inputs = (
                     [VALUES.value(item) for item in more[0]] if call is RecordedCall.STEP else []
                 )
+                if rounding is not None:
+                    rounding.begin(more[3] if len(more) > 3 else ())
             outputs: list[Output] = []
             if corrections and corrections.first and previous is RecordedCall.SLEEP and times:
                 outputs += _run_timers(runtime, world, until_ns=times[0])
             # Recordings from earlier releases lack the list of slow writes.
             world.begin(times, full, more[2] if len(more) > 2 else ())
-            outputs += _run(runtime, call, previous, inputs)
+            with tapped_encoding(rounding.message) if rounding else nullcontext():
+                outputs += _run(runtime, call, previous, inputs)
             previous = call
             old = _effects(recorded)
             new = CallEffects([repr(output) for output in outputs], world.sent)
             if corrections is None:
-                compare_outputs(old.outputs, new.outputs)
+                compare_outputs(old.outputs, new.outputs, rounding)
                 compare_frames(old.frames, new.frames)
             else:
                 corrections.compare(calls.number, calls.seconds, inputs, old, new)
@@ -335,7 +351,10 @@ def replay(
         # The recorded peers answer frames that the corrected robot has never sent.
         divergence = Divergence(calls.number, calls.seconds, 'crashes', 'unknown', repr(error))
     result = replace(
-        calls.result(world.frames, decisions), divergence=divergence, extracted=(*extracted,)
+        calls.result(world.frames, decisions),
+        divergence=divergence,
+        extracted=(*extracted,),
+        rounding=rounding.summary if rounding else None,
     )
     if corrections is None or corrections.first is None:
         return result
@@ -412,6 +431,7 @@ def _begun(path: Path, first: Any) -> Begun:
             int.from_bytes(data['seed'], 'big'),
             # The first release neither recorded nor used this field.
             data.get('before'),
+            msgspec.convert(data.get('platform', ''), str),
         )
     except JournalError:
         raise

@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 import hashlib
 
+from swarm_consensus.core.recording.rounded import may_be_rounded
 from swarm_consensus.core.runtime.ports import Clock, Transport
 from swarm_consensus.core.storage.errors import StorageFull
 from swarm_consensus.core.storage.port import Storage
@@ -33,6 +34,7 @@ class Tape:
     :param writes: number of disk writes.
     :param full: zero-based indexes of the writes that the disk rejected.
     :param slow: indexes of the writes during which the robot sent heartbeats, once per occurrence.
+    :param messages: the encoded messages that have floats; see rounded.py.
     """
 
     times: list[int] = field(default_factory=list)
@@ -40,6 +42,13 @@ class Tape:
     full: list[int] = field(default_factory=list)
     slow: list[int] = field(default_factory=list)
     sent: list[Sent] = field(default_factory=list)
+    messages: list[bytes] = field(default_factory=list)
+
+    def note_message(self, message: bytes) -> bytes:
+        """Keep an encoded message if a replay may need it, and return it unchanged."""
+        if may_be_rounded(message):
+            self.messages.append(message)
+        return message
 
     def clear(self) -> None:
         """Reset the tape for the next call."""
@@ -47,6 +56,7 @@ class Tape:
         self.full.clear()
         self.slow.clear()
         self.sent.clear()
+        self.messages.clear()
         self.writes = 0
 
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import KeysView
 from dataclasses import dataclass
+import math
 
 from swarm_consensus.core.decisions.types import (
     Command,
@@ -29,6 +30,8 @@ from swarm_consensus.core.state.replicated import ReplicatedState
 REPAIR_PERIODS = 5
 # After the log has refused a verdict, the next attempt waits this many times `proposal_timeout`.
 REFUSAL_TIMEOUTS = 10
+# In a replay on another processor, the log has the recorded confidence, whose last bits differ.
+_CONFIDENCE_ERROR = 1e-12
 
 
 @dataclass(slots=True)
@@ -117,9 +120,10 @@ class CommitAttempts:
         if attempt is None or attempt.command is None:
             return None
         command = attempt.command
-        proposed = (command.proposer, command.choice, command.confidence, command.voters)
-        decided = (decision.proposer, decision.choice, decision.confidence, decision.voters)
-        return attempt.votes if proposed == decided else None
+        proposed = (command.proposer, command.choice, command.voters)
+        decided = (decision.proposer, decision.choice, decision.voters)
+        is_close = math.isclose(command.confidence, decision.confidence, rel_tol=_CONFIDENCE_ERROR)
+        return attempt.votes if proposed == decided and is_close else None
 
     # -- failures; each attempt publishes only its first -------------------------------------------
 

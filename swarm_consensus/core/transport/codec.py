@@ -13,7 +13,9 @@ for the receiver to count, so that the rest of its batch is not lost.
 from __future__ import annotations
 
 from array import array
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from contextvars import ContextVar
 from pkgutil import resolve_name
 import threading
 from typing import Any, Generic, TypeVar, Union
@@ -31,6 +33,19 @@ KIND_MAX = 2**16 - 1
 _REASON_CHARACTERS_MAX = 200
 # Exceptions that a peer's bytes can cause. msgspec errors are ValueErrors only since 0.21.
 _MALFORMED = (ValueError, msgspec.MsgspecError, RecursionError, OverflowError)
+
+# Features keep their codecs in module constants, so a recording cannot pass in its own.
+_TAP: ContextVar[Callable[[bytes], bytes] | None] = ContextVar('tap', default=None)
+
+
+@contextmanager
+def tapped_encoding(tap: Callable[[bytes], bytes]) -> Iterator[None]:
+    """Pass each message that this thread encodes through `tap`, to record or replay it."""
+    token = _TAP.set(tap)
+    try:
+        yield
+    finally:
+        _TAP.reset(token)
 
 
 @value
@@ -175,7 +190,8 @@ class Codec(Generic[MessageT]):
             self._one.decode(data)
         except (*_MALFORMED, TypeError, AttributeError) as error:
             raise EncodeError(f'{type(message).__name__}: {_short(error, message)}') from error
-        return data
+        tap = _TAP.get()
+        return data if tap is None else tap(data)
 
     def _first_outgoing(self, cls: type) -> tuple[int, Any]:
         for kind, reference in self._deferred.items():

@@ -25,6 +25,7 @@ from swarm_consensus.core.recording.journal import JournalWriter, read_journal
 from swarm_consensus.core.recording.mending import mend
 from swarm_consensus.core.recording.recorder import RecordedRuntime
 from swarm_consensus.core.recording.replay import Begun, replay
+from swarm_consensus.core.recording.rounded import RoundingFilter
 from swarm_consensus.core.runtime_types.events import FrameArrived
 from swarm_consensus.core.storage.memory import MemoryDisk
 from swarm_consensus.core.storage.recovery import open_recovering
@@ -104,7 +105,7 @@ def run(data: bytes) -> None:
     except (msgspec.MsgspecError, ValueError, RecursionError):
         _new_file().write_bytes(data)
     try:
-        found = replay(_FILE, runtime_maker, pages_in)
+        found = replay(_FILE, runtime_maker, pages_in, rounding=RoundingFilter())
     except (ValueError, KeysError):
         pass
     else:
