@@ -208,17 +208,34 @@ def test_repeated_false_detections_are_not_decided_as_objects(processes, tmp_pat
     assert len(decided) <= 3 < len(false), decided
 
 
+def score(run, row):
+    """Return the numbers in a row of the search's table."""
+    return map(int, re.findall(r'\d+', re.search(f'{row}(.*%.*)', run.output)[1]))
+
+
 @pytest.mark.alone
-def test_the_search_finds_the_objects_although_the_leader_is_killed(processes, tmp_path):
+def test_the_search_demo_reports_its_result_at_a_time_limit(processes, tmp_path):
     gazebo.require()
     demo = recipe(readme_command('make demo-gazebo'))
-    run = processes.start([*demo, '--animation', str(tmp_path / 'search.gif')], 'swarm sim')
+    options = ['--robots', '2', '--seconds', '12', '--animation', str(tmp_path / 'search.gif')]
+    run = processes.start([*demo, *options], 'swarm sim')
+    assert run.wait(2 * WAIT_S) == 1
+    assert 'the search did not finish within 12 s' in run.output
+    time_s, seen, *_ = score(run, 'swarm of 2')
+    assert time_s >= 12 and 0 < seen < 80
+    assert 'of 2 robots have the same map' in run.output
+    assert not re.search(r'\[INFO]|XMLPARSER|Traceback', run.output)
+    assert Gif.open(tmp_path / 'search.gif').n_frames > 2
+
+
+@pytest.mark.soak
+@pytest.mark.alone
+def test_the_search_finds_the_objects_although_the_leader_is_killed(processes, tmp_path):
+    run = gazebo.start(processes, '--animation', tmp_path / 'search.gif')
     assert run.wait(7 * WAIT_S) == 0
     assert 'consensus_node died (SIGKILL)' in run.output
-    (time_s, seen, _, right, false), (alone_s, seen_alone, *_) = (
-        map(int, re.findall(r'\d+', re.search(f'{row}(.*%.*)', run.output)[1]))
-        for row in ('swarm of 3', 'one robot')
-    )
+    time_s, seen, _, right, false = score(run, 'swarm of 3')
+    alone_s, seen_alone, *_ = score(run, 'one robot')
     assert seen >= 80 and right >= 7 and false <= 1
     # One robot stops early only if it has finished.
     assert seen_alone >= (20 if alone_s >= time_s else 80)

@@ -10,7 +10,7 @@ from pathlib import Path
 import re
 import sys
 import time
-from typing import Any, TypeVar
+from typing import Any
 
 import numpy as np
 import pytest
@@ -21,6 +21,7 @@ from swarm_testing.fleet import on_hosts
 from swarm_testing.keyed_swarm import OPERATOR, write_keys_section
 from swarm_testing.namespaces import Hosts, Namespaces
 from swarm_testing.patience import WAIT_S
+from swarm_testing.polling import wait_until
 from swarm_testing.processes import Process, ProcessGroup
 from swarm_testing.robot_processes import RobotProcesses
 import yaml
@@ -32,7 +33,6 @@ from swarm_consensus.examples.demo.digits import TrainedModel, train
 from swarm_consensus.examples.demo.show import DemoOptions, swarm_yaml
 from swarm_consensus.examples.demo.views import look, scene_of, view_of
 
-T = TypeVar('T')
 Picture = dict[str, Any]
 SWARM = [sys.executable, '-m', 'swarm_consensus.cli.main']
 FETCH = 'swarm_consensus.examples.fetch_mission'
@@ -52,20 +52,6 @@ MEASURED = {
     *('bytes_per_second', 'one_copy_bytes_per_second', 'waiting_bytes', 'coalesced', 'probability'),
     *('added_s', 'since_s', 'history_length', 'incarnation', 'why', 'oldest_age_s', 'asked_s'),
 }
-
-
-def until(condition: Callable[[], T]) -> T:
-    """Return the first true result of a condition; a failed assertion is retried too."""
-    deadline = time.monotonic() + WAIT_S
-    while True:
-        try:
-            result = condition()
-            assert result
-            return result
-        except AssertionError:
-            if time.monotonic() > deadline:
-                raise
-        time.sleep(0.3)
 
 
 class Site:
@@ -118,7 +104,7 @@ class Site:
             output = self.run('stop', code=1, timeout_s=STOP_S)
             return all(re.search(f'{robot} +unknown: stopped', output) for robot in self.robots)
 
-        until(reported)
+        wait_until(reported)
 
     def start_dashboard(self) -> None:
         token = ('--token-file', str(self._folder / 'token'))
@@ -143,13 +129,7 @@ class Site:
 
     def picture(self, wanted: Callable[[Picture], object]) -> Picture:
         """Return the first picture that satisfies `wanted`."""
-
-        def satisfying() -> Picture:
-            picture = self.http('picture')
-            assert wanted(picture), json.dumps(picture)
-            return picture
-
-        return until(satisfying)
+        return wait_until(lambda: self.http('picture'), wanted)
 
     def together(self, picture: Picture) -> bool:
         """Return whether the dashboard hears all robots, and they follow one leader."""
@@ -158,7 +138,7 @@ class Site:
 
     def propose(self, choice: str, robot: str) -> None:
         fields = {'subject': 'mode', 'choice': choice, 'robot': robot}
-        until(lambda: self.http('propose', **fields).get('status') == 'DECIDED')
+        wait_until(lambda: self.http('propose', **fields).get('status') == 'DECIDED')
 
     def show(self, model: TrainedModel, number: int) -> None:
         """Show the demo's sign to all cameras, and wait until all robots know the decision."""
@@ -200,8 +180,8 @@ def demo_site(
     return site
 
 
-def work_until_stopped(site: Site, model: TrainedModel) -> Picture:
-    """Decide, run a mission, add a task and stop the fleet; return the picture of the result."""
+def work_until_stopped(site: Site, model: TrainedModel) -> None:
+    """Decide, run a mission, add a task and stop the fleet; the dashboard must show it all."""
     site.start_dashboard()
     site.picture(site.together)
     for number in range(2):
@@ -212,7 +192,7 @@ def work_until_stopped(site: Site, model: TrainedModel) -> Picture:
     site.run('missions', 'signal', 'errand', 'taken', '--robot', site.robots[-2])
     assert 'delivered' in site.run('missions', 'wait', 'errand', '--robot', site.robots[-1])
     site.run('tasks', 'add', 'weld', '3', '4', '--capability', 'torch', '--robot', 'robot_1')
-    until(lambda: site.http('transfer', target='robot_1').get('leader') == 'robot_1')
+    wait_until(lambda: site.http('transfer', target='robot_1').get('leader') == 'robot_1')
     site.stop()
     site.picture(
         lambda p: (
@@ -225,23 +205,21 @@ def work_until_stopped(site: Site, model: TrainedModel) -> Picture:
             and not any(belief['fresh'] for belief in subject(p, 'sign/sign0')['beliefs'])
         )
     )
-    return steady(site)
 
 
 def subject(picture: Picture, name: str) -> dict[str, Any]:
     return next(each for each in picture['subjects'] if each['subject'] == name)
 
 
-def steady(site: Site) -> Picture:
-    """Return a picture whose fields have not changed for three seconds."""
+def steady_fields(site: Site) -> dict[str, object]:
+    """Return the fields of the picture once they have not changed for three seconds."""
 
-    def unchanged() -> Picture:
-        before = site.http('picture')
+    def before_and_after() -> tuple[dict[str, object], dict[str, object]]:
+        before = fields_of(site.http('picture'))
         time.sleep(3.0)
-        assert fields_of(site.http('picture')) == fields_of(before)
-        return before
+        return before, fields_of(site.http('picture'))
 
-    return until(unchanged)
+    return wait_until(before_and_after, lambda both: both[0] == both[1])[0]
 
 
 def fields_of(picture: Picture) -> dict[str, object]:
@@ -290,14 +268,78 @@ def on_a_shared_graph(
     if not _SHARED:
         with watched_hosts(processes, ROBOTS) as (hosts, packets):
             site = demo_site(processes, hosts, tmp_path / 'shared', model, 'shared')
-            picture = work_until_stopped(site, model)
+            work_until_stopped(site, model)
+            fields = steady_fields(site)
         assert {b'rt/robot_1/diary', b'rq/robot_2/proposeRequest', b'rt/rosout'} <= graph_names(
             packets
         )
-        _SHARED.update(fields_of(picture))
+        _SHARED.update(fields)
     return _SHARED
 
 
+@contextmanager
+def private_site(
+    processes: ProcessGroup, folder: Path, model: TrainedModel, *, link: str, robots: int
+) -> Iterator[Site]:
+    """Start the demo's swarm with a station, and check that no robot's graph is on the network."""
+    find_browser()
+    with watched_hosts(processes, robots) as (hosts, packets):
+        site = demo_site(processes, hosts, folder, model, link)
+        # A robot without images tells the others why it has no evidence.
+        assert graph_names([p for p in packets if b'no frame on' not in p]) == set()
+        yield site
+    assert len(packets) > 1000
+    assert {n for n in graph_names(packets) if n[:1] != b'/' or b'diary' in n} == set()
+    # The diagnostics that the dashboard shows quote the names of nodes and topics.
+    asked = f'>{OPERATOR}'.encode()
+    assert graph_names([p for p in packets if asked not in p and b'no frame on' not in p]) == set()
+
+
+def release_and_restart(site: Site, robots: list[str]) -> None:
+    """Release the stop, then restart these robots in turn; the swarm must decide throughout."""
+    site.run('stop', '--release')
+    site.picture(lambda p: not p['stops'])
+    for robot in robots:
+        site.end_robot(robot)
+        site.propose(f'without {robot}', site.robots[site.robots.index(robot) - 1])
+        site.start_robot(robot).wait_for_output('in contact with a quorum')
+        site.picture(site.together)
+        site.propose(f'with {robot}', robot)
+
+
+def check_page(site: Site, *, mode: str, link: str) -> None:
+    robots = len(site.robots)
+    with site.hosts.entered(site.laptop), browser_page() as page:
+        page.goto(f'http://127.0.0.1:{PORT}/#/consensus')
+        counts = {
+            '#robots li[data-state=alive]': robots,
+            '#graph line.both': robots * (robots - 1) // 2,
+            '#detectors tbody tr': robots,
+            f'#newest [data-key=mode] b:text-is("{mode}")': 1,
+        }
+        wait_until(
+            lambda: {each: page.locator(each).count() for each in counts},
+            lambda found: found == counts,
+        )
+        page.click('#tabs a[href="#/map"]')
+        page.click('.map-tools button:text-is("List")')
+        wait_until(lambda: page.locator('.map-list [data-key=Objects] tbody tr').count() == 1)
+        keep_screenshot(page, f'dashboard_on_a_{link}_station')
+
+
+@pytest.mark.rotate(1)
+@pytest.mark.parametrize('link', ['private', 'zenoh'])
+def test_three_robots_work_through_a_station_and_a_restart_of_the_leader(
+    processes: ProcessGroup, tmp_path: Path, model: TrainedModel, link: str
+) -> None:
+    with private_site(processes, tmp_path, model, link=link, robots=3) as site:
+        work_until_stopped(site, model)
+        release_and_restart(site, ['robot_1'])
+        site.show(model, 2)
+        check_page(site, mode='with robot_1', link=link)
+
+
+@pytest.mark.soak
 @pytest.mark.alone
 @pytest.mark.parametrize('link', ['private', 'zenoh'])
 def test_five_robots_work_through_a_station_as_on_a_shared_graph(
@@ -307,47 +349,18 @@ def test_five_robots_work_through_a_station_as_on_a_shared_graph(
     model: TrainedModel,
     link: str,
 ) -> None:
-    with watched_hosts(processes, ROBOTS) as (hosts, packets):
-        site = demo_site(processes, hosts, tmp_path, model, link)
-        # A robot without images tells the others why it has no evidence.
-        assert graph_names([p for p in packets if b'no frame on' not in p]) == set()
+    with private_site(processes, tmp_path, model, link=link, robots=ROBOTS) as site:
         work_until_stopped(site, model)
 
-        def equal() -> bool:
+        def differences() -> list[tuple[str, object, object]]:
             found, shared = fields_of(site.http('picture')), on_a_shared_graph
             paths = sorted(x for x in {*found, *shared} if found.get(x, ...) != shared.get(x, ...))
-            assert not paths, str([(x, found.get(x), shared.get(x)) for x in paths])
-            return True
+            return [(x, found.get(x), shared.get(x)) for x in paths]
 
-        until(equal)
-        site.run('stop', '--release')
-        site.picture(lambda p: not p['stops'])
-
-        for robot, other in zip(site.robots, [*site.robots[1:], site.robots[0]], strict=True):
-            site.end_robot(robot)
-            site.propose(f'without {robot}', other)
-            site.start_robot(robot).wait_for_output('in contact with a quorum')
-            site.picture(site.together)
-            site.propose(f'with {robot}', robot)
+        wait_until(differences, lambda found: not found)
+        release_and_restart(site, site.robots)
         site.show(model, 2)
-        with hosts.entered(site.laptop), browser_page() as page:
-            page.goto(f'http://127.0.0.1:{PORT}/#/consensus')
-            counts = {
-                '#robots li[data-state=alive]': ROBOTS,
-                '#graph line.both': ROBOTS * (ROBOTS - 1) // 2,
-                '#detectors tbody tr': ROBOTS,
-                f'#newest [data-key=mode] b:text-is("with {site.robots[-1]}")': 1,
-            }
-            until(lambda: all(page.locator(each).count() == n for each, n in counts.items()))
-            page.click('#tabs a[href="#/map"]')
-            page.click('.map-tools button:text-is("List")')
-            until(lambda: page.locator('.map-list [data-key=Objects] tbody tr').count() == 1)
-            keep_screenshot(page, f'dashboard_on_a_{link}_station')
-    assert len(packets) > 1000
-    assert {n for n in graph_names(packets) if n[:1] != b'/' or b'diary' in n} == set()
-    # The diagnostics that the dashboard shows quote the names of nodes and topics.
-    asked = f'>{OPERATOR}'.encode()
-    assert graph_names([p for p in packets if asked not in p and b'no frame on' not in p]) == set()
+        check_page(site, mode=f'with {site.robots[-1]}', link=link)
 
 
 def test_a_command_with_its_own_station_stops_a_robot_whose_graph_stays_private(
