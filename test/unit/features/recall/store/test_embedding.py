@@ -1,11 +1,17 @@
-"""Tests of semantic search with a real language model, and of invalid model files."""
+"""Tests of semantic search with a real language model, and of loading model files."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+import os
 from pathlib import Path
+import subprocess
+import sys
 
+import numpy as np
+from onnx import TensorProto, helper, numpy_helper
 import pytest
+from swarm_testing.onnx_models import save_model, value
 
 from swarm_consensus.features.recall.protocol.messages import Memory, Query
 from swarm_consensus.features.recall.store.database import ClaimedScore, MemoryStore
@@ -80,3 +86,36 @@ def test_directory_without_model_is_rejected_with_required_files(tmp_path: Path)
     (tmp_path / 'model.onnx').write_text('no model')
     with pytest.raises(LanguageModelError, match='is not a sentence transformer'):
         Embedder(tmp_path)
+
+
+def test_sentence_vector_is_the_mean_of_its_words_without_the_padding(tmp_path: Path) -> None:
+    tokenizers = pytest.importorskip('tokenizers')
+    words = tokenizers.models.WordLevel({'[PAD]': 0, 'red': 1, 'box': 2}, unk_token='[PAD]')
+    tokenizer = tokenizers.Tokenizer(words)
+    tokenizer.pre_tokenizer = tokenizers.pre_tokenizers.Whitespace()
+    tokenizer.save(str(tmp_path / 'tokenizer.json'))
+    word_vectors = np.array([[9, 9], [3, 0], [0, 4]], np.float32)
+    save_model(
+        tmp_path / 'model.onnx',
+        nodes=[helper.make_node('Gather', ['words', 'input_ids'], ['vectors'])],
+        inputs=[value('input_ids', ['texts', 'tokens'], TensorProto.INT64)],
+        outputs=[value('vectors', ['texts', 'tokens', 2])],
+        weights=[numpy_helper.from_array(word_vectors, 'words')],
+    )
+    vectors = Embedder(tmp_path).embed(['red box', 'box'])
+    assert vectors == pytest.approx(np.array([[0.6, 0.8], [0.0, 1.0]]))
+
+
+def test_downloaded_model_is_found_offline(tmp_path: Path) -> None:
+    pytest.importorskip('huggingface_hub')
+    commit = 'a' * 40
+    cached = tmp_path / 'models--team--words'
+    snapshot = cached / 'snapshots' / commit
+    snapshot.mkdir(parents=True)
+    (cached / 'refs').mkdir()
+    (cached / 'refs' / 'main').write_text(commit)
+    # The library reads these variables when it is imported.
+    environment = os.environ | {'HF_HUB_CACHE': str(tmp_path), 'HF_HUB_OFFLINE': '1'}
+    program = f'from {Embedder.__module__} import model_folder; print(model_folder("team/words"))'
+    output = subprocess.check_output([sys.executable, '-c', program], env=environment, text=True)
+    assert output.strip() == str(snapshot)
