@@ -81,7 +81,9 @@ LOWEST_TESTS: dict[str, tuple[str, ...]] = {
         'core/transport/test_threshold_coin.py::test_curve_arithmetic_matches_scalar_arithmetic',
     ),
     'pyyaml': ('features/site/test_site_files.py::test_map_file_is_read_as_editors_save_it',),
-    'rich': ('views/test_top_screen.py',),
+    'rich': (
+        'views/test_top_screen.py::test_the_overview_shows_activities_findings_decisions_and_keys',
+    ),
     'rosbags': ('cli/feed/test_sources.py',),
     'scikit-learn': ('examples/demo/test_digits.py::test_scans_are_those_that_scikit_learn_loads',),
     'scipy': (
