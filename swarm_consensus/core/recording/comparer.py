@@ -66,7 +66,7 @@ def compare_outputs(
 ) -> None:
     """Raise `Diverged` at the first output that differs."""
     for old, new in zip_longest(recorded, replayed, fillvalue=NO_OUTPUT):
-        if not same_output(old, new, rounding):
+        if not same_output(old, new, rounding=rounding):
             raise Diverged('tells', old, new)
 
 
@@ -76,7 +76,7 @@ def compare_frames(recorded: Sequence[Sent], replayed: Sequence[Sent]) -> None:
         raise Diverged('sends frames', _frames(recorded), _frames(replayed))
 
 
-def same_output(recorded: str, replayed: str, rounding: RoundingFilter | None = None) -> bool:
+def same_output(recorded: str, replayed: str, *, rounding: RoundingFilter | None = None) -> bool:
     """Return whether two outputs differ at most in names, wording and accepted rounding."""
     if recorded == replayed:
         return True

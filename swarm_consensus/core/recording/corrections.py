@@ -207,7 +207,9 @@ class _OutputStream:
     def _pair(self, later: str) -> None:
         call, seconds, earlier = self._unpaired.popleft()
         old, new = (earlier, later) if self._recording_is_ahead else (later, earlier)
-        if not (same_output(old, new, self._rounding) or _is_result(old) or _is_result(new)):
+        if not (
+            same_output(old, new, rounding=self._rounding) or _is_result(old) or _is_result(new)
+        ):
             self._difference = Divergence(call, seconds, 'tells', old, new)
 
 
