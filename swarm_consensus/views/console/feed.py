@@ -44,6 +44,7 @@ class _Viewer:
     brief: bool
     state: EncodedState | None = None
     sending: asyncio.Task[None] | None = None
+    close_code: WSCloseCode = WSCloseCode.OK
 
 
 class ViewerFeed:
@@ -87,6 +88,8 @@ class ViewerFeed:
         await self._disconnect(WSCloseCode.GOING_AWAY)
 
     async def _disconnect(self, code: WSCloseCode) -> None:
+        for viewer in self._viewers:
+            viewer.close_code = code
         await asyncio.gather(*(viewer.socket.close(code=code) for viewer in self._viewers))
 
     async def _serve(self, request: web.Request, follows: _StateOf | None) -> web.StreamResponse:
@@ -110,6 +113,8 @@ class ViewerFeed:
             self._context.watched = bool(self._viewers)
             if viewer.sending is not None:
                 viewer.sending.cancel()
+        # aiohttp 3.9.1 lets this handler end before `_disconnect` sends its code, and sends OK.
+        await viewer.socket.close(code=viewer.close_code)
         return viewer.socket
 
     async def _feed(self) -> None:
