@@ -33,6 +33,8 @@ storage: {folder: state}
 subjects:
   sign: {labels: [stop, go]}
 """
+# By default, launch terminates a node 5 s after SIGINT, which is too early on a slow machine.
+PATIENT_EXIT = {'sigterm_timeout': str(WAIT_S)}
 
 
 class Recorder:
@@ -93,9 +95,9 @@ class Recorder:
         end = time.monotonic() + WAIT_S
         seen = 0
         for step in steps:
-            while not running.done() and time.monotonic() < end and not step():
+            while not (holds := step()) and not running.done() and time.monotonic() < end:
                 await asyncio.sleep(0.05)
-            seen += step()
+            seen += holds
         if not running.done():
             ending = self._service.shutdown()
             if ending is not None:
@@ -125,6 +127,7 @@ def test_nodes_start_named_and_namespaced_and_end_cleanly(
         swarm_file=str(swarm_file),
         use_sim_time='false',
         log_level='debug',
+        **PATIENT_EXIT,
     )
 
     def has_quorum() -> bool:
@@ -172,7 +175,10 @@ def test_inference_can_share_the_process_of_consensus_node(
     shared = 'processes: {shared: true}\ninference: [{subject: sign, model: m.onnx}]\n'
     swarm_file.write_text(FILE.replace('stop, go', 'stop, go, wait') + shared)
     recorder = Recorder(
-        repository / 'launch' / 'robot.launch.py', swarm_file=str(swarm_file), robot='beta'
+        repository / 'launch' / 'robot.launch.py',
+        swarm_file=str(swarm_file),
+        robot='beta',
+        **PATIENT_EXIT,
     )
     name = '/beta/consensus_node'
     loaded = '[beta.inference_node]: m.onnx'

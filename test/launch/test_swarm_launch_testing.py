@@ -33,6 +33,7 @@ ROBOTS = ('robot_1', 'robot_2', 'robot_3')
 
 
 @pytest.mark.launch_test
+@launch_testing.ready_to_test_action_timeout(WAIT_S)
 def generate_test_description() -> tuple[LaunchDescription, dict[str, Any]]:
     """Launch config/swarm.yaml in a domain reserved for the lifetime of this module."""
     reservation = reserve_domain_id()
@@ -42,10 +43,14 @@ def generate_test_description() -> tuple[LaunchDescription, dict[str, Any]]:
     # The listener in this process joins the same domain.
     os.environ.update(variables)
     path = Path(__file__).resolve().parents[2] / 'launch' / 'swarm.launch.py'
+    # By default, launch terminates a node 5 s after SIGINT, which is too early on a slow machine.
+    arguments = [('sigterm_timeout', str(WAIT_S))]
     description = LaunchDescription(
         [
             *(SetEnvironmentVariable(name, value) for name, value in variables.items()),
-            IncludeLaunchDescription(PythonLaunchDescriptionSource(str(path))),
+            IncludeLaunchDescription(
+                PythonLaunchDescriptionSource(str(path)), launch_arguments=arguments
+            ),
             ReadyToTest(),
         ]
     )

@@ -19,6 +19,7 @@ from xml.etree import ElementTree
 import pytest
 from swarm_testing.environment import process_environment, without_bootstrap
 from swarm_testing.executables import EXECUTABLES
+from swarm_testing.readme import readme_command
 from swarm_testing.source_tree import copy_source
 
 # Compiling is slow while other tests run many robots.
@@ -51,8 +52,9 @@ if why_not():
 
 def sourced(workspace: Path, command: str, environment: dict[str, str]) -> str:
     """Run a shell command in the workspace after sourcing it; a failure shows all output."""
+    source = ' '.join(readme_command('source install/setup.bash'))
     result = subprocess.run(
-        ['bash', '-c', f'. install/setup.bash && {command}'],
+        ['bash', '-c', f'{source} && {command}'],
         env=environment,
         cwd=workspace,
         stdout=subprocess.PIPE,
@@ -84,10 +86,11 @@ def workspace(
     """A colcon workspace with the package built in it."""
     folder = tmp_path_factory.mktemp('workspace')
     copy_source(repository, folder / 'src' / 'swarm_consensus')
+    _, *build = readme_command('colcon build --packages-select swarm_consensus')
     result = subprocess.run(
         [
-            *(str(colcon()), '--log-base', 'log', 'build'),
-            *('--packages-select', 'swarm_consensus', '--event-handlers', 'console_direct+'),
+            *(str(colcon()), '--log-base', 'log', *build),
+            *('--event-handlers', 'console_direct+'),
             *('--cmake-args', f'-DPython3_EXECUTABLE={sys.executable}', '-G', 'Ninja'),
             # The same compiler flags as by default, but more sources in each run of the compiler.
             '-DCMAKE_BUILD_TYPE=None',

@@ -20,6 +20,7 @@ from unittest.mock import patch
 
 import pytest
 from swarm_testing.executables import EXECUTABLES
+from swarm_testing.launch_files import ARGUMENTS
 from swarm_testing.manual import PAGES, ROOT, cases, shell_commands, shell_lines, spans
 import yaml
 
@@ -154,12 +155,8 @@ def launches(page: Path) -> list[str]:
 def check_launch(launch: str) -> None:
     file = launch.split()[0]
     assert (ROOT / 'launch' / file).is_file()
-    # The files include each other, and pass their arguments on.
-    declared = {
-        name
-        for each in (ROOT / 'launch').glob('*.launch.py')
-        for name in re.findall(r"DeclareLaunchArgument\(\s*'(\w+)'", each.read_text())
-    }
+    _, names = ARGUMENTS[file.removesuffix('.launch.py')]
+    declared = set(names.split())
     if file == 'nav2_gated.launch.py':
         declared |= {'map', 'params_file'}  # declared by Nav2's bringup
     assert set(re.findall(r'(\w+):=', launch)) <= declared

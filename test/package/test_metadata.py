@@ -266,7 +266,6 @@ def test_no_requirement_replaces_an_accelerated_onnxruntime(
     assert wanted == {'onnxruntime-gpu'}
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize('folder', ['test', 'bench'])
 def test_imports_of_tests_and_figures_are_declared_requirements(
     requirements: ModuleType, folder: str

@@ -12,6 +12,7 @@ ALLOWED = re.compile(
     '|'.join(
         (
             'needs root',
+            'needs Debian on x86-64',
             'no (radio|network namespaces|tmpfs can be mounted) here',
             'comes only with a ROS 2 installation',
             'only what was generated from the list',

@@ -14,6 +14,8 @@ import sys
 
 import pytest
 from swarm_testing.imports import import_statements
+from swarm_testing.launch_files import ARGUMENTS
+from swarm_testing.readme import readme_command
 
 from swarm_consensus.cli.main import main
 from swarm_consensus.core.processes.supervision import EXIT_CONFIGURATION
@@ -24,21 +26,6 @@ from swarm_consensus.simulation.gazebo import installation
 
 ROOT = Path(__file__).resolve().parents[3]
 FILES = {path.name.removesuffix('.launch.py'): path for path in sorted(ROOT.glob('launch/*.py'))}
-SWARM_ARGUMENTS = 'swarm_file robots robot guests use_sim_time simulation log_level respawn view'
-# The required arguments of each file, and all its arguments.
-ARGUMENTS = {
-    'gazebo': (
-        '',
-        'swarm_file world model bridge map_frame tasks headless '
-        'robots robot guests log_level respawn view',
-    ),
-    'nav2_gated': ('', 'namespace cmd_vel_in bringup'),
-    'nav2_sim': ('robot', 'robot namespace cmd_vel_in params_file'),
-    'robot': ('robot', SWARM_ARGUMENTS),
-    'sim': ('', SWARM_ARGUMENTS),
-    'station': ('swarm_file', 'swarm_file name log_level respawn view'),
-    'swarm': ('', SWARM_ARGUMENTS),
-}
 NAV2_SERVERS = {
     'nav2_controller': 'controller_server',
     'nav2_planner': 'planner_server',
@@ -155,7 +142,6 @@ def test_arguments_are_declared_with_descriptions(launch, file):
 @pytest.mark.parametrize(
     ('file', 'arguments', 'expected'),
     [
-        ('swarm', {}, {NODE_A, NODE_B}),
         ('swarm', {'robots': 'b'}, {NODE_B}),
         ('swarm', {'robot': 'a', 'view': 'True'}, {NODE_A, *VIEW_NODES}),
         ('swarm', {'guests': 'scout'}, {'/scout/consensus_node'}),
@@ -170,6 +156,15 @@ def test_the_selected_processes_start_in_the_domain_of_the_swarm(launch, file, a
     assert {process.environment['ROS_DOMAIN_ID'] for process in started.values()} == {'17'}
     # Defaults do not reach later includes.
     assert launch.context.launch_configurations.keys() == {'swarm_file', *arguments}
+
+
+def test_the_command_of_the_readme_starts_all_robots(launch):
+    *_, file, argument = readme_command(
+        'ros2 launch swarm_consensus swarm.launch.py swarm_file:=/path/to/swarm.yaml'
+    )
+    name, _ = argument.split(':=')
+    started = launch.include(file.removesuffix('.launch.py'), **{name: 'team.yaml'})
+    assert started.keys() == {NODE_A, NODE_B}
 
 
 def test_the_example_starts_without_arguments(launch):

@@ -1,0 +1,17 @@
+"""The arguments of the launch files; test_launch_descriptions.py checks this table."""
+
+SWARM_ARGUMENTS = 'swarm_file robots robot guests use_sim_time simulation log_level respawn view'
+# The required arguments of each file, and all its arguments.
+ARGUMENTS = {
+    'gazebo': (
+        '',
+        'swarm_file world model bridge map_frame tasks headless '
+        'robots robot guests log_level respawn view',
+    ),
+    'nav2_gated': ('', 'namespace cmd_vel_in bringup'),
+    'nav2_sim': ('robot', 'robot namespace cmd_vel_in params_file'),
+    'robot': ('robot', SWARM_ARGUMENTS),
+    'sim': ('', SWARM_ARGUMENTS),
+    'station': ('swarm_file', 'swarm_file name log_level respawn view'),
+    'swarm': ('', SWARM_ARGUMENTS),
+}
