@@ -21,6 +21,8 @@ FILES = {
 )
 def test_an_unlisted_skip_fails_only_in_ci(tmp_path, ci, summary):
     shutil.copy(TEST / 'conftest.py', tmp_path)
+    # pytest 7 accepts a path option only if there is a configuration file.
+    (tmp_path / 'pytest.ini').write_text('[pytest]')
     for name, text in FILES.items():
         (tmp_path / name).write_text(text)
     options = ['-q', '--continue-on-collection-errors', '-o', f'pythonpath={TEST / "support"}']
