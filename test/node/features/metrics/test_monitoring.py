@@ -11,13 +11,13 @@ from swarm_testing import hanging_node
 from swarm_testing.commands import swarm
 from swarm_testing.monitoring import (
     dashboard_queries,
-    eventually,
     free_ports,
     get,
     needs_prometheus,
     promtool,
     samples,
 )
+from swarm_testing.polling import wait_until
 from swarm_testing.robot_processes import IN_CONTACT, RobotProcesses
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 
@@ -41,7 +41,7 @@ def test_robot_runs_with_metrics_port_in_use_and_binds_it_once_free(processes):
             probe.wait_for(lambda: 'cannot listen' in probe.diagnostics['robot_1'].message)
         robot.wait_for_output(f'serving metrics at http://127.0.0.1:{port}/metrics')
         assert get(port, '/healthz') == (200, 'ok\n')
-        eventually(lambda: 'no-metrics' not in get(port, '/metrics')[1])
+        wait_until(lambda: 'no-metrics' not in get(port, '/metrics')[1])
         assert scrape(port)['disk_write_duration_seconds_count'] > 0
 
         assert probe.change_state(NODE, Transition.TRANSITION_DEACTIVATE)
@@ -51,9 +51,9 @@ def test_robot_runs_with_metrics_port_in_use_and_binds_it_once_free(processes):
 
         # The robot publishes the decisions of its log again, which are no new ones.
         assert probe.change_state(NODE, Transition.TRANSITION_ACTIVATE)
-        eventually(lambda: get(port, '/healthz')[0] == 200)
+        wait_until(lambda: get(port, '/healthz')[0] == 200)
         assert probe.proposed(probe.propose('robot_1', 'goal', 'g1')).status == DECIDED
-        eventually(lambda: scrape(port)['decisions_total{committed,decided}'] >= 2)
+        wait_until(lambda: scrape(port)['decisions_total{committed,decided}'] >= 2)
         assert scrape(port)['decisions_total{committed,decided}'] == 2
 
         assert probe.change_state(NODE, Transition.TRANSITION_DEACTIVATE)
@@ -78,13 +78,13 @@ def test_liveness_probe_fails_when_the_loop_hangs_in_a_write(processes, tmp_path
         probe.wait_until_ready()
         hang.touch()
         proposal = probe.propose('robot_1', 'map', 'm1')
-        eventually(lambda: 'a disk write is under way' in get(port, '/livez')[1])
+        wait_until(lambda: 'a disk write is under way' in get(port, '/livez')[1])
         status, reason = get(port, '/healthz')
         assert (status, reason.partition(':')[0]) == (503, 'the loop is stuck')
         assert 'has_quorum' not in scrape(port)
         hang.unlink()
         probe.proposed(proposal)
-        eventually(lambda: get(port, '/healthz')[0] == 200)
+        wait_until(lambda: get(port, '/healthz')[0] == 200)
 
 
 @needs_prometheus
@@ -122,7 +122,7 @@ metrics: {{first_port: {web + 1}}}
     def leads(robot: str) -> bool:
         return bool(query(f'swarm_consensus_is_leader{{robot="{robot}"}} == 1'))
 
-    eventually(lambda: query('sum(swarm_consensus_healthy) == 3') and leads('robot_1'))
+    wait_until(lambda: query('sum(swarm_consensus_healthy) == 3') and leads('robot_1'))
     queries = dashboard_queries('zoo')
     with SwarmProbe(robots.names) as probe:
         probe.wait_until_ready()
@@ -132,16 +132,16 @@ metrics: {{first_port: {web + 1}}}
     findings = queries.pop('Findings')
     # This swarm has no routes.
     del queries['Waiting for right of way']
-    eventually(lambda: all(map(query, queries.values())))
+    wait_until(lambda: all(map(query, queries.values())))
     logged = {robot: len(robots[robot].output) for robot in robots.names}
 
     # A transfer on request, the handover back by priority, and a clean shutdown of the leader.
     assert swarm('transfer', 'robot_2', '--robot', 'robot_3', '--timeout', '60')[0] == 0
-    eventually(lambda: scrape(web + 1)['is_leader'])
+    wait_until(lambda: scrape(web + 1)['is_leader'])
     assert robots['robot_1'].interrupt() == 0
-    eventually(lambda: query('swarm_consensus_peer_left{peer="robot_1"}'))
-    eventually(lambda: leads('robot_2') or leads('robot_3'))
-    eventually(lambda: query(findings) and not query('ALERTS{alertname!="SwarmWarning"}'))
+    wait_until(lambda: query('swarm_consensus_peer_left{peer="robot_1"}'))
+    wait_until(lambda: leads('robot_2') or leads('robot_3'))
+    wait_until(lambda: query(findings) and not query('ALERTS{alertname!="SwarmWarning"}'))
     assert not firing('1h')
     for number, robot in enumerate(robots.names, 1):
         assert '[WARN]' not in robots[robot].output[logged[robot] :]
@@ -149,11 +149,11 @@ metrics: {{first_port: {web + 1}}}
 
     robots.kill(['robot_2'])
     robots['robot_3'].wait_for_output('no quorum: 2 of 3 voters')
-    eventually(lambda: 'SwarmNoQuorum' in firing('1m'))
+    wait_until(lambda: 'SwarmNoQuorum' in firing('1m'))
     status, reason = get(web + 3, '/healthz')
     assert status == 503
     assert '[no-quorum] no quorum: 1 of 3 robots heard' in reason
     assert get(web + 3, '/livez')[0] == 200
 
     swarm('stop', '--robot', 'robot_3', '--timeout', '1')
-    eventually(lambda: 'SwarmStopped' in firing('1m'))
+    wait_until(lambda: 'SwarmStopped' in firing('1m'))
