@@ -47,7 +47,7 @@ SET_UP = python=$$(sh build_support/find_python.sh) && \
 	"$$python" build_support/set_up.py $(VENV)
 
 .PHONY: help demo demo-search demo-shift demo-gazebo gazebo test test-all test-downloads test-costs
-.PHONY: check bench evaluation soak fuzz lint docs set-up clean
+.PHONY: test-libraries check bench evaluation soak fuzz lint docs set-up clean
 
 help:  ## this list
 	@echo 'make <target> [ROS=jazzy] [PYTHON=/path/to/python3]'
@@ -78,9 +78,10 @@ gazebo:  ## install Gazebo from conda-forge into build/ (3 GB), unless this mach
 	@$(BIN)/python build_support/install_gazebo.py
 
 TESTS ?=
-PART ?=
+ROTATION ?= all
 PYTEST_ARGS ?=
-# Robots mostly wait, so one more file of their tests runs at a time than there are cores.
+# Robots mostly wait, so one more file of their tests runs at a time than there are cores. With
+# more, each swarm would run for longer, and use more CPU time in all.
 AT_ONCE := $(shell cores=$$(nproc 2>/dev/null || echo 2); echo $$((cores < 5 ? cores + 1 : 6)))
 WITHOUT_ROBOTS := test/package test/simulation test/unit
 # `make soak` and `make test-downloads` run the others.
@@ -93,13 +94,13 @@ OTHER_RUNS := '--beside=-n auto --dist loadscope -m "slow and $(REGULAR)" $(WITH
 	'-n $(AT_ONCE) --dist loadfile -m "not alone and $(REGULAR)" test/node test/launch' \
 	'-m "alone and $(REGULAR)" test/node'
 
-COSTS = build/test-costs/$@$(if $(PART),-$(PART)).jsonl
+COSTS = build/test-costs/$@.jsonl
 # $(call run_tests,RUNS,OPTIONS)
 run_tests = rm -f $(COSTS); $(BIN)/python build_support/run_tests.py $(1) -- \
 	--costs=$(COSTS) $(2) $(PYTEST_ARGS)
 
 # Threads of BLAS wait by spinning, on cores that robots need.
-test test-all test-downloads check soak: export OPENBLAS_NUM_THREADS := 1
+test test-all test-libraries test-downloads check soak: export OPENBLAS_NUM_THREADS := 1
 
 ifeq ($(TESTS),)
 # Style and types do not depend on the distribution.
@@ -109,6 +110,7 @@ test: $(if $(filter kilted,$(ROS)),lint)  ## lint, types, unit tests and robot p
 	echo; \
 	echo 'Left out:'; \
 	echo '  make test-all        test/node, test/launch, and the tests marked slow'; \
+	echo '  make test-libraries  the unit tests on older libraries'; \
 	echo '  make test-downloads  tests that download models'; \
 	echo '  make soak            many more seeds, for hours'; \
 	exit $$status
@@ -118,9 +120,15 @@ test:
 	@$(BIN)/pytest $(TESTS) $(PYTEST_ARGS)
 endif
 
-test-all:  ## all other tests, except soaks and downloads of models (PART=core, features or rest)
+test-all:  ## all other tests, except soaks and downloads of models (ROTATION=n for the choice of CI)
 	@$(SET_UP) demo sim view test bench docs
-	@$(call run_tests,$(OTHER_RUNS),$(if $(PART),--part=$(PART)))
+	@$(call run_tests,$(OTHER_RUNS),$(addprefix --rotation=,$(filter-out all,$(ROTATION))))
+
+test-libraries:  ## the unit tests on the libraries of Ubuntu 24.04, and a few on the lowest versions
+	@$(SET_UP) demo sim view test
+	@status=0; for set in ubuntu lowest; do \
+		$(BIN)/python build_support/libraries.py $$set -n auto --dist loadscope $(PYTEST_ARGS) || status=1; \
+	done; exit $$status
 
 test-downloads:  ## the tests that download models, and PyTorch to export them
 	@$(SET_UP) demo sim view test
@@ -147,7 +155,7 @@ SEED_BASE ?= 1
 soak:  ## the tests marked soak, and many seeds of the simulations and random tests (SEEDS=n SEED_BASE=b)
 	@$(SET_UP) demo sim view test
 	@status=0; \
-	$(BIN)/pytest -m soak || status=1; \
+	$(BIN)/pytest -m 'soak and not download' || status=1; \
 	$(BIN)/swarm simulate --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
 	$(BIN)/swarm simulate --wifi --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \
 	$(BIN)/swarm simulate --agreed --seeds $(SEEDS) --base $(SEED_BASE) || status=1; \

@@ -18,7 +18,7 @@ def passed_to(helper: Callable[..., object], directory: Path = TESTS) -> set[str
         argument.value
         for text in texts
         if f'{helper.__name__}(' in text
-        for function in _regular_functions(ast.parse(text))
+        for function in regular_functions(ast.parse(text))
         for call in ast.walk(function)
         if isinstance(call, ast.Call) and getattr(call.func, 'id', '') == helper.__name__
         for argument in call.args
@@ -26,7 +26,8 @@ def passed_to(helper: Callable[..., object], directory: Path = TESTS) -> set[str
     }
 
 
-def _regular_functions(module: ast.Module) -> list[ast.FunctionDef]:
+def regular_functions(module: ast.Module) -> list[ast.FunctionDef]:
+    """Return the functions of a test file, except the tests that CI never runs."""
     for node in module.body:
         is_mark = isinstance(node, ast.Assign) and ast.unparse(node.targets[0]) == 'pytestmark'
         if is_mark and _IRREGULAR_MARK.search(ast.unparse(node)):

@@ -26,8 +26,8 @@ def seeds(
     """
     Run a test with each of `count` seeds, or half as many in a regular test run.
 
-    The first case has a tenth of the seeds, and at least one. The other cases are marked `slow`.
-    Each case is named after its first seed.
+    The first case has a tenth of the seeds, and at least one. The other cases are marked `slow`,
+    and CI runs one of them in rotation. Each case is named after its first seed.
 
     :param groups: number of parts into which the seeds are cut; they can run in parallel.
     :param soak: extra factor for this test's seed count in a soak run.
@@ -49,6 +49,7 @@ def seeds(
 
     def decorate(test: Callable[..., None]) -> Callable[..., None]:
         @pytest.mark.seeds
+        @pytest.mark.rotate(1, only='seed')
         @pytest.mark.parametrize('seed', cases)
         @wraps(test)
         def each(seed: int, **fixtures: object) -> None:

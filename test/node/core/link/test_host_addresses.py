@@ -65,6 +65,7 @@ def started(hosts: Namespaces, processes) -> RobotProcesses:
     return robots
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('wired', [False, True])
 def test_robot_joins_when_its_network_interface_comes_up_late(hosts, processes, wired):
     """A robot joins once its radio is up, even if also wired, and its nodes still reach it."""
@@ -88,6 +89,7 @@ def test_robot_joins_when_its_network_interface_comes_up_late(hosts, processes, 
         probe.close()
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('fixed_address', [False, True])
 def test_robot_rejoins_after_ip_change_and_stays_stopped(processes, tmp_path, fixed_address):
     def launcher(file, robot):

@@ -58,6 +58,7 @@ def block_multicast(hosts):
         ip('link', 'set', f'{hosts.tag}v{host}', 'type', 'bridge_slave', 'mcast_flood', 'off')
 
 
+@pytest.mark.rotate(2)
 @pytest.mark.parametrize(
     'network',
     [
@@ -132,6 +133,7 @@ def test_cyclone_starts_without_its_interface_and_resolves_a_peer_name_late(proc
         second.wait_for_output('participants 2')
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('link', ['shared', 'private'])
 def test_cloned_host_is_ready_before_its_interface_is_up_and_then_joins(processes, tmp_path, link):
     """Both hosts have the /etc/machine-id of this machine."""

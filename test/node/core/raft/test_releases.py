@@ -63,6 +63,7 @@ asyncio.run(main(sys.argv[1], int(sys.argv[2]), float(sys.argv[3])))
 """
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('release', 'old_format'),
     [

@@ -36,6 +36,7 @@ def run_keys(processes, directory, *options: str) -> tuple[int, str]:
     return done.returncode, done.stdout
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('link', ['shared', 'private'])
 def test_keys_are_admitted_and_revoked_without_a_restart(link, tmp_path):
     with shared_processes(tmp_path) as processes:
@@ -68,6 +69,7 @@ def test_keys_are_admitted_and_revoked_without_a_restart(link, tmp_path):
         robots['robot_2'].wait_for_output('the key of this robot was revoked')
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('link', ['shared', 'private'])
 def test_an_operator_replaces_and_then_revokes_her_own_key(link, tmp_path):
     with shared_processes(tmp_path) as processes:

@@ -265,6 +265,7 @@ def test_robots_of_the_old_swarm_do_not_mix_with_the_restored_ones(tmp_path):
         assert code == 1 and 'r1: the robot belongs to another generation' in errors
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('link', ['private', 'zenoh'])
 def test_backup_through_a_station_needs_permission_and_contains_no_keys(tmp_path, link):
     archive, payload = tmp_path / 'backup.tar', os.urandom(900_000)

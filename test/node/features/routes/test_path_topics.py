@@ -143,6 +143,7 @@ class Driver:
         await self.routes.report_pose(*self.at, uncertainty=self.uncertainty)
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('release', [FOURTH_RELEASE, FIFTH_RELEASE])
 def test_a_released_robot_makes_way_for_wide_floor(processes, tmp_path, repository, release):
     fleet = fleet_of(2, processes, tmp_path, repository)

@@ -122,6 +122,7 @@ def as_an_operator(swarm: GuardedSwarm) -> None:
     assert swarm.inspector.protected() == guarded.Protected(('cliff',), (), tuple(ROBOTS[:2]))
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('link', ['private', 'zenoh'])
 def test_only_a_valid_key_with_the_right_changes_anything(processes, tmp_path, link: str) -> None:
     with (
