@@ -50,7 +50,7 @@ from swarm_consensus.views.view_spec import compose_view
 
 pytestmark = [pytest.mark.seeds, pytest.mark.parametrize('seed', range(BASE, BASE + TIMES))]
 
-ROUNDS = 60 if TIMES == 1 else 300
+ROUNDS = 20 if TIMES == 1 else 300
 LABELS = ['barrel', 'box']
 SUBJECTS = ('sign', 'thing', 'image', 'laser_scan', 'tensor')
 WORDS = (

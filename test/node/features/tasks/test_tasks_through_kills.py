@@ -1,10 +1,10 @@
 """
-Five simulated robots finish their tasks while robots, leader and navigator get kill -9.
+Simulated robots finish their tasks while robots, leader and navigator get kill -9.
 
 `swarm sim FILE --ros` runs and restarts everything, as for a user. The grippers count the work
 actually done. A robot is killed as a whole, as in a power loss, but never between its work and the
 commit of its report, since the outcome would then be unknowable (docs/nav-worker.md). `make soak`
-uses thirty tasks and more kills.
+uses five robots, thirty tasks and more kills.
 """
 
 from __future__ import annotations
@@ -40,22 +40,23 @@ pytestmark = [
     pytest.mark.seeds,
 ]
 
-ROBOTS = names(5)
-TASKS, KILLS = (30, 9) if TIMES > 1 else (10, 3)
+ROBOTS = names(5 if TIMES > 1 else 3)
+TASKS, KILLS = (30, 9) if TIMES > 1 else (6, 3)
+STARTS = [1, 1, 0, 9, 1, 3, 1, 7, 0, 9, 7, 3, 3, 2.5, 0][: 3 * len(ROBOTS)]
 # Any service type with a string field for the task name works here.
-FILE = """\
+FILE = f"""\
 swarm: depot
-robots: 5
-storage: {folder: state}
-network: {transport: udp}
-consensus: {election_ticks: 60}
-velocity_gate: {enabled: true}
+robots: {len(ROBOTS)}
+storage: {{folder: state}}
+network: {{transport: udp}}
+consensus: {{election_ticks: 60}}
+velocity_gate: {{enabled: true}}
 worker:
   type: nav2
   failure_pause: 1 s
-  works: ['grip=service:grip:swarm_consensus/srv/CancelTask {task: $task}']
+  works: ['grip=service:grip:swarm_consensus/srv/CancelTask {{task: $task}}']
 simulation:
-  starts: [1, 1, 0, 9, 1, 3, 1, 7, 0, 9, 7, 3, 3, 2.5, 0]
+  starts: {STARTS}
   objects: 1
   camera_rate: 0
   radio_range: 100
