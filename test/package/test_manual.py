@@ -52,10 +52,15 @@ LINK = re.compile(r'\[[^\]]*\]\(([^)\s]+)\)')
 
 # Names that are external or invented for an example.
 NAMES_OF_OTHERS = {
-    *('rmw_zenohd', 'ros_discovery_info'),
+    *('rmw_zenohd', 'ros_discovery_info', 'weak_and_warn'),
     *('lookahead_dist', 'staging_x_offset', 'use_rotate_to_heading', 'xy_goal_tolerance'),
 }
 MADE_UP = {'foxglove_bridge', 'my_package', 'red_team', 'robot_state_publisher', 'search_team'}
+
+
+def helpers_of_tests() -> set[str]:
+    files = (ROOT / 'test' / 'support').rglob('*.py')
+    return {name for file in files for name in re.findall(r'^def (\w+)', file.read_text(), re.M)}
 
 
 def benches() -> set[str]:
@@ -147,12 +152,13 @@ def test_identifiers_in_the_manual_exist_in_the_source() -> None:
     known = words_of_the_source() | NAMES_OF_OTHERS | MADE_UP | benches()
     # Some parameter names are composed of a prefix and a field.
     known |= {each.name for section in sections().values() for each in section.parameters}
+    helpers = helpers_of_tests()
     wrong = {
         f'{name_of(page)}: {word}'
         for page in PAGES
         for span in spans(page)
         for word in re.findall(r'(?<![\w/.-])[a-z]+(?:_[a-z]+)+(?![\w/.-])', span)
-        if word not in known
+        if word not in known and not (page.name == 'development.md' and word in helpers)
     }
     assert wrong == set()
 
