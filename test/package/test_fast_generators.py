@@ -60,6 +60,7 @@ def test_unknown_grammar_keeps_the_standard_parser(monkeypatch: pytest.MonkeyPat
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.parametrize('package', PACKAGES)
 def test_every_interface_is_parsed_as_by_the_standard_parser(package: str) -> None:
     fast = fast_generators.fast_parser(refuse)
@@ -71,6 +72,7 @@ def test_every_interface_is_parsed_as_by_the_standard_parser(package: str) -> No
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_generator_writes_the_same_files(tmp_path: Path) -> None:
     name = 'rosidl_generator_py'
     generator = PREFIX / 'lib' / name / name

@@ -19,6 +19,7 @@ def run(*arguments: str) -> subprocess.CompletedProcess[str]:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_no_input_of_the_corpus_breaks_a_decoder() -> None:
     done = run('-m', 'fuzz.corpus')
     assert done.returncode == 0, done.stderr

@@ -137,12 +137,15 @@ def test_recorded_seed_breaks_its_rule_with_the_bug(bug: Bug) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('seed', sorted({seed for seed, _ in RECORDED.values()}))
 def test_recorded_seed_passes_without_the_bug(seed: int) -> None:
     assert CameraRun(seed).run().totals['steady answers']
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
+@pytest.mark.rotate(3)
 @pytest.mark.parametrize('seed', [*range(1, 10), 34, 83, 287])
 def test_seed_passes(seed: int) -> None:
     CameraRun(seed).run()

@@ -88,6 +88,7 @@ class Team:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_area_search_completes_despite_a_lost_robot() -> None:
     team = Team()
     area = {'x': [0, 10], 'y': [0, 6], 'width': 2}
@@ -125,6 +126,7 @@ def test_patrol_continues_after_a_robot_is_lost() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_rendezvous_replaces_a_lost_robot() -> None:
     team = Team()
     team.missions.begin('r1', 'meeting', 'gather', {'at': [5, 5], 'robots': 3, 'radius': 1})

@@ -43,6 +43,7 @@ def test_replies_to_retried_proposals_do_not_starve_the_log_under_a_budget() -> 
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_storms_actually_inject_faults() -> None:
     """The drawn faults really occur, so the invariants do not hold trivially."""
     reports: list[StormReport] = []
@@ -69,6 +70,7 @@ def test_storms_actually_inject_faults() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_storm_run_is_deterministic_across_processes() -> None:
     """A seed gives the same digest in processes with different string hashing."""
     program = (

@@ -63,6 +63,7 @@ def children(parent: int) -> set[int]:
     return found
 
 
+@pytest.mark.every_third_run
 def test_up_gets_ready_restarts_killed_nodes_and_exits_on_ctrl_c(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:
@@ -97,6 +98,7 @@ def test_up_gets_ready_restarts_killed_nodes_and_exits_on_ctrl_c(
     assert not any(alive(pid) for pid in pids(swarm))
 
 
+@pytest.mark.every_third_run
 def test_by_default_robots_use_no_shared_memory_and_stay_on_their_host(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:
@@ -121,6 +123,7 @@ def test_by_default_robots_use_no_shared_memory_and_stay_on_their_host(
     assert swarm.interrupt() == 0
 
 
+@pytest.mark.every_third_run
 def test_up_loads_ros_and_settings_only_in_short_lived_child_processes(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:

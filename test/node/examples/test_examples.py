@@ -9,6 +9,7 @@ import sys
 import time
 
 import numpy as np
+import pytest
 from std_msgs.msg import String
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
@@ -36,6 +37,7 @@ async def propose(choice: str) -> None:
         await made(client)
 
 
+@pytest.mark.every_third_run
 def test_example_behaviours_react_to_a_decision_and_only_one_claims_it(
     processes: ProcessGroup, tmp_path: Path
 ) -> None:
@@ -85,6 +87,7 @@ def test_example_behaviours_react_to_a_decision_and_only_one_claims_it(
         assert outcomes == ['mine', f'of /{owner}'], words
 
 
+@pytest.mark.every_third_run
 def test_example_client_proposes_and_prints_decisions(
     processes: ProcessGroup, tmp_path: Path
 ) -> None:
@@ -118,6 +121,7 @@ subjects:
 """
 
 
+@pytest.mark.every_third_run
 def test_federated_learning_example_learns_all_classes_from_one_per_robot(
     processes: ProcessGroup, tmp_path: Path
 ) -> None:

@@ -66,6 +66,7 @@ def detector_row(robot: str, wanted: str) -> str:
     return rows(wait_until(lambda: run_swarm('top')[1], rows))[0]
 
 
+@pytest.mark.every_third_run
 @pytest.mark.skipif(bool(missing()), reason=missing() or 'MuJoCo is there')
 def test_documented_feed_commands_detect_objects_in_a_video(
     repository: Path, processes: ProcessGroup, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
@@ -99,6 +100,7 @@ def test_documented_feed_commands_detect_objects_in_a_video(
     assert 'and found ball in ' in feeding.output
 
 
+@pytest.mark.every_third_run
 def test_slow_detectors_get_every_frame_and_appear_in_top(processes, tmp_path, monkeypatch):
     """Raw and compressed detectors at a tenth of the video's rate still get every frame."""
     slow = 'rate_max: 10.0, input_timeout: 1 s'
@@ -167,6 +169,7 @@ def drive() -> Iterator[tuple[str, int, Any]]:
             yield topic, logged_ns + time_ns, message
 
 
+@pytest.mark.every_third_run
 def test_a_recording_gives_tracks_by_depth_scan_and_cloud(processes, tmp_path):
     ways = ('depth', 'scan', 'cloud')
     start_swarm(processes, tmp_path, *(f'places: {way}' for way in ways), tracks=True)

@@ -60,6 +60,7 @@ async def carry_out(name, x, y):
             await asyncio.sleep(0.3)
 
 
+@pytest.mark.every_third_run
 def test_gazebo_robot_finds_an_object_and_drives_to_it(processes, tmp_path):
     file = tmp_path / 'swarm.yaml'
     simulation = f'seed: {SEED}, objects: 1, starts: {list(START)}, {RATES}'
@@ -80,6 +81,7 @@ def test_gazebo_robot_finds_an_object_and_drives_to_it(processes, tmp_path):
     assert 'frame_id' not in run.output and 'Traceback' not in run.output
 
 
+@pytest.mark.every_third_run
 def test_custom_gazebo_world_handles_wheel_slip_reset_and_crashes(processes, tmp_path, repository):
     world = shutil.copy(repository / 'worlds' / 'search.sdf', tmp_path / 'my world.sdf')
     file = tmp_path / 'swarm.yaml'
@@ -138,6 +140,7 @@ def test_custom_gazebo_world_handles_wheel_slip_reset_and_crashes(processes, tmp
     assert run.wait() == 1 and 'gazebo died (SIGKILL); not restarted' in run.output
 
 
+@pytest.mark.every_third_run
 def test_amcl_in_gazebo_updates_after_motion_and_restarts_with_the_world(
     processes, tmp_path, repository
 ):
@@ -178,6 +181,7 @@ def test_amcl_in_gazebo_updates_after_motion_and_restarts_with_the_world(
 REAL = [(2.2, 1.4), (-1.9, 2.3), (2.6, -2.1), (-2.7, -1.6), (0.4, 3.2)]
 
 
+@pytest.mark.every_third_run
 def test_repeated_false_detections_are_not_decided_as_objects(processes, tmp_path, repository):
     """The detector of the second release mistakes floor and walls for objects."""
     command = ['git', '-C', repository, 'show', f'{SECOND_RELEASE}:models/object_detector.onnx']

@@ -53,6 +53,7 @@ def wait_until_matched(probe: NodeProbe, *clients: ActionClient) -> None:
     probe.state('/sim_node')
 
 
+@pytest.mark.every_third_run
 def test_sim_node_offers_gazebo_bridge_topics_and_simulates_motion_and_cameras(
     processes: ProcessGroup, repository: Path
 ) -> None:
@@ -294,6 +295,7 @@ def test_missing_mujoco_gives_an_install_hint(processes: ProcessGroup, tmp_path:
     assert 'Traceback' not in process.output
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('parameters', 'problem'),
     [

@@ -30,6 +30,7 @@ simulation:
 """
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('world', ['--ros', '--gazebo'])
 def test_robot_charges_passes_the_door_and_stops_when_empty(processes, tmp_path, repository, world):
     gazebo.require() if world == '--gazebo' else pytest.importorskip('mujoco')

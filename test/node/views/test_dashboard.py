@@ -58,6 +58,7 @@ def test_dashboard_rejects_a_short_token_and_an_unusable_address(ros_environment
 # -- in a browser ----------------------------------------------------------------------------------
 
 
+@pytest.mark.every_third_run
 def test_browser_user_proposes_transfers_leadership_and_sees_the_decision(
     swarm, probe, processes, tmp_path
 ):
@@ -127,6 +128,7 @@ def test_browser_user_proposes_transfers_leadership_and_sees_the_decision(
         keep_screenshot(page, 'dashboard_after_a_kill')
 
 
+@pytest.mark.every_third_run
 def test_dashboard_shows_detector_status(processes):
     """The page shows one working detector and one that receives no images."""
     find_browser()
@@ -158,6 +160,7 @@ def test_dashboard_shows_detector_status(processes):
         keep_screenshot(page, 'detectors')
 
 
+@pytest.mark.every_third_run
 def test_dashboard_shows_link_metrics_and_leaves_unmeasured_ones_blank(processes):
     """Link figures are shown even if published only once, before the first status."""
     find_browser()
@@ -195,6 +198,7 @@ def test_dashboard_shows_link_metrics_and_leaves_unmeasured_ones_blank(processes
         assert page.is_disabled('#stop') and page.is_hidden('#propose')
 
 
+@pytest.mark.every_third_run
 def test_dashboard_plots_traffic_and_beliefs_over_time(processes):
     find_browser()
     pytest.importorskip('plotly', reason='plotly is not installed')
@@ -281,6 +285,7 @@ def hosts(processes) -> Iterator[Namespaces]:
         yield hosts
 
 
+@pytest.mark.every_third_run
 def test_a_partition_appears_in_the_page_and_heals(hosts, processes):
     """The page shows a partition, first from the isolated robot and then from the majority."""
     robots = RobotProcesses(processes, 3)

@@ -161,6 +161,7 @@ def test_the_keyboard_opens_and_closes_a_sheet_and_updates_keep_the_focus(consol
         page.wait_for_selector('#robots a:text-is("robot_2"):focus')
 
 
+@pytest.mark.every_third_run
 def test_each_kind_of_lost_connection_is_shown_and_the_page_recovers(console: Console) -> None:
     with console_page(console.served.url) as page:
         page.goto(f'{console.served.url}/#token={console.served.token}')

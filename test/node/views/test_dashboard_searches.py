@@ -1,5 +1,6 @@
 """Searches and questions in the dashboard, in a real browser."""
 
+import pytest
 from swarm_testing.browser import PHONE, assert_accessible, console_page, keep_screenshot
 from swarm_testing.dashboard import EVIL, Served
 from swarm_testing.doctor_fleet import Fleet
@@ -41,6 +42,7 @@ SEARCHED = """() => {
 }"""
 
 
+@pytest.mark.every_third_run
 def test_operator_sees_the_images_and_answers(processes, tmp_path):
     fleet = Fleet(processes, tmp_path)
     fleet.write(1)
@@ -81,6 +83,7 @@ def test_operator_sees_the_images_and_answers(processes, tmp_path):
         assert page.is_visible('.card:has-text("66 %")')
 
 
+@pytest.mark.every_third_run
 def test_page_explains_a_robot_without_the_service(processes, tmp_path, repository):
     fleet = Fleet(processes, tmp_path)
     fleet.write(1)
@@ -89,6 +92,7 @@ def test_page_explains_a_robot_without_the_service(processes, tmp_path, reposito
         page.wait_for_selector('.page-searches .notice:has-text("an older release")')
 
 
+@pytest.mark.every_third_run
 def test_map_draws_the_search_of_an_in_process_swarm(tmp_path):
     searchers = Searchers(tmp_path, scripted((3.0, 9.0, lambda _: {'crate': 0.95})))
     with watched_simulation(searchers.simulation, 0, 1e6, fleet_survey(searchers.fleet)) as address:

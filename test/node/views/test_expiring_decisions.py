@@ -146,6 +146,7 @@ def laptop(site, monkeypatch):
         assert station.interrupt() == 0
 
 
+@pytest.mark.every_third_run
 def test_views_behind_a_station_show_the_present_age_and_the_expiry(site, laptop):
     served = Served(laptop, None)
     with cameras(site.probe, LEVELS):

@@ -13,6 +13,7 @@ from urllib.error import HTTPError
 from urllib.request import Request, urlopen
 
 import numpy as np
+import pytest
 from rclpy.qos import qos_profile_sensor_data
 from sensor_msgs.msg import BatteryState, Image
 from swarm_testing.browser import PHONE, assert_accessible, console_page, keep_screenshot
@@ -59,6 +60,7 @@ def start(processes: Any, module: str, **parameters: object) -> None:
     processes.start(command, module.rpartition('.')[2])
 
 
+@pytest.mark.every_third_run
 def test_the_sheet_shows_a_robot_and_subscribes_to_its_camera_only_while_open(processes, tmp_path):
     robots = RobotProcesses(processes, 1)
     robots.start_all()

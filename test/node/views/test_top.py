@@ -7,6 +7,7 @@ from contextlib import ExitStack
 from dataclasses import replace
 
 from builtin_interfaces.msg import Time
+import pytest
 from rclpy.qos import DurabilityPolicy, QoSProfile
 from swarm_testing.commands import swarm as run_swarm
 from swarm_testing.node_probe import NodeProbe
@@ -23,6 +24,7 @@ from swarm_consensus.views.values import SwarmView
 LATCHED = QoSProfile(depth=10, durability=DurabilityPolicy.TRANSIENT_LOCAL)
 
 
+@pytest.mark.every_third_run
 def test_top_snapshot_tracks_the_swarm_through_a_leader_kill(swarm, probe):
     """The snapshot tracks beliefs, a decision, a task, and the leader's death and return."""
     with Listener() as listener:

@@ -19,6 +19,7 @@ from swarm_consensus.msg import WorkerState
 from swarm_consensus.views.view_spec import compose_view
 
 
+@pytest.mark.every_third_run
 def test_markers_show_robot_positions_and_follow_a_leader_change(
     swarm, probe, processes, repository: Path, tmp_path: Path
 ):

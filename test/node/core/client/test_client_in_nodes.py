@@ -76,6 +76,7 @@ def home(request: pytest.FixtureRequest, swarm: RobotProcesses) -> Iterator[Home
     home.end()
 
 
+@pytest.mark.rotate(1)
 def test_client_futures_complete_while_the_node_spins(home: Home) -> None:
     client = SwarmClient(home.node)
     proposed = client.propose('spun', 'yes', timeout=WAIT_S)

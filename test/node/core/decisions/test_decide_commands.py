@@ -6,6 +6,7 @@ import json
 import subprocess
 import sys
 
+import pytest
 from swarm_testing.commands import swarm
 from swarm_testing.manual import examples
 from swarm_testing.patience import WAIT_S
@@ -51,6 +52,7 @@ def test_decide_prints_the_answer_and_its_evidence_and_follows_proposals(process
     assert "no robot's belief was weighed" in swarm('decide', 'mode', '--why', *AT)[1]
 
 
+@pytest.mark.every_third_run
 def test_example_of_the_readme_runs_as_printed(processes, repository, tmp_path):
     readme = repository / 'README.md'
     (tmp_path / 'swarm.yaml').write_text(examples(readme, 'yaml')[0])

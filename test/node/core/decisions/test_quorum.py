@@ -23,6 +23,7 @@ PARAMETERS = {
 }
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('way', ['suspended', 'killed'])
 def test_isolated_robot_reports_no_quorum_and_recovers(processes, way):
     robots = RobotProcesses(processes, 3, PARAMETERS)
@@ -67,6 +68,7 @@ def fleet(processes) -> Iterator[Fleet]:
             yield fleet
 
 
+@pytest.mark.every_third_run
 def test_majority_partition_keeps_deciding_and_minority_catches_up(fleet):
     everybody = fleet.names
     leader = fleet.wait_until_ready(everybody)

@@ -21,6 +21,8 @@ def node_of(robot: str) -> str:
 # -- agreement ------------------------------------------------------------------------------------
 
 
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('count', [3, 5])
 def test_disagreeing_robots_commit_one_decision_and_have_equal_logs(processes, count):
     parameters = {'subject.animal.quorum': 'all', 'subject.animal.deadline': 2 * WAIT_S}

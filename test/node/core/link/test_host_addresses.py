@@ -65,6 +65,7 @@ def started(hosts: Namespaces, processes) -> RobotProcesses:
     return robots
 
 
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('wired', [False, True])
 def test_robot_joins_when_its_network_interface_comes_up_late(hosts, processes, wired):
@@ -89,6 +90,7 @@ def test_robot_joins_when_its_network_interface_comes_up_late(hosts, processes, 
         probe.close()
 
 
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('fixed_address', [False, True])
 def test_robot_rejoins_after_ip_change_and_stays_stopped(processes, tmp_path, fixed_address):

@@ -58,6 +58,7 @@ def block_multicast(hosts):
         ip('link', 'set', f'{hosts.tag}v{host}', 'type', 'bridge_slave', 'mcast_flood', 'off')
 
 
+@pytest.mark.every_third_run
 @pytest.mark.rotate(2)
 @pytest.mark.parametrize(
     'network',
@@ -93,6 +94,7 @@ def test_late_or_changed_peer_hostname_needs_no_restart(processes, tmp_path, net
         assert first.interrupt() == 0
 
 
+@pytest.mark.every_third_run
 def test_a_connected_zenoh_robot_connects_to_a_name_that_resolves_late(processes, tmp_path):
     names = HostsFile(tmp_path, 'first')
     with on_hosts(processes, Namespaces(3)) as hosts:
@@ -133,6 +135,7 @@ def test_cyclone_starts_without_its_interface_and_resolves_a_peer_name_late(proc
         second.wait_for_output('participants 2')
 
 
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('link', ['shared', 'private'])
 def test_cloned_host_is_ready_before_its_interface_is_up_and_then_joins(processes, tmp_path, link):

@@ -70,6 +70,7 @@ def names_in(packets: bytearray) -> set[str]:
     return {name.decode() for name in re.findall(rb'\0(r[tqr]/[\w/]{4,})\0', bytes(packets))}
 
 
+@pytest.mark.every_third_run
 def test_private_link_exposes_only_frames_and_keeps_the_ros_graph_local(
     processes, tmp_path, repository
 ):
@@ -117,6 +118,7 @@ def test_shared_link_exposes_topic_names_in_a_packet_capture(processes, tmp_path
         assert {'rt/robot_1/swarm_status', 'rq/robot_1/proposeRequest'} <= names_in(packets)
 
 
+@pytest.mark.every_third_run
 def test_ros_graph_may_use_an_internal_interface_but_not_the_radio(processes, tmp_path, repository):
     with on_hosts(processes, Namespaces(2)) as hosts:
         # Host 1 is the second computer of robot_1. The interface `wire` stands in for the radio.
@@ -145,6 +147,8 @@ def test_ros_graph_may_use_an_internal_interface_but_not_the_radio(processes, tm
         assert 'consensus_node' not in outsider.output
 
 
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('network', 'named'),
     [
@@ -167,6 +171,7 @@ def test_robot_with_another_link_type_is_reported(processes, tmp_path, network, 
         robot.wait_for_output('the problems of the link are resolved')
 
 
+@pytest.mark.every_third_run
 def test_only_the_link_restarts_for_a_late_network_and_a_new_address(processes, tmp_path):
     mean_colour_model(tmp_path / 'mean.onnx', ['n', 3, 8, 8])
     file = tmp_path / 'swarm.yaml'

@@ -33,6 +33,7 @@ def seconds_until(condition):
     return time.monotonic() - began_s
 
 
+@pytest.mark.every_third_run
 @pytest.mark.rotate(2)
 @pytest.mark.parametrize('kind', NETWORKS)
 def test_zenoh_link_reconnects_after_each_network_fault(kind, processes, tmp_path, figure):

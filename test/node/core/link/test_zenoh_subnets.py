@@ -44,6 +44,7 @@ class TwoSubnets(Namespaces):
                 ip('-n', name, 'route', 'add', ROUTER, 'via', '10.78.0.1')
 
 
+@pytest.mark.every_third_run
 def test_zenoh_traffic_crosses_a_router_encrypted_and_rejects_unknown_peers(processes, tmp_path):
     make_certificates(tmp_path, ROUTER)
     file = tmp_path / 'swarm.yaml'
@@ -81,6 +82,7 @@ def test_zenoh_traffic_crosses_a_router_encrypted_and_rejects_unknown_peers(proc
         assert plain not in capture.output
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('network', [{}, {'discovery': 'subnet', 'interface': 'wire'}])
 def test_zenoh_link_bound_to_another_interface_sends_nothing_on_the_radio(network, processes):
     with on_hosts(processes, Namespaces(2)) as hosts:

@@ -41,6 +41,7 @@ def voters(probe: SwarmProbe, robot: str) -> list[str]:
     return sorted(probe.statuses[robot].voters)
 
 
+@pytest.mark.every_third_run
 def test_cli_transfers_leadership_and_changes_membership(swarm, probe):
     leader = probe.leader()
     target = next(r for r in voters(probe, 'robot_1') if r != leader)
@@ -68,6 +69,7 @@ def test_cli_transfers_leadership_and_changes_membership(swarm, probe):
     assert (code, error) == (1, "--promote robot_9: 'robot_9' is not a learner\n")
 
 
+@pytest.mark.every_third_run
 @pytest.mark.parametrize('swarm', [10.0], indirect=True)
 def test_permanently_dead_voter_is_replaced_by_a_learner(swarm, probe):
     victim = next(r for r in voters(probe, 'robot_4') if r != probe.leader())
@@ -84,6 +86,8 @@ def test_permanently_dead_voter_is_replaced_by_a_learner(swarm, probe):
 
 
 # The contract test of the two paths has only one robot, which cannot change its voters.
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('path', PATHS)
 def test_client_changes_membership_and_transfers_leadership(swarm, probe, path):
     async def ask():

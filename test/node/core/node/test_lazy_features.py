@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import json
 
+import pytest
 from swarm_testing import listing_node
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.patience import WAIT_S
@@ -90,6 +91,7 @@ def test_the_event_streams_follow_missions_and_tasks_without_loading_them(proces
     } & set(loaded)
 
 
+@pytest.mark.every_third_run
 def test_feature_is_loaded_on_first_request_only_where_needed(processes):
     swarm = started(processes)
 

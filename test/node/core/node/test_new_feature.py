@@ -112,6 +112,7 @@ def test_new_feature_setting_is_validated(package: dict[str, str], tmp_path: Pat
     assert 'tally_amount_max' in error and '1000000' in error
 
 
+@pytest.mark.every_third_run
 def test_new_feature_verb_and_client_work_on_real_robots(
     processes, package, tmp_path: Path
 ) -> None:

@@ -33,6 +33,7 @@ def swarm_replay(*words: object) -> tuple[int, str, str]:
     return run_swarm('replay', *map(str, words))
 
 
+@pytest.mark.every_third_run
 def test_replay_of_a_run_with_a_leader_kill_reproduces_its_decisions(processes, tmp_path):
     folder = tmp_path / 'recordings'
     swarm = RobotProcesses(processes, 3, {'record': str(folder), 'voters_max': 3})
@@ -86,6 +87,7 @@ def test_replay_of_a_run_with_a_leader_kill_reproduces_its_decisions(processes, 
     assert code == 2 and 'none.mcap' in error and 'the replay is identical' in out
 
 
+@pytest.mark.every_third_run
 def test_replay_of_a_mission_with_a_worker_kill_does_not_rerun_activities(
     processes, tmp_path, monkeypatch
 ):

@@ -36,6 +36,7 @@ sys.exit(main())
 """
 
 
+@pytest.mark.every_third_run
 def test_robot_restarts_and_commits_each_time_a_receive_thread_blocks(
     processes, tmp_path, monkeypatch
 ):

@@ -92,6 +92,7 @@ def up(processes: ProcessGroup, file: Path, *arguments: str) -> Process:
     return processes.start([*command, '--stop-timeout', str(WAIT_S)], name='swarm up')
 
 
+@pytest.mark.every_third_run
 def test_nodes_in_one_process_keep_their_names_parameters_logs_and_restarts(
     processes: ProcessGroup, file: Path, camera: Camera
 ) -> None:

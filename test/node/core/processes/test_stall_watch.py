@@ -87,6 +87,7 @@ def has_begun_anew(robot: Process, since: int) -> bool:
     return 'in contact with a quorum' in robot.output[since:].partition('node restarts')[2]
 
 
+@pytest.mark.every_third_run
 @pytest.mark.parametrize('rounds', [2, pytest.param(10, marks=pytest.mark.soak)])
 def test_robots_commit_again_after_each_stall_that_outlasts_the_lease(processes, program, rounds):
     """Robots recover from stalls, after which Fast DDS alone can lose them on a busy machine."""

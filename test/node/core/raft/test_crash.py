@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
 from swarm_testing.log_checks import check_logs
 from swarm_testing.proposal_load import ProposalLoad
 from swarm_testing.robot_processes import SWARM, RobotProcesses
 from swarm_testing.swarm_probe import DECIDED, SwarmProbe
 
 
+@pytest.mark.every_third_run
 def test_leader_kill_loses_or_duplicates_no_acknowledged_write(swarm, probe):
     load = ProposalLoad(probe, swarm.names)
     for _ in range(3):
@@ -34,6 +36,7 @@ def test_leader_kill_loses_or_duplicates_no_acknowledged_write(swarm, probe):
     check_logs(probe, load)
 
 
+@pytest.mark.every_third_run
 def test_log_survives_killing_all_robots_at_once(swarm, probe):
     load = ProposalLoad(probe, swarm.names)
     load.run_for(50)
@@ -55,6 +58,7 @@ def test_log_survives_killing_all_robots_at_once(swarm, probe):
     check_logs(probe, load)
 
 
+@pytest.mark.every_third_run
 def test_lagging_robot_catches_up_after_restart(swarm, probe):
     victim = next(robot for robot in swarm.names if robot != probe.leader())
     others = [robot for robot in swarm.names if robot != victim]
@@ -106,6 +110,7 @@ def damage_entry(folder: Path, text: bytes) -> None:
     assert places, f'{text!r} is not in {folder}'
 
 
+@pytest.mark.every_third_run
 def test_corrupt_log_prevents_startup_if_configured_and_is_otherwise_discarded(
     swarm, probe, tmp_path
 ):

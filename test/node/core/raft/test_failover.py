@@ -31,6 +31,7 @@ def describe(load: ProposalLoad) -> str:
     )
 
 
+@pytest.mark.every_third_run
 @pytest.mark.alone
 @pytest.mark.parametrize('kills', [2, pytest.param(6, marks=pytest.mark.soak)])
 def test_repeated_leader_kills_lose_or_duplicate_no_write(swarm, probe, figure, kills):

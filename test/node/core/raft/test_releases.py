@@ -158,6 +158,7 @@ def test_a_robot_of_format_12_is_stopped_replayed_and_updated(
     swarm['robot_2'].wait_for_output(f'all robots support format {NEWEST_FORMAT}')
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('release', 'old_format'), [(THIRD_RELEASE, 17), (FOURTH_RELEASE, 24), (FIFTH_RELEASE, 28)]
 )
@@ -183,6 +184,7 @@ def test_released_clients_robots_and_data_work_with_this_release(
     run_client(2, old)
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('release', [THIRD_RELEASE, FOURTH_RELEASE, FIFTH_RELEASE])
 def test_a_released_robot_acknowledges_repairs_at_all_levels_and_is_replayed(
     processes, repository, tmp_path, release

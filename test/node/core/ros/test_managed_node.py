@@ -281,6 +281,7 @@ print(code, names)
 """
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('forked', [False, True])
 @pytest.mark.parametrize(('robots', 'code'), [('[a, b]', 2), ('[nobody]', 0)])
 def test_no_dds_thread_outlives_the_node(

@@ -34,6 +34,8 @@ def evidence_dropped(probe: SwarmProbe, robot: str) -> dict[str, int]:
     return {reason: int(values.get(f'evidence dropped: {reason}', 0)) for reason in BELIEF_REASONS}
 
 
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('reliability', ['best_effort', 'reliable'])
 def test_garbage_on_topics_is_counted_and_the_swarm_keeps_deciding(
     processes, repository, reliability
@@ -108,6 +110,7 @@ def test_garbage_on_topics_is_counted_and_the_swarm_keeps_deciding(
 # -- duplicate robot names -------------------------------------------------------------------------
 
 
+@pytest.mark.every_third_run
 def test_new_robot_with_a_duplicate_name_is_refused(processes, tmp_path):
     robots = RobotProcesses(processes, 3)
     robots.start_all()
@@ -130,6 +133,7 @@ def test_new_robot_with_a_duplicate_name_is_refused(processes, tmp_path):
         assert answer.status == DECIDED, answer.reason
 
 
+@pytest.mark.every_third_run
 def test_one_of_two_robots_started_with_the_same_name_keeps_running(processes, tmp_path):
     robots = RobotProcesses(processes, 3)
     twins = [

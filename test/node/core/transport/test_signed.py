@@ -61,6 +61,7 @@ def decides(probe, robots, number):
     assert answer.status == DECIDED, answer.reason
 
 
+@pytest.mark.every_third_run
 def test_forged_frames_are_counted_and_do_not_disrupt_the_swarm(processes, repository, keys):
     robots = RobotProcesses(
         processes,
@@ -101,6 +102,7 @@ def test_forged_frames_are_counted_and_do_not_disrupt_the_swarm(processes, repos
     assert not any('Traceback' in robots[name].output for name in robots.names)
 
 
+@pytest.mark.every_third_run
 def test_robot_restarts_despite_forged_frames_in_its_name(processes, repository, keys):
     """Forged frames that claim a robot's name without its key do not block its restart."""
     robots = RobotProcesses(processes, 3, {'keys_folder': str(keys)})

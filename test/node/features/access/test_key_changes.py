@@ -36,6 +36,7 @@ def run_keys(processes, directory, *options: str) -> tuple[int, str]:
     return done.returncode, done.stdout
 
 
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('link', ['shared', 'private'])
 def test_keys_are_admitted_and_revoked_without_a_restart(link, tmp_path):

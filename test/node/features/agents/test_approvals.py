@@ -213,6 +213,7 @@ def test_dashboard_approval_needs_the_token_and_must_match_the_shown_request(
     asyncio.run(asyncio.wait_for(everything(), 2 * WAIT_S))
 
 
+@pytest.mark.every_third_run
 def test_requests_are_approved_and_denied_in_the_browser(
     probe: SwarmProbe, processes: ProcessGroup, tmp_path: Path
 ) -> None:

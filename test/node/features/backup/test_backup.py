@@ -175,6 +175,7 @@ async def check_restored(acknowledged: set[tuple[str, str]], model: str) -> None
         assert (run.mission.status, run.mission.result) == (MissionStatus.COMPLETED, 7)
 
 
+@pytest.mark.every_third_run
 def test_a_backup_under_load_has_every_acknowledged_write(tmp_path):
     model = linear_model(tmp_path / 'net.onnx', [1, 6], np.ones((6, 2), np.float32))
     content, archive = EVERYTHING.format(model=model), tmp_path / 'backup.tar'
@@ -208,6 +209,7 @@ def test_a_backup_under_load_has_every_acknowledged_write(tmp_path):
         assert not any('[ERROR]' in new[robot].output for robot in ROBOTS)
 
 
+@pytest.mark.every_third_run
 def test_offline_robot_makes_the_backup_fail_or_incomplete(tmp_path):
     content = f'swarm: depot\nrobots: [r1, r2, r3]\nconsensus: {{record: {tmp_path}/recordings}}'
     archive = tmp_path / 'archives/backup.tar'
@@ -237,6 +239,7 @@ def test_offline_robot_makes_the_backup_fail_or_incomplete(tmp_path):
         assert 'the replay is identical' in swarm('replay', str(recording))[1]
 
 
+@pytest.mark.every_third_run
 def test_robots_of_the_old_swarm_do_not_mix_with_the_restored_ones(tmp_path):
     content, archive = 'swarm: depot\nrobots: [r1, r2, r3]', str(tmp_path / 'backup.tar')
 
@@ -265,6 +268,7 @@ def test_robots_of_the_old_swarm_do_not_mix_with_the_restored_ones(tmp_path):
         assert code == 1 and 'r1: the robot belongs to another generation' in errors
 
 
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('link', ['private', 'zenoh'])
 def test_backup_through_a_station_needs_permission_and_contains_no_keys(tmp_path, link):

@@ -7,6 +7,7 @@ import socket
 from urllib.parse import urlencode
 
 from lifecycle_msgs.msg import Transition
+import pytest
 from swarm_testing import hanging_node
 from swarm_testing.commands import swarm
 from swarm_testing.monitoring import (
@@ -87,6 +88,7 @@ def test_liveness_probe_fails_when_the_loop_hangs_in_a_write(processes, tmp_path
         wait_until(lambda: get(port, '/healthz')[0] == 200)
 
 
+@pytest.mark.every_third_run
 @needs_prometheus
 def test_prometheus_alerts_on_quorum_loss_but_not_on_leader_transfer(processes, tmp_path):
     web = free_ports(4)

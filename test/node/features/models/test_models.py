@@ -160,6 +160,7 @@ def check_that_a_less_accurate_version_is_not_proposed(fleet: Fleet) -> None:
     assert "no model 'stones'" in nothing.decision.reason
 
 
+@pytest.mark.every_third_run
 def test_all_robots_adopt_the_decided_model_without_dropping_frames(fleet: Fleet):
     probe = fleet.probe
     fleet.robots.start_all()
@@ -243,6 +244,7 @@ def test_all_robots_adopt_the_decided_model_without_dropping_frames(fleet: Fleet
     assert [process.interrupt() for process in fleet.robots.nodes.values()] == [0] * 6
 
 
+@pytest.mark.every_third_run
 def test_started_robot_reports_no_revision_before_it_has_reached_a_quorum(fleet: Fleet):
     fleet.robots.start('robot_1')
     fleet.probe.wait_for(lambda: fleet.version('robot_1'))
@@ -254,6 +256,7 @@ def test_started_robot_reports_no_revision_before_it_has_reached_a_quorum(fleet:
     fleet.probe.wait_for(lambda: fleet.ask(client.read_model('signs')).found)
 
 
+@pytest.mark.every_third_run
 def test_restarted_robot_fetches_the_current_model_version(fleet: Fleet):
     probe = fleet.probe
     fleet.robots.start_all()

@@ -87,6 +87,7 @@ def test_utm_positions_of_objects_and_tasks_are_exact_to_the_millimetre(processe
     assert ' 691237.567  9334567.891 ' in capsys.readouterr().out
 
 
+@pytest.mark.every_third_run
 def test_utm_map_warns_about_a_robot_of_the_second_release(processes, repository, tmp_path):
     swarm = RobotProcesses(processes, 2, {'objects': True})
     swarm.start('robot_1')

@@ -73,6 +73,7 @@ def send_invalid_values():
         probe.wait_for(lambda: last.number in goals or goal.publish(last))
 
 
+@pytest.mark.every_third_run
 def test_a_driver_survives_invalid_values_and_restarts(processes, tmp_path, repository):
     fleet = fleet_of(1, processes, tmp_path, repository)
     fleet.start(1)
@@ -100,6 +101,7 @@ def test_a_driver_survives_invalid_values_and_restarts(processes, tmp_path, repo
     run_example(processes)
 
 
+@pytest.mark.every_third_run
 def test_no_path_is_held_until_an_old_robot_is_updated(processes, tmp_path, repository):
     fleet = fleet_of(2, processes, tmp_path, repository)
     fleet.start(1)
@@ -143,6 +145,7 @@ class Driver:
         await self.routes.report_pose(*self.at, uncertainty=self.uncertainty)
 
 
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('release', [FOURTH_RELEASE, FIFTH_RELEASE])
 def test_a_released_robot_makes_way_for_wide_floor(processes, tmp_path, repository, release):

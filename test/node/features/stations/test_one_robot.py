@@ -84,6 +84,7 @@ async def put_without_a_channel():
         assert not client._bridge._running().client.node.count_publishers('/r1/local_channel')
 
 
+@pytest.mark.every_third_run
 def test_camera_stop_and_release_of_one_robot_work_and_are_audited(tmp_path):
     with shared_processes(tmp_path) as group, camera(), ExitStack() as stack:
         text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=tmp_path)
@@ -121,6 +122,7 @@ def test_camera_stop_and_release_of_one_robot_work_and_are_audited(tmp_path):
         assert 'the replay is identical' in swarm('replay', str(recording))[1]
 
 
+@pytest.mark.every_third_run
 def test_role_without_permissions_can_stop_even_if_the_audit_write_fails(tmp_path):
     with shared_processes(tmp_path) as group:
         text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=tmp_path)
@@ -144,6 +146,7 @@ def test_role_without_permissions_can_stop_even_if_the_audit_write_fails(tmp_pat
         assert '"station":"vic"' in robots['r1'].wait_for_output('audit record may be lost')
 
 
+@pytest.mark.every_third_run
 def test_history_shows_permitted_streams_and_names_missing_permissions(tmp_path):
     with shared_processes(tmp_path) as group:
         text = FILE.format(domain=os.environ['ROS_DOMAIN_ID'], folder=tmp_path)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+import pytest
 from swarm_testing.browser import console_page, keep_screenshot
 from swarm_testing.dashboard import Served
 from swarm_testing.patience import WAIT_S
@@ -30,6 +31,7 @@ def see_page(url, texts):
         keep_screenshot(page, 'work-explained')
 
 
+@pytest.mark.every_third_run
 def test_verbs_tools_and_views_explain_tasks_and_a_python_worker(processes, capsys, monkeypatch):
     # This robot offers explanations, however late they are discovered.
     monkeypatch.setattr(service_calls, 'OPTIONAL_S', WAIT_S)

@@ -221,6 +221,7 @@ def test_worker_takes_tasks_only_when_localized_and_charged(scene: Scene) -> Non
     assert math.isclose(scene.orders.states[-1].x, scene.body.x_m)
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('fault', 'kind', 'reason'),
     [

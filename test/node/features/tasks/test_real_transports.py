@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pytest
 from rclpy.parameter import Parameter
 from std_msgs.msg import String
 from swarm_testing.nav_robot import Body, FaultyNavigator
@@ -64,6 +65,7 @@ def test_nav_worker_works_at_both_ends_of_a_transport(processes):
         worker.destroy_node()
 
 
+@pytest.mark.every_third_run
 def test_transports_are_refused_until_an_old_robot_is_updated(processes, repository, tmp_path):
     robots = RobotProcesses(processes, 2)
     robots.start('robot_1')

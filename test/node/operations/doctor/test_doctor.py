@@ -63,6 +63,7 @@ SqliteStorage.write = faulty
 # -- the swarm -------------------------------------------------------------------------------------
 
 
+@pytest.mark.every_third_run
 def test_doctor_without_a_station_does_not_report_live_peers_as_absent(fleet: Fleet) -> None:
     with reserve_domain_id() as link, reserve_domain_id() as graph:
         network = f'link: private, link_domain_id: {link}'
@@ -77,6 +78,7 @@ def test_doctor_without_a_station_does_not_report_live_peers_as_absent(fleet: Fl
         fleet.expect(verdicts.dead_peer_without_station)
 
 
+@pytest.mark.every_third_run
 def test_doctor_escalates_from_no_finding_to_error_as_voters_are_lost(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2, 3)
@@ -146,6 +148,7 @@ def test_doctor_reports_differing_versions(fleet: Fleet) -> None:
     fleet.expect(verdicts.differing_versions)
 
 
+@pytest.mark.every_third_run
 def test_doctor_lists_checks_skipped_for_an_older_release(fleet: Fleet, repository: Path) -> None:
     fleet.write(2)
     fleet.start(1)
@@ -157,6 +160,7 @@ def test_doctor_lists_checks_skipped_for_an_older_release(fleet: Fleet, reposito
 # -- machines --------------------------------------------------------------------------------------
 
 
+@pytest.mark.every_third_run
 @pytest.mark.parametrize(
     'link',
     [
@@ -204,6 +208,7 @@ def test_doctor_reports_a_slow_disk(fleet: Fleet) -> None:
     fleet.expect(verdicts.slow_disk, 'reported_by_robot')
 
 
+@pytest.mark.every_third_run
 def test_doctor_reports_a_full_disk_as_the_cause_of_lag(fleet: Fleet) -> None:
     fleet.write(3)
     fleet.start(1, 2)
@@ -313,6 +318,7 @@ def expect_everywhere(
     wait_for_diagnostics(probe, found, publish)
 
 
+@pytest.mark.every_third_run
 @pytest.mark.parametrize(
     ('verdict', 'kind', 'topic'),
     [
@@ -350,6 +356,7 @@ def test_doctor_reports_a_camera_topic_fault_through_a_station(fleet: Fleet) -> 
         wait_for_top(fleet, found)
 
 
+@pytest.mark.every_third_run
 @pytest.mark.parametrize(
     'task', [pytest.param('classification', marks=pytest.mark.soak), 'detection']
 )

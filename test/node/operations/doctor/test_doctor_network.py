@@ -121,6 +121,7 @@ def field(processes, tmp_path):
         yield Field(processes, hosts, tmp_path)
 
 
+@pytest.mark.every_third_run
 @pytest.mark.parametrize(
     ('variant', 'network'),
     [
@@ -158,6 +159,7 @@ def test_doctor_reports_blocked_multicast(field, link):
     field.expect(verdicts.blocked_multicast, link)
 
 
+@pytest.mark.every_third_run
 @pytest.mark.parametrize(
     ('link', 'rule', 'verdict'),
     [
@@ -301,6 +303,7 @@ def test_doctor_reports_that_the_laptop_has_no_ip_address(field):
     field.expect(verdicts.laptop_without_address, heard=())
 
 
+@pytest.mark.every_third_run
 def test_doctor_reports_a_stopped_or_firewalled_zenoh_router(field):
     field.network |= {'link': 'zenoh', 'routers': [PEERS[0]]}
     field.expect(verdicts.stopped_router, heard=())

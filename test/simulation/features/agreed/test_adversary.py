@@ -78,6 +78,7 @@ def test_seeds_cover_every_size_strategy_and_style() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_adversary_runs_actually_inject_faults() -> None:
     """The drawn faults really occur, so the guarantees do not hold trivially."""
     reports: list[AdversaryReport] = []

@@ -34,6 +34,8 @@ def test_robot_charges_although_docking_misses_and_then_works(battery):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
+@pytest.mark.rotate(8)
 @pytest.mark.parametrize('battery', ['counter', 'lead_acid'])
 @pytest.mark.parametrize('moment', ['docking', 'charging', 'undocking'])
 @pytest.mark.parametrize('part', PARTS)

@@ -295,6 +295,7 @@ def test_others_keep_clear_of_a_robot_that_is_driven_by_hand():
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(('robot', 'cleared'), [('r2', False), ('r2', True), ('r3', True)])
 def test_all_wait_while_the_position_of_a_manual_robot_is_unknown(robot, cleared):
     floor = Floor(r1=WEST, r2=(12.0, 7.0))

@@ -139,6 +139,7 @@ def test_drive_to_a_charger_ends_at_its_location_with_the_floor_to_the_dock(dist
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_robots_cross_during_a_leader_change_and_an_idle_fleet_writes_nothing():
     floor = Floor()
     floor.send(*ROBOTS)
@@ -177,6 +178,7 @@ def test_a_robot_that_installs_a_snapshot_goes_on():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_a_restarted_runtime_claims_anew_and_gets_its_goal_again():
     floor = Floor()
     floor.send(*ROBOTS)
@@ -193,6 +195,7 @@ def test_a_restarted_runtime_claims_anew_and_gets_its_goal_again():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_a_dead_robot_keeps_the_door_and_waiting_for_it_fails_no_task():
     floor = Floor()
     floor.send(A)
@@ -226,6 +229,8 @@ def test_a_goal_off_the_map_fails_and_a_closed_door_is_waited_for():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('controller', ['pure_pursuit', 'mppi'])
 def test_robots_with_a_stock_amcl_cross_the_door_and_the_gate_hardly_brakes(controller):
     floor = Floor(**STOCK, controller=controller)
@@ -284,6 +289,8 @@ def closures(floor):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('controller', ['pure_pursuit', 'mppi'])
 def test_a_box_costs_one_try_for_all_robots_and_its_floor_reopens_when_seen_free(controller):
     floor = Floor(controller=controller)
@@ -309,6 +316,7 @@ def test_a_box_costs_one_try_for_all_robots_and_its_floor_reopens_when_seen_free
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('seed', range(3))
 def test_the_jumps_of_a_stock_amcl_do_not_hide_that_mppi_sways_before_a_box(seed):
     floor = Floor(amcl_deviation=0.6, seed=seed)
@@ -323,6 +331,7 @@ def test_the_jumps_of_a_stock_amcl_do_not_hide_that_mppi_sways_before_a_box(seed
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_a_trolley_in_the_only_door_is_waited_for_with_mppi():
     floor = Floor()
     trolley = put_box(floor, (7.0, 4.0))
@@ -335,6 +344,7 @@ def test_a_trolley_in_the_only_door_is_waited_for_with_mppi():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_without_a_scan_an_obstacle_closes_its_edge_for_a_while(monkeypatch):
     monkeypatch.setattr(KinematicBody, 'scan', lambda body: None)
     floor = Floor(controller='pure_pursuit')
@@ -381,6 +391,7 @@ def recover_b(floor, backup):
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(('renew', 'back'), [(restore, (B, C)), (recover_b, (B,))])
 def test_after_a_restore_or_recovery_no_robot_moves_until_all_are_accounted_for(renew, back):
     floor = Floor()
@@ -414,6 +425,7 @@ def test_after_a_restore_or_recovery_no_robot_moves_until_all_are_accounted_for(
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_routes_are_refused_until_all_robots_have_their_format():
     def old(config):
         off = config.having(replace(config.of(SiteSettings), right_of_way=False))

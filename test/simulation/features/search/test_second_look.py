@@ -83,6 +83,7 @@ def test_reflection_is_not_there_and_does_not_hide_a_later_object(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @produces('question-waiting')
 def test_person_gets_the_images_and_can_correct_the_answer(tmp_path):
     searchers = watching(tmp_path, lambda _: {'crate': 0.4}, 2, 'second_look_views: 1')
@@ -128,6 +129,8 @@ def test_tasks_of_users_go_before_further_looks(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('seed', half_in_soak(range(3)))
 def test_each_question_has_one_task_through_failovers_and_splits(tmp_path, seed):
     more, places = 'snapshot_entries: 30, trailing_entries: 0', ((4, 4), (5, 3))

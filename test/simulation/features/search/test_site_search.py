@@ -24,6 +24,7 @@ ROOM = {'side': 6.0, 'walls': ()}
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('right_of_way', [False, True])
 def test_search_finds_its_label_and_names_a_closed_room(tmp_path, right_of_way):
     detector = scripted((1, 5, lambda _: {'crate': 0.95}), (5, 1, lambda _: {'ball': 0.95}))
@@ -41,6 +42,7 @@ def test_search_finds_its_label_and_names_a_closed_room(tmp_path, right_of_way):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_one_robot_fills_the_gaps_of_a_dead_camera_and_a_lost_leader(tmp_path):
     searchers = Searchers(tmp_path, side=7.0, walls=[(3.4, 0, 3.6, 4)])
     name, leader = searchers.start(), searchers.simulation.leader
@@ -139,6 +141,7 @@ def test_older_format_refuses_searches_and_reports_second_looks(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_search_leaves_a_closed_room_until_it_is_reopened(tmp_path):
     world = Searchers(tmp_path, robots=2, right_of_way=True)
     room = closure_of(world.site, 'room', (0, 0, 5.8, 5.8), 1.0, '')

@@ -211,6 +211,8 @@ def test_robots_of_two_sizes_deliver_through_a_door_that_is_narrower_than_a_circ
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('floor', 'warning'),
     [

@@ -33,6 +33,7 @@ def trigger(depot):
     assert depot.change(ScheduleRequest, UpdateSchedule('daily', ScheduleAction.TRIGGER))
 
 
+@pytest.mark.every_third_run
 @seeds(8, costly=True)
 def test_fleet_works_through_random_faults(seed):
     DepotStorm(seed).run()
@@ -101,6 +102,7 @@ def test_robot_in_a_closed_area_finishes_its_work_and_leaves_for_the_next_task()
     assert depot.finishes('long', 30) and depot.finishes('next')
 
 
+@pytest.mark.every_third_run
 def test_dead_robot_in_the_door_costs_only_the_tasks_through_it():
     depot = Depot(3, starts=ONE_WEST_TWO_EAST)
     carry(depot, 'pallet', 'west_1', 'east_1')
@@ -126,6 +128,7 @@ def test_robot_does_not_choose_the_nearer_charger_behind_a_closed_door():
     assert depot.run(60, lambda: visit.charger) and visit.charger.name == 'far'
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('localization', ['', 'localization: amcl, amcl_deviation: 0.05'])
 @pytest.mark.parametrize('pause_s', [0, 20])
 def test_neighbours_part_each_time_the_margin_is_raised(localization, pause_s):
@@ -148,6 +151,8 @@ def test_robots_that_are_put_too_near_to_part_safely_stay():
     assert not any(depot.body(each).driven_m for each in depot.running)
 
 
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('down_s', 'resolution', 'consensus'),
     [(2, 'AT_PICKUP', ''), (45, 'ON_ROBOT', 'format_max: 24')],

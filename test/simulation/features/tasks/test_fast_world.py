@@ -40,6 +40,7 @@ def shift_of(more=''):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_tutorial_leads_to_a_transport_in_four_commands(capsys):
     page = (ROOT / 'docs/first-transport.md').read_text()
     *names, directory = re.search(r'copy `(.+?)` and `(.+?)` from `(.+?)`', page).groups()

@@ -22,6 +22,7 @@ from swarm_consensus.features.tasks.runtime.feature import TaskFeature
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('seed', range(3))
 def test_no_load_is_picked_up_twice_or_forgotten(seed):
     run_with_faults(seed)
@@ -36,6 +37,7 @@ def test_two_hundred_seeds(first):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_checker_finds_a_pickup_that_is_not_recorded_before_it_begins(monkeypatch):
     monkeypatch.setattr(Itinerary, 'carried', property(lambda x: x.load is LoadState.ON_ROBOT))
     with pytest.raises(AssertionError, match='is forgotten|picked up twice|while it carries'):

@@ -234,6 +234,7 @@ def test_a_large_profile_arrives_despite_loss(seed: int) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('size', [8, 16])
 def test_large_swarm_detects_learner_mismatch_with_neighbor_only_traffic(size, sent) -> None:
     own = {f'r{size}': {'profile': Profile(settings={'voters_max': 3})}}

@@ -97,6 +97,7 @@ def test_low_confidence_under_majority_policy_is_not_published_as_decided(level:
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(4)
 @LEVELS
 @pytest.mark.parametrize(
     ('usual', 'odd', 'believers', 'belief'),

@@ -131,6 +131,7 @@ def test_averaging_conserves_mass_and_converges_under_random_faults(seed: int) -
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(3)
 @pytest.mark.parametrize('graph', [ring, grid, geometric, full])
 @pytest.mark.parametrize('loss', [0.0, 0.1, 0.3])
 def test_averaging_converges_on_every_topology(graph: object, loss: float) -> None:
@@ -183,6 +184,7 @@ def test_mass_of_departed_robot_is_removed() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_distant_root_is_not_timed_out_despite_sparse_heartbeats() -> None:
     """Over long paths, the root's delayed heartbeats merge and arrive further apart."""
     swarm = Averages(ring(120, Random(1)), 1, 1, RadioFaults(loss=0.5), near_ticks=60)

@@ -64,6 +64,8 @@ def check(
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('rule', ['log_linear', 'linear'])
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 def test_averaging_over_chain_includes_all_beliefs(rule: str, loss: float) -> None:
@@ -78,6 +80,7 @@ def test_averaging_over_chain_includes_all_beliefs(rule: str, loss: float) -> No
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_partitions_average_separately_and_merge_after_healing() -> None:
     """A robot's contribution leaves the average during a partition and returns afterwards."""
     swarm = VirtualSwarm(4, policies=[averaged(4)])
@@ -101,6 +104,7 @@ def test_partitions_average_separately_and_merge_after_healing() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_a_robot_that_restarts_is_counted_once() -> None:
     """A restarted robot counts once, and its new evidence replaces the old."""
     swarm = VirtualSwarm(3, policies=[averaged(3)])

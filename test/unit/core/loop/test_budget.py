@@ -153,6 +153,7 @@ def test_belief_flood_keeps_commit_latency_low() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_belief_flood_keeps_leader_failover_fast() -> None:
     def failover(loaded: bool, seed: int) -> float:
         swarm = swarm_of(3, Radio(), seed)
@@ -175,6 +176,7 @@ def test_belief_flood_keeps_leader_failover_fast() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_producers_get_rate_limit_that_is_later_lifted() -> None:
     radio = Radio()
     swarm = swarm_of(3, radio)
@@ -200,6 +202,7 @@ def test_producers_get_rate_limit_that_is_later_lifted() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_presence_rate_drops_under_pressure_without_false_failures() -> None:
     radio = Radio()
     swarm = swarm_of(3, radio)

@@ -95,6 +95,7 @@ def test_learners_fill_their_gaps_and_serve_their_own_writes_despite_loss(seed):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_failure_detection_is_as_fast_as_with_broadcasts():
     def seconds(format_max, dead):
         swarm = settled(format_max=format_max, status_period_ns=50 * MILLISECOND, crowd=True)
@@ -158,6 +159,7 @@ def test_motion_gates_stay_open_during_election_and_close_without_majority():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_evidence_on_a_committed_subject_goes_to_the_voters_only():
     def cost(format_max):
         swarm = settled(20, policies=[policy(20, revise=True)], format_max=format_max, crowd=True)
@@ -183,6 +185,7 @@ def test_evidence_on_a_fused_subject_reaches_all_robots_despite_loss():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_simultaneous_start_or_radio_outage_does_not_congest_channel():
     swarm = VirtualSwarm(60, faults=Faults(loss=0.1), crowd=True, name_probe_ns=SECOND)
     network = swarm.world.network

@@ -243,6 +243,8 @@ def test_proposed_value_neither_expires_nor_yields_to_earlier_evidence():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('gossip', ['averaging', 'robust'])
 def test_other_gossip_holds_a_supported_answer_and_lets_it_expire(gossip):
     site = Site(f'level: fused, gossip: {gossip}, expires_after: 4', robots=5).cameras()

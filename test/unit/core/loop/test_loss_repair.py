@@ -62,6 +62,7 @@ def findings(swarm):
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('level', LEVELS)
 def test_repair_at_least_halves_the_time_to_a_decision_at_30_percent_loss(level):
     swarms = [started(level, loss=0.3, loss_repair=repair) for repair in (False, True)]
@@ -70,6 +71,7 @@ def test_repair_at_least_halves_the_time_to_a_decision_at_30_percent_loss(level)
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_far_fewer_writes_of_a_follower_wait_for_a_heartbeat_at_one_percent_loss():
     def late_writes(early_repair, seed):
         swarm = started(robots=3, seed=seed)
@@ -105,6 +107,8 @@ def test_lossless_links_carry_no_more_bytes_before_and_after_a_lossy_period():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('queue_packets', [10, 1000])
 def test_a_full_channel_is_offered_about_as_many_packets_as_without_repair(queue_packets):
     offered = []

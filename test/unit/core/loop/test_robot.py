@@ -36,6 +36,7 @@ def test_beliefs_become_one_committed_decision_on_all_robots(robots: int) -> Non
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_swarm_of_100_robots_decides() -> None:
     """The largest supported swarm decides without exceeding any wire limit."""
     swarm = VirtualSwarm(100, crowd=True)
@@ -478,6 +479,7 @@ def test_same_seed_produces_same_outputs() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @seeds(25, costly=True)
 def test_random_faults_neither_lose_nor_duplicate_proposals(seed: int) -> None:
     """

@@ -49,6 +49,8 @@ def bounds() -> tuple[float, float]:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 @pytest.mark.parametrize('signed', [False, True], ids=['no keys', 'keys'])
 def test_faulty_robot_is_outvoted_in_full_mesh(loss: float, signed: bool) -> None:
@@ -72,6 +74,7 @@ def test_faulty_robot_is_outvoted_in_full_mesh(loss: float, signed: bool) -> Non
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_sparse_topology_reports_not_robust() -> None:
     """A chain topology yields NOT_ROBUST; the decision is republished once all are connected."""
     swarm = VirtualSwarm(6, policies=[robust(6)])
@@ -95,6 +98,7 @@ def test_sparse_topology_reports_not_robust() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_robust_estimate_follows_evidence_of_live_robots() -> None:
     """The estimate follows the current evidence of the live robots."""
     swarm = VirtualSwarm(6, policies=[robust(6)])

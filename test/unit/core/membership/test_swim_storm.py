@@ -25,6 +25,7 @@ def test_forgotten_member_rejoins_as_newcomer():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_same_seed_gives_same_run():
     assert run_seed(5) == run_seed(5)
 
@@ -63,6 +64,7 @@ def _old_boots_are_believed(monkeypatch):
 
 # Each mutation has a seed that catches it; the following seeds are tried as a fallback.
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('mistake', 'first'),
     [

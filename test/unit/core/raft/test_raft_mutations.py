@@ -359,6 +359,8 @@ BY_SCENARIO: list[tuple[Callable[[pytest.MonkeyPatch], None], Callable[[], None]
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
+@pytest.mark.rotate(5)
 @pytest.mark.parametrize('mutation', BY_STORM, ids=lambda mutation: mutation.__name__)
 def test_fault_simulation_catches_injected_bug(
     mutation: Callable[[pytest.MonkeyPatch], None], monkeypatch: pytest.MonkeyPatch

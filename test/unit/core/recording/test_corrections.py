@@ -117,6 +117,7 @@ def recordings(repository, tmp_path_factory):
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('release', 'name'),
     [(THIRD_RELEASE, '0.3.0'), (FOURTH_RELEASE, '0.4.0'), (FIFTH_RELEASE, '0.5.0')],

@@ -428,6 +428,7 @@ def test_replay_rejects_mission_code_that_differs_from_recording() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_replay_is_independent_of_hash_seed(studio: Studio) -> None:
     """A replay matches the recording in another process with a different hash seed."""
     path = next(iter(studio.configs))
@@ -493,6 +494,7 @@ def test_replay_reports_diverging_decision(studio: Studio) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_truncated_recording_replays_up_to_truncation(studio: Studio) -> None:
     path = next(iter(studio.configs))
     data = path.read_bytes()

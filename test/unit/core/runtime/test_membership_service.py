@@ -165,6 +165,7 @@ def test_indirectly_reachable_robot_stays_alive() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('loss', [0.1, 0.3])
 def test_lossy_radio_marks_no_robot_dead(loss: float) -> None:
     swarm = VirtualSwarm(5, faults=Faults(loss=loss))
@@ -317,6 +318,7 @@ def test_guest_evidence_is_relayed_to_distant_robots() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('gossip', [Gossip.AVERAGING, Gossip.ROBUST])
 def test_guest_is_excluded_from_averaged_and_robust_subjects(gossip: Gossip) -> None:
     subject = policy(5, name='weather', level=Level.FUSED, quorum=1, gossip=gossip, liars=1)

@@ -128,6 +128,7 @@ def run(**options) -> SearchOutcome:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @needs_mujoco
 def test_search_finds_objects_and_is_deterministic() -> None:
     options = {'robots': 2, 'objects': 3, 'seed': 3, 'loss': 0.1, 'limit_s': 50.0}
@@ -142,6 +143,7 @@ def test_search_finds_objects_and_is_deterministic() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @needs_mujoco
 def test_search_robots_avoid_walls_and_each_other() -> None:
     outcome = run(robots=4, objects=4, seed=5, limit_s=20.0)

@@ -230,6 +230,7 @@ def test_corridors_hold_as_many_robots_as_the_capacity_says():
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('seed', range(3))
 def test_table_accepts_every_plan_in_dense_traffic(seed):
     rng = random.Random(seed)
@@ -279,6 +280,7 @@ def test_urgent_robot_waits_for_held_floor():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_urgent_routes_arrive_earlier_and_delay_only_the_robots_that_give_way():
     roadmap, gains = roadmap_of(ROOMS), []
     cells = [(x, y) for x in (0, 2, 4, 10, 12) for y in (0, 2, 4, 6)]

@@ -37,6 +37,7 @@ def started(schedules=ROUND, **more):
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('policy', 'begun', 'live', 'skipped'),
     [
@@ -127,6 +128,7 @@ def test_downtime_is_caught_up_within_the_window():
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(3)
 @pytest.mark.parametrize('error_s', [-2 * START_S, -DAY_S, -45, 45, DAY_S, 1e15])
 @pytest.mark.parametrize('leads', [True, False])
 def test_one_wrong_clock_changes_nothing(error_s, leads):

@@ -207,6 +207,7 @@ def test_init_refuses_a_size_without_a_map(capsys):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.parametrize('world', ['two_rooms', 'warehouse'])
 @pytest.mark.parametrize('release', [FOURTH_RELEASE, FIFTH_RELEASE])
 def test_unchanged_site_has_the_released_hashes(repository, tmp_path, world, release):

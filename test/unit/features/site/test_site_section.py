@@ -242,6 +242,7 @@ def test_difference_names_the_part(tmp_path, site, named):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_two_maps_in_a_row_are_rolled_out_while_tasks_get_done(tmp_path):
     swarm, keys = started(tmp_path), count(1)
     world = site_settings(load_swarm(written(tmp_path, door=1.5))).load().roadmap

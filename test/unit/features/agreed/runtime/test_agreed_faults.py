@@ -26,6 +26,8 @@ def converged(swarm: VirtualSwarm, subject: str = 'goal') -> bool:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
+@pytest.mark.rotate(3)
 @pytest.mark.parametrize('point', list(CrashPoint))
 @pytest.mark.parametrize('keyed', [False, True])
 def test_power_failure_at_any_point_causes_no_equivocation(point: CrashPoint, keyed: bool) -> None:
@@ -76,6 +78,7 @@ def test_swarm_resumes_after_simultaneous_power_failure() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 def test_a_robot_that_was_away_for_a_hundred_epochs_catches_up(loss: float) -> None:
     swarm = start_agreed(4, 2)
@@ -217,6 +220,7 @@ def test_swarm_converges_after_all_disks_were_full() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_history_stays_consistent_with_more_than_f_random_crashes() -> None:
     for seed in range(1, 5):
         swarm = start_agreed(5, seed, Faults(loss=0.2, duplication=0.2), lies=False, bears=2)

@@ -183,6 +183,8 @@ def test_finding_comes_early_and_new_subjects_are_refused_at_the_limit(
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('seed', [1, 2])
 def test_all_instances_are_forgotten_after_seeded_faults(seed: int) -> None:
     lies = seed % 2 == 0

@@ -105,6 +105,7 @@ def test_offline_robot_receives_proof_after_restart() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_proof_reaches_all_robots_despite_heavy_frame_loss() -> None:
     for seed in range(1, 6):
         swarm = start_agreed(4, seed, Faults(loss=0.6), keyed=True)

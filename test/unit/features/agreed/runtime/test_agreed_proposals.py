@@ -274,6 +274,7 @@ def test_robot_catches_up_after_short_partition() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('keyed', [False, True])
 def test_concurrent_proposals_converge_despite_loss(keyed: bool) -> None:
     swarm = start_agreed(4, 11, Faults(loss=0.3, duplication=0.1), keyed=keyed)

@@ -88,6 +88,7 @@ class Lies:
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(('robots', 'seed'), [(4, 1), (4, 2), (4, 3), (7, 4)])
 def test_honest_robots_agree_without_false_accusations_under_random_lies(
     robots: int, seed: int

@@ -32,6 +32,8 @@ def acknowledged(swarm: VirtualSwarm) -> int:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
+@pytest.mark.rotate(2)
 @pytest.mark.parametrize('seed', half_in_soak(range(1, 6)))
 @pytest.mark.parametrize(('robots', 'lies', 'bears'), [(4, True, 1), (5, False, 2)])
 def test_linearizable_read_is_never_stale_under_faults(

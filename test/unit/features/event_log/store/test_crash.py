@@ -78,6 +78,7 @@ def check(stream: Stream, acknowledged: list[int], where: str) -> int:
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('compacted', [False, True])
 def test_crash_at_any_step_neither_loses_nor_duplicates_records(compacted: bool) -> None:
     whole = FragileFolder({})

@@ -175,6 +175,7 @@ def paused_in_a_mission(patience: float) -> Crew:
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('pause_s', 'off_duty', 'result'),
     [
@@ -194,6 +195,7 @@ def test_mission_waits_for_paused_robot_until_patience_expires(
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(('patience', 'before_s'), [(0.1, 0.1), (10, 6)])
 def test_fleet_stop_does_not_count_against_patience_timeout(
     patience: float, before_s: float

@@ -112,6 +112,7 @@ def test_mission_runs_to_completion(robots: int) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(5)
 @pytest.mark.parametrize('step', range(10))
 @pytest.mark.parametrize('moment', ['begun', 'done'])
 def test_mission_fails_over_after_worker_crash_at_any_step(step: int, moment: str) -> None:

@@ -85,6 +85,7 @@ def test_each_activity_completes_once_under_faults(seed: int) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_injected_faults_affect_missions() -> None:
     """The injected faults really affect missions, so the other tests are meaningful."""
     lost, workers, twice = 0, 0, 0
@@ -99,6 +100,8 @@ def test_injected_faults_affect_missions() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('parallel', [16, 64])
 def test_two_hundred_concurrent_missions_run_each_activity_once(parallel: int) -> None:
     """All missions finish and run each activity once, with the default or a higher limit."""

@@ -42,6 +42,7 @@ def places(*points: tuple[float, float, float]) -> NDArray[np.float64]:
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('moving', 'lasting'), [(False, 0.0), (False, 0.8), (True, 0.0), (True, 0.5)]
 )
@@ -235,6 +236,7 @@ def tracking_error(seed: int, *, slow_sensor: bool) -> float:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @seeds(1)
 def test_late_detections_from_slow_sensor_improve_accuracy(seed: int) -> None:
     # In one scene a false track can cost more than the second sensor gains.

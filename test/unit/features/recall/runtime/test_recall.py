@@ -173,6 +173,7 @@ def about_memories(team: RecallDriver, robot: str) -> list[Any]:
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     'rules',
     [

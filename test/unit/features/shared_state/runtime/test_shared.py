@@ -367,6 +367,7 @@ def test_slow_watch_still_receives_latest_value_of_each_key(swarm: VirtualSwarm)
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_states_are_byte_identical_after_network_faults_heal() -> None:
     for seed in range(5):
         swarm = VirtualSwarm(5, seed, Faults(loss=0.3, duplication=0.1))

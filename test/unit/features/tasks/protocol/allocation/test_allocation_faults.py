@@ -46,6 +46,7 @@ def assert_greedy(net: Net, tasks, workers, seed: int, without: str = '') -> Non
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('loss', [0.0, 0.2, 0.4])
 def test_allocation_is_independent_of_network_faults(loss: float) -> None:
     for seed in range(25):
