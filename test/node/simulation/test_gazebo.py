@@ -228,7 +228,9 @@ def test_the_search_demo_reports_its_result_at_a_time_limit(processes, tmp_path)
     time_s, seen, *_ = score(run, 'swarm of 2')
     assert time_s >= 12 and 0 < seen < 80
     assert 'of 2 robots have the same map' in run.output
-    assert not re.search(r'\[INFO]|XMLPARSER|Traceback', run.output)
+    # The demo holds back the logs of the nodes until it fails.
+    assert run.output.index('did not finish') < run.output.index('[INFO]')
+    assert not re.search('XMLPARSER|Traceback', run.output)
     assert Gif.open(tmp_path / 'search.gif').n_frames > 2
 
 
