@@ -147,12 +147,13 @@ def words_of_the_source() -> set[str]:
     return found
 
 
-def test_identifiers_in_the_manual_exist_in_the_source() -> None:
+def test_identifiers_in_the_manual_exist_in_the_source(pytestconfig: pytest.Config) -> None:
     """Parameter, field and counter names in the manual exist in the source."""
     known = words_of_the_source() | NAMES_OF_OTHERS | MADE_UP | benches()
     # Some parameter names are composed of a prefix and a field.
     known |= {each.name for section in sections().values() for each in section.parameters}
-    helpers = helpers_of_tests()
+    markers = {line.partition(':')[0] for line in pytestconfig.getini('markers')}
+    helpers = helpers_of_tests() | markers
     wrong = {
         f'{name_of(page)}: {word}'
         for page in PAGES
