@@ -49,6 +49,7 @@ from swarm_consensus.inference.node.model_topics import ModelTopics
 from swarm_consensus.inference.node.output import Arrival, InferenceOutput, Loaded
 from swarm_consensus.inference.node.sensors import TOPICS, Sensor, sensor_for, stamp_and_frame
 from swarm_consensus.inference.node.validation import TEXT_CHARACTERS_MAX, validate_inference
+from swarm_consensus.inference.pushed.offers import FileOffer
 from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
 from swarm_consensus.inference.spec import Spec
 from swarm_consensus.inference.statistics import Counters, Window
@@ -333,7 +334,7 @@ class InferenceNode(ManagedNode):
         self._counters.superseded = self._worker.superseded
         values: Mapping[str, Any] = self._settings.values
         assert self._model_topics is not None and self._camera is not None
-        self._model_topics.report(self._model_hash())
+        self._model_topics.report(self._loaded)
         blind = self._camera.finding(self._subscription.topic_name)
         switch = self._model_topics.switch
         dropping = blind.text if blind and self._camera.drops else ''
@@ -411,18 +412,22 @@ class InferenceNode(ManagedNode):
 
     # -- in the threads of the adoption and the switch ---------------------------------------------
 
-    def _switch(self, model: Network, overrides: Mapping[str, Any]) -> None:
+    def _switch(self, model: Network, offer: FileOffer) -> None:
         """Change to another file, to which later calls of `adopt_model` then apply."""
         assert self._adoption is not None
         self._adoption.stop()
-        self._swap(model, overrides)
+        self._use(Loaded(model, sensor_for(model), offer.overrides(), offer.revision))
         self._adoption = self._make_adoption(model.spec)
 
-    def _swap(self, model: Network, overrides: Mapping[str, Any] | None = None) -> None:
-        """Switch models from the next frame on; the current frame keeps the old one."""
+    def _swap(self, model: Network) -> None:
+        """Change to other weights of the same file."""
         assert self._loaded is not None
-        kept = self._loaded.overrides if overrides is None else overrides
-        self._loaded = Loaded(model, sensor_for(model), kept)
+        self._use(Loaded(model, sensor_for(model), self._loaded.overrides, self._loaded.revision))
+
+    def _use(self, loaded: Loaded) -> None:
+        """Switch models from the next frame on; the current frame keeps the old one."""
+        self._loaded = loaded
+        model = loaded.model
         self.get_logger().info(
             f'from the next frame on, using model {model.info.sha256[:12]} for {self._subject!r}, '
             f'{model.info.run_time * 1000.0:.2f} ms a run'

@@ -35,8 +35,8 @@ class ModelSwitch:
     The thread, from construction until `stop`.
 
     :param values: the parameters of the node.
-    :param swap: called in the thread with the next model, and the parameters that it replaces.
-    :ivar status: the report for consensus_node, without `sha256`.
+    :param swap: called in the thread with the next model, and its offer.
+    :ivar status: the report for consensus_node, without `revision` and `sha256`.
     :ivar usable_message: the newest message that is valid, and was not dropped as blind.
     """
 
@@ -45,7 +45,7 @@ class ModelSwitch:
         status: RunnerStatus,
         values: Mapping[str, Any],
         assignment: ModelAssignment,
-        swap: Callable[[Network, Mapping[str, Any]], None],
+        swap: Callable[[Network, FileOffer], None],
         failed: Callable[[Exception], None],
     ) -> None:
         self.status = status
@@ -101,9 +101,9 @@ class ModelSwitch:
             if model is None:
                 model, problem = self._load(offer, None)
             if model is not None and self._is_wanted(offer):
-                self._swap(model, offer.overrides())
+                self._swap(model, offer)
                 self._running = offer
-        self.status = replace(self.status, revision=self._running.revision, problem=problem)
+        self.status = replace(self.status, problem=problem)
 
     def _try(self, offer: FileOffer, time_max_s: float) -> None:
         model, text = self._load(offer, time_max_s)

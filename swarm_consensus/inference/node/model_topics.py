@@ -13,7 +13,13 @@ from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.qos import latched_qos, reliable_qos
 from swarm_consensus.inference.loading import Network
-from swarm_consensus.inference.pushed.offers import ModelAssignment, RunnerStatus, model_name
+from swarm_consensus.inference.node.output import Loaded
+from swarm_consensus.inference.pushed.offers import (
+    FileOffer,
+    ModelAssignment,
+    RunnerStatus,
+    model_name,
+)
 
 if TYPE_CHECKING:
     from swarm_consensus.inference.node.model_switch import ModelSwitch
@@ -32,7 +38,7 @@ class ModelTopics:
         node: ManagedNode,
         group: CallbackGroup,
         values: Mapping[str, Any],
-        swap: Callable[[Network, Mapping[str, Any]], None],
+        swap: Callable[[Network, FileOffer], None],
     ) -> None:
         self.switch: ModelSwitch | None = None
         self._node = node
@@ -43,10 +49,13 @@ class ModelTopics:
             String, 'model_assignments', self._on_assignments, latched_qos(1), callback_group=group
         )
 
-    def report(self, sha256: str) -> None:
-        """Publish the status, given the hash of the running file."""
+    def report(self, loaded: Loaded) -> None:
+        """Publish the status, given the running model."""
         if self.switch is not None:
-            status = replace(self.switch.status, sha256=sha256)
+            # Both come from one object, because the switch changes the model in another thread.
+            status = replace(
+                self.switch.status, revision=loaded.revision, sha256=loaded.model.info.sha256
+            )
             self._publisher.publish(String(data=msgspec.json.encode(status).decode()))
 
     def destroy(self) -> None:

@@ -30,11 +30,12 @@ class Arrival:
 
 @value
 class Loaded:
-    """A model, its input adapter, and the parameters that a push has replaced."""
+    """A model, its input adapter, and the replaced parameters and the revision of its push."""
 
     model: Network
     sensor: Sensor
     overrides: Mapping[str, Any] = field(default_factory=dict)
+    revision: int = 0
 
 
 class InferenceOutput(Protocol):

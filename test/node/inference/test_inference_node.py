@@ -19,7 +19,7 @@ from PIL import Image as Pillow
 import pytest
 from rclpy.qos import DurabilityPolicy, QoSProfile, qos_profile_sensor_data
 from sensor_msgs.msg import CompressedImage, Image, LaserScan
-from std_msgs.msg import Float32MultiArray
+from std_msgs.msg import Float32MultiArray, String
 from swarm_testing.idleness import assert_idle, threads_of
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import mean_colour_model, passing_model
@@ -28,6 +28,7 @@ from swarm_testing.processes import Process, ProcessGroup
 
 from swarm_consensus.core.ros.inference_status import update_from_message
 from swarm_consensus.core.ros.managed import EXIT_CONFIGURATION, StartError
+from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.inference.node.inference_node import InferenceNode
 from swarm_consensus.inference.session import hash_file
@@ -663,3 +664,31 @@ def test_repeated_image_with_a_new_stamp_renews_no_belief(processes, probe, mode
     sensor.wait_for_counter('blind')
     sensor.answer(image(second, stamp=(12, 0)))
     assert 11 not in [belief.header.stamp.sec for belief in sensor.beliefs]
+
+
+# The thread that switches files stalls right after the new model is in use.
+STALLED_SWITCH = """
+import threading
+from swarm_consensus.inference.node.inference_node import InferenceNode, main
+switch = InferenceNode._switch
+InferenceNode._switch = lambda *arguments: (switch(*arguments), threading.Event().wait())
+main()
+"""
+
+
+def test_hash_of_a_pushed_file_is_never_reported_with_the_old_revision(
+    processes, probe, model, tmp_path
+):
+    pushed = mean_colour_model(tmp_path / 'pushed.onnx', ['n', 3, 4, 4])
+    node = processes.start([sys.executable, '-c', STALLED_SWITCH, *ros_arguments(model=str(model))])
+    statuses = probe.collect(String, 'model_status')
+    assignments = {'mean': {'current': {'revision': 7, 'path': str(pushed)}}}
+    publisher = probe.publisher(String, 'model_assignments', latched_qos(1))
+    publisher.publish(String(data=json.dumps(assignments)))
+
+    probe.wait_for(lambda: statuses and hash_file(pushed) in statuses[-1].data)
+    node.kill()
+
+    revisions = {hash_file(model): 0, hash_file(pushed): 7}
+    for status in (json.loads(each.data) for each in statuses):
+        assert status['revision'] == revisions[status['sha256']]
