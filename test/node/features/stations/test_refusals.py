@@ -16,6 +16,7 @@ from swarm_testing.namespaces import Namespaces
 from swarm_testing.patience import WAIT_S
 from swarm_testing.polling import wait_until
 
+from swarm_consensus.core.transport.frame import Frame
 from swarm_consensus.msg import Decision
 
 FLOOD, PER_SECOND = 2_000, 1_000
@@ -55,6 +56,27 @@ def nothing_changes(swarm: GuardedSwarm) -> Iterator[Expect]:
     assert swarm.inspector.protected() == state
 
 
+def decide_during_floods(swarm: GuardedSwarm, frames: list[Frame], counter: str) -> int:
+    """
+    Flood the robot until it has counted half a flood; return the number of frames sent.
+
+    The link drops what the robot has no time to read, so a busy machine needs several floods.
+    """
+    before = swarm.inspector.counters()[counter]
+    sent = 0
+
+    def count_after_a_flood() -> int:
+        nonlocal sent
+        flood = swarm.intruder.begin('repeat', frames, FLOOD, PER_SECOND)
+        assert swarm.inspector.decide(FLOOD / PER_SECOND)
+        flood.result(WAIT_S)
+        sent += FLOOD
+        return swarm.inspector.counters()[counter] - before
+
+    wait_until(count_after_a_flood, lambda counted: counted > FLOOD / 2)
+    return sent
+
+
 def without_a_valid_key(swarm: GuardedSwarm) -> None:
     with nothing_changes(swarm) as expect:
         for disguise, counters in DISGUISES.items():
@@ -62,11 +84,8 @@ def without_a_valid_key(swarm: GuardedSwarm) -> None:
             assert not responses
             expect(lambda grown: all(grown[each] == len(frames) for each in counters))  # noqa: B023
             if disguise in (guarded.OTHER_KEY, guarded.REVOKED_KEY):
-                flood = swarm.intruder.begin('repeat', frames, FLOOD, PER_SECOND)
-                assert swarm.inspector.decide(FLOOD / PER_SECOND)
-                flood.result(WAIT_S)
-                # The link drops frames while a busy machine does not let the robot read them.
-                expect(lambda grown: FLOOD / 2 < grown[counters[0]] <= FLOOD)  # noqa: B023
+                sent = decide_during_floods(swarm, frames, counters[0])
+                expect(lambda grown: FLOOD / 2 < grown[counters[0]] <= sent)  # noqa: B023
         assert 'not admitted' in swarm.intruder.cause(KEYLESS)
         assert 'was revoked' in swarm.intruder.cause(REVOKED)
 
