@@ -1,7 +1,7 @@
 """
 Tests of `pip install .` in a clean virtual environment, as the manual describes it.
 
-Nothing from the current environment is used, so a missing requirement fails here. The wheel that
+No package of the current environment is used, so a missing requirement fails here. The wheel that
 pip builds holds generated and handwritten modules in one package.
 """
 
@@ -24,6 +24,14 @@ pytestmark = [
     # The compiler shares the CPU with many robots.
     pytest.mark.timeout(3600),
 ]
+
+BUILD_VARIABLES = {
+    # Precompiled bytecode would hide whether the wheel contains any. The variable also applies to
+    # the pip that installs the build tools.
+    'PIP_COMPILE': '0',
+    # Compiling with optimization takes longer than the tests.
+    'CMAKE_BUILD_TYPE': 'None',
+}
 
 
 def run(*command: object, **options: object) -> subprocess.CompletedProcess[str]:
@@ -51,6 +59,14 @@ def source(tmp_path_factory: pytest.TempPathFactory, repository: Path) -> Path:
     return copy_source(repository, tmp_path_factory.mktemp('installed') / 'source')
 
 
+def cached_build() -> dict[str, str]:
+    """Return the variable that lets pip reuse the interfaces that `make` compiled, if any."""
+    record = Path(sys.prefix) / 'swarm_consensus_set_up.json'
+    if not record.exists():
+        return {}
+    return {'SWARM_CONSENSUS_KEPT_BUILD': json.loads(record.read_text())['kept']}
+
+
 @pytest.fixture(scope='module')
 def prefix(source: Path) -> Path:
     """A clean environment with the package and all its dependencies installed."""
@@ -63,11 +79,7 @@ def prefix(source: Path) -> Path:
     if reached.returncode:
         last = (reached.stdout.strip().splitlines() or [''])[-1]
         pytest.skip(f'the package index is not reachable: {last}')
-    # Precompiled bytecode would hide whether the wheel contains any. The environment variable also
-    # applies to the pip that installs the build tools.
-    environment = without_bootstrap() | {'PIP_COMPILE': '0'}
-    # Compiling with optimization takes longer than the tests.
-    checked(*pip, 'install', source, env=environment | {'CMAKE_BUILD_TYPE': 'None'})
+    checked(*pip, 'install', source, env=without_bootstrap() | BUILD_VARIABLES | cached_build())
     checked(*pip, 'check')
     return folder
 
@@ -136,20 +148,20 @@ def test_build_artifacts_are_not_installed(prefix: Path) -> None:
     assert not [name for name in names if '__pycache__' in name or name.endswith('.c')]
 
 
-def test_build_from_the_cache_of_the_setup_installs_the_same_files(
+@pytest.mark.every_third_run
+def test_build_without_the_cache_installs_the_same_files(
     prefix: Path, repository: Path, tmp_path: Path
 ) -> None:
-    record = Path(sys.prefix) / 'swarm_consensus_set_up.json'
-    if not record.exists():
+    if not cached_build():
         pytest.skip('this environment was not set up by make')
-    cached = {'SWARM_CONSENSUS_KEPT_BUILD': json.loads(record.read_text())['kept']}
+    from_cache = installed_files(prefix)
+    # The tests below then run this build.
     checked(
-        *(sys.executable, '-m', 'pip', 'install', copy_source(repository, tmp_path / 'source')),
-        *('--no-build-isolation', '--no-deps', '--no-compile', '--ignore-installed'),
-        *('--prefix', tmp_path / 'prefix'),
-        env=without_bootstrap() | cached,
+        *(prefix / 'bin' / 'pip', 'install', '--force-reinstall', '--no-deps'),
+        copy_source(repository, tmp_path / 'source'),
+        env=without_bootstrap() | BUILD_VARIABLES,
     )
-    assert installed_files(tmp_path / 'prefix') == installed_files(prefix)
+    assert installed_files(prefix) == from_cache
 
 
 def test_installed_messages_pass_between_two_dds_participants(
@@ -186,6 +198,7 @@ def test_share_files_are_installed(prefix: Path, source: Path) -> None:
             assert (share / kind / path.name).exists(), path
 
 
+@pytest.mark.rotate(1, only='place')
 @pytest.mark.parametrize('name', EXECUTABLES)
 @pytest.mark.parametrize('place', ['bin', 'lib/swarm_consensus'])
 def test_installed_executables_print_usage(

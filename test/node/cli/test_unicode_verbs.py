@@ -174,6 +174,7 @@ def test_verbs_store_or_reject_sample_unicode_texts(robot, arguments, directory,
 
 
 @pytest.mark.seeds
+@pytest.mark.rotate(25)
 @pytest.mark.parametrize('command', COMMANDS)
 @pytest.mark.parametrize('seed', range(BASE, BASE + TIMES))
 def test_verbs_store_or_reject_every_unicode_text(robot, arguments, directory, seed, command):

@@ -15,6 +15,7 @@ import time
 
 import numpy as np
 from PIL import Image
+import pytest
 from swarm_testing.fleet import on_hosts
 from swarm_testing.manual import examples
 from swarm_testing.namespaces import Namespaces
@@ -49,7 +50,7 @@ while True:
 class Depot:
     def __init__(self, processes, hosts, root):
         self.processes, self.hosts, self.root = processes, hosts, root
-        self.blocks = examples(GUIDE, 'sh')
+        self.blocks = []
         self.services = {}
         self.key = ''
         for machine in MACHINES:
@@ -139,64 +140,101 @@ def write_model(path, scale):
     linear_model(path, [1, 3, 8, 8], weights.reshape(-1, 2))
 
 
-def test_the_commands_of_the_guide_work_in_order(processes, tmp_path):
+def set_up(depot):
+    laptop = depot.directory(LAPTOP)
+    write_model(laptop / 'sign.onnx', 0.1)
+    depot.follow()
+    depot.copy('swarm.yaml', 'sign.onnx', 'keys/public.yaml', 'keys/{}.key')
+    for robot in ROBOTS:
+        (laptop / 'keys' / f'{robot}.key').unlink()
+    depot.start_cameras()
+    depot.follow()
+    depot.follow()
+
+
+def change_file_and_monitor(depot):
+    (added,) = examples(GUIDE, 'yaml')
+    depot.edit(LAPTOP, lambda content: content.update(yaml.safe_load(added)))
+    depot.copy('swarm.yaml')
+    assert 'north' in depot.follow()
+    depot.follow()
+    assert (depot.directory('robot_1') / 'monitoring' / 'alerts.yml').is_file()
+
+
+def roll_out_model(depot):
+    laptop = depot.directory(LAPTOP)
+    write_model(laptop / 'sign2.onnx', 0.2)
+    Image.new('RGB', (8, 8), 'red').save(laptop / 'stop.png')
+    depot.edit(LAPTOP, lambda content: content['inference'][0].update(model='sign2.onnx'))
+    depot.copy('swarm.yaml', 'sign2.onnx', 'stop.png')
+    assert 'north' in depot.follow()
+
+
+def back_up(depot):
+    archive = depot.follow()
+    assert all(robot in archive for robot in ROBOTS)
+
+
+def update(depot):
+    assert 'north' in depot.follow()
+
+
+def replace_robot(depot):
+    depot.stop('robot_3')
+    shutil.rmtree(depot.root / 'robot_3' / 'state')
+    (depot.directory('robot_3') / 'keys' / 'robot_3.key').unlink()
+    depot.key = re.search('[0-9a-f]{64}', depot.follow())[0]
+    depot.follow()
+    member = {'robot_3': {'key': depot.key, 'role': 'robot'}}
+    depot.edit(LAPTOP, lambda content: content['members'].update(member))
+    depot.copy('swarm.yaml')
+    depot.edit('robot_3', lambda content: content['robots'][2].update(consensus={'rejoin': True}))
+    assert 'north' in depot.follow()
+    depot.copy('swarm.yaml')
+
+
+def recover(depot):
+    """Recover from a survivor, and then from the backup."""
+    depot.stop('robot_2')
+    depot.stop('robot_3')
+    assert 'north' in depot.follow()
+    depot.stop('robot_1')
+    for robot in ROBOTS:
+        shutil.rmtree(depot.root / robot / 'state')
+    depot.copy('depot.tar')
+    depot.follow()
+    depot.follow()
+
+
+# The procedures in the order of the guide, with the number of their blocks of commands.
+PROCEDURES = {
+    set_up: 3,
+    change_file_and_monitor: 2,
+    roll_out_model: 1,
+    back_up: 1,
+    update: 1,
+    replace_robot: 3,
+    recover: 3,
+}
+
+
+@pytest.mark.rotate(1)
+@pytest.mark.parametrize(
+    'chosen',
+    [
+        pytest.param({set_up, change_file_and_monitor, update}, id='settings'),
+        pytest.param({set_up, roll_out_model}, id='model'),
+        pytest.param({set_up, back_up, replace_robot, recover}, id='losses'),
+        pytest.param(set(PROCEDURES), id='all', marks=pytest.mark.soak),
+    ],
+)
+def test_the_commands_of_the_guide_work_in_order(processes, tmp_path, chosen):
+    blocks = examples(GUIDE, 'sh')
+    assert len(blocks) == sum(PROCEDURES.values())
     with on_hosts(processes, Namespaces(len(MACHINES))) as hosts:
         depot = Depot(processes, hosts, tmp_path)
-        laptop = depot.directory(LAPTOP)
-
-        # Set up, and start at boot.
-        write_model(laptop / 'sign.onnx', 0.1)
-        depot.follow()
-        depot.copy('swarm.yaml', 'sign.onnx', 'keys/public.yaml', 'keys/{}.key')
-        for robot in ROBOTS:
-            (laptop / 'keys' / f'{robot}.key').unlink()
-        depot.start_cameras()
-        depot.follow()
-        depot.follow()
-
-        # Change the file, and monitor.
-        (added,) = examples(GUIDE, 'yaml')
-        depot.edit(LAPTOP, lambda content: content.update(yaml.safe_load(added)))
-        depot.copy('swarm.yaml')
-        assert 'north' in depot.follow()
-        depot.follow()
-        assert (depot.directory('robot_1') / 'monitoring' / 'alerts.yml').is_file()
-
-        # Roll out a model.
-        write_model(laptop / 'sign2.onnx', 0.2)
-        Image.new('RGB', (8, 8), 'red').save(laptop / 'stop.png')
-        depot.edit(LAPTOP, lambda content: content['inference'][0].update(model='sign2.onnx'))
-        depot.copy('swarm.yaml', 'sign2.onnx', 'stop.png')
-        assert 'north' in depot.follow()
-
-        # Back up, and update.
-        archive = depot.follow()
-        assert all(robot in archive for robot in ROBOTS)
-        assert 'north' in depot.follow()
-
-        # Replace a robot.
-        depot.stop('robot_3')
-        shutil.rmtree(tmp_path / 'robot_3' / 'state')
-        (depot.directory('robot_3') / 'keys' / 'robot_3.key').unlink()
-        depot.key = re.search('[0-9a-f]{64}', depot.follow())[0]
-        depot.follow()
-        member = {'robot_3': {'key': depot.key, 'role': 'robot'}}
-        depot.edit(LAPTOP, lambda content: content['members'].update(member))
-        depot.copy('swarm.yaml')
-        depot.edit(
-            'robot_3', lambda content: content['robots'][2].update(consensus={'rejoin': True})
-        )
-        assert 'north' in depot.follow()
-        depot.copy('swarm.yaml')
-
-        # Recover from a survivor, and then from the backup.
-        depot.stop('robot_2')
-        depot.stop('robot_3')
-        assert 'north' in depot.follow()
-        depot.stop('robot_1')
-        for robot in ROBOTS:
-            shutil.rmtree(tmp_path / robot / 'state')
-        depot.copy('depot.tar')
-        depot.follow()
-        depot.follow()
-        assert not depot.blocks
+        for procedure, count in PROCEDURES.items():
+            depot.blocks = [blocks.pop(0) for _ in range(count)]
+            if procedure in chosen:
+                procedure(depot)
+                assert not depot.blocks

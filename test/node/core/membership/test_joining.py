@@ -1,4 +1,4 @@
-"""Five robots join a running swarm of five under load, and no robot restarts."""
+"""A running swarm doubles its size under load, and no robot restarts."""
 
 from __future__ import annotations
 
@@ -25,9 +25,8 @@ from swarm_consensus.client import (
     TaskStatus,
 )
 
-FIRST, NEW = names(10)[:5], names(10)[5:]
 # Robots that write keys and do tasks before the new ones join.
-BUSY = FIRST[:2]
+BUSY = names(2)
 PERIOD_S = 0.2
 PARAMETERS = {'membership': 'open', 'replace_after': 300.0, 'tasks_stop_time': 0.9}
 
@@ -92,10 +91,13 @@ class Load:
 
 
 @pytest.mark.alone
-def test_robots_join_a_running_swarm_under_load(processes: ProcessGroup) -> None:
-    robots = RobotProcesses(processes, 5, PARAMETERS)
+@pytest.mark.parametrize('size', [3, pytest.param(5, marks=pytest.mark.soak)])
+def test_robots_join_a_running_swarm_under_load(processes: ProcessGroup, size: int) -> None:
+    first = names(size)
+    new = names(2 * size)[size:]
+    robots = RobotProcesses(processes, size, PARAMETERS)
     robots.start_all()
-    for robot in FIRST:
+    for robot in first:
         robots[robot].wait_for_output('in contact with a quorum')
 
     async def change(*command: str) -> None:
@@ -113,44 +115,44 @@ def test_robots_join_a_running_swarm_under_load(processes: ProcessGroup) -> None
         load = Load()
         for robot in BUSY:
             load.begin(robot)
-        robots.start(NEW[0])
-        await change(*members, '--robot', 'robot_2', add, NEW[0])
-        load.begin(NEW[0])
-        for robot in NEW[1:]:
+        robots.start(new[0])
+        await change(*members, '--robot', 'robot_2', add, new[0])
+        load.begin(new[0])
+        for robot in new[1:]:
             robots.start(robot)
-        await change(*members, '--robot', NEW[0], add, *NEW[1:])
-        for robot in NEW[1:]:
+        await change(*members, '--robot', new[0], add, *new[1:])
+        for robot in new[1:]:
             load.begin(robot)
-        async with SwarmClient.connect(NEW[-1], timeout=WAIT_S) as swarm:
+        async with SwarmClient.connect(new[-1], timeout=WAIT_S) as swarm:
             # The newest status may be slightly out of date.
-            while set((status := await swarm.status()).learners) != set(NEW):
+            while set((status := await swarm.status()).learners) != set(new):
                 await asyncio.sleep(0.2)
-            assert sorted(status.voters) == FIRST
+            assert sorted(status.voters) == first
             assert await swarm.tasks._stop_time() == 0.9, 'a handler has as long to stop'
             out = next(voter for voter in status.voters if voter != status.leader)
             # A learner can be promoted to a voter.
-            await change(*members, '--robot', NEW[-1], '--promote', NEW[-1], '--demote', out)
-            while NEW[-1] not in (await swarm.status()).voters:
+            await change(*members, '--robot', new[-1], '--promote', new[-1], '--demote', out)
+            while new[-1] not in (await swarm.status()).voters:
                 await asyncio.sleep(0.2)
-            while not set(NEW) <= set(load.workers):
+            while not set(new) <= set(load.workers):
                 await asyncio.sleep(0.5)
             await load.end()
             assert not (await swarm.status()).guest
         return load
 
     load = asyncio.run(asyncio.wait_for(play(), 2 * WAIT_S))
-    assert robots.running == names(10)
-    assert not any('has rebooted' in robots[robot].output for robot in FIRST)
+    assert robots.running == first + new
+    assert not any('has rebooted' in robots[robot].output for robot in first)
     # Compare sets: a task may run twice if a starved robot reported it too late.
     assert set(load.carried_out) == set(load.added)
 
     async def stored(robot: str) -> dict[str, str]:
         found: dict[str, str] = {}
         async with SwarmClient.connect(robot) as swarm:
-            for writer in (*BUSY, *NEW):
+            for writer in (*BUSY, *new):
                 page = await swarm.range(f'{writer}/', count_max=1000, timeout=WAIT_S)
                 assert not page.more
                 found |= {each.key: each.value.decode() for each in page.items}
         return found
 
-    assert asyncio.run(stored(NEW[0])) == load.written
+    assert asyncio.run(stored(new[0])) == load.written

@@ -59,6 +59,9 @@ simulation:
   starts: {STARTS}
   objects: 1
   camera_rate: 0
+  scan_rate: 2
+  odom_rate: 10
+  clock_rate: 20
   radio_range: 100
   real_time_factor: 3
 """
