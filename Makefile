@@ -124,10 +124,14 @@ test-all:  ## all other tests, except soaks and downloads of models (ROTATION=n 
 	@$(SET_UP) demo sim view test bench docs
 	@$(call run_tests,$(OTHER_RUNS),$(addprefix --rotation=,$(filter-out all,$(ROTATION))))
 
+# Each worker compiles all tests for the older pytest. 0 runs them in one process.
+LIBRARY_WORKERS ?= auto
+
 test-libraries:  ## the unit tests on the libraries of Ubuntu 24.04, and a few on the lowest versions
 	@$(SET_UP) demo sim view test
 	@status=0; for set in ubuntu lowest; do \
-		$(BIN)/python build_support/libraries.py $$set -n auto --dist loadscope $(PYTEST_ARGS) || status=1; \
+		$(BIN)/python build_support/libraries.py $$set -n $(LIBRARY_WORKERS) --dist loadscope \
+			$(PYTEST_ARGS) || status=1; \
 	done; exit $$status
 
 test-downloads:  ## the tests that download models, and PyTorch to export them
