@@ -30,6 +30,7 @@ def test_fuzz_corpus_stays_below_its_size_limit() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_fuzz_input_cannot_access_files_or_import_modules(tmp_path: Path) -> None:
     (tmp_path / 'labels.txt').write_text('a\nb\n')
     (tmp_path / 'own_rule.py').write_text('print("imported")')

@@ -152,6 +152,7 @@ def test_seed_passes(seed: int) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_seed_repeats_exactly() -> None:
     first, _, _ = run_seed(29)
     second, _, _ = run_seed(29)

@@ -107,6 +107,7 @@ def test_area_search_rejects_a_nonpositive_lane_width() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_patrol_continues_while_robots_charge() -> None:
     team = Team()
     route = [[0, 0], [8, 0], [8, 8]]
@@ -117,6 +118,7 @@ def test_patrol_continues_while_robots_charge() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_patrol_continues_after_a_robot_is_lost() -> None:
     team = Team()
     team.missions.begin('r1', 'night', 'patrol', {'route': [[0, 0], [8, 0]], 'legs': 12})

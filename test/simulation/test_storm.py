@@ -31,12 +31,14 @@ def weathered(seed: int) -> StormReport | None:
     return report
 
 
+@pytest.mark.every_third_run
 @seeds(SEEDS)
 def test_invariants_hold_under_random_faults(seed: int) -> None:
     weathered(seed)
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_replies_to_retried_proposals_do_not_starve_the_log_under_a_budget() -> None:
     """In this seed, eight robots write 2 kB each with a budget of 9.6 kB/s."""
     weathered(862)

@@ -135,6 +135,7 @@ def test_up_loads_ros_and_settings_only_in_short_lived_child_processes(
     wait_until(lambda: children(swarm.pid) == set(pids(swarm)))
 
 
+@pytest.mark.every_third_run
 def test_up_exits_cleanly_on_sigterm(processes: ProcessGroup, swarm_file: Path) -> None:
     swarm = up(processes, swarm_file, '--ready-timeout', '0')
     wait_until(lambda: len(pids(swarm)) == 3)
@@ -151,6 +152,7 @@ def test_no_node_outlives_a_killed_swarm_up(processes: ProcessGroup, swarm_file:
     wait_until(lambda: not any(alive(pid) for pid in pids(swarm)))
 
 
+@pytest.mark.every_third_run
 def test_up_runs_one_selected_robot_and_reports_no_leader_yet(
     processes: ProcessGroup, swarm_file: Path
 ) -> None:
@@ -172,6 +174,7 @@ def test_up_without_respawn_exits_with_an_error_when_all_nodes_are_dead(
     assert 'nothing is left to run' in swarm.output
 
 
+@pytest.mark.every_third_run
 def test_up_abandons_a_misconfigured_node_and_keeps_the_others_running(
     processes: ProcessGroup, swarm_file: Path, tmp_path: Path
 ) -> None:
@@ -200,6 +203,7 @@ def test_up_rejects_an_invalid_swarm_file_before_starting_nodes(
     )
 
 
+@pytest.mark.every_third_run
 def test_domain_id_in_the_swarm_file_overrides_the_environment(
     processes: ProcessGroup, swarm_file: Path, domain_id: int
 ) -> None:

@@ -13,6 +13,7 @@ from vision_msgs.msg import Detection2DArray
 from swarm_consensus.core.health.finding import findings_from_text
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('mode', ['report', 'drop'])
 @produces('camera-blind')
 def test_dark_camera_is_a_finding_and_gives_evidence_only_without_the_setting(

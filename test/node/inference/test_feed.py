@@ -197,6 +197,7 @@ def _has(message: Detection3DArray) -> bool:
     return bool(message.detections)
 
 
+@pytest.mark.every_third_run
 def test_feed_reports_a_missing_robot_or_an_invalid_model(ros_environment, tmp_path):
     video = str(write_video(tmp_path / 'in.mp4', [np.zeros((SIZE, SIZE, 3), np.uint8)]))
     code, _, error = run_swarm('feed', video, '--wait', '0.2')

@@ -297,6 +297,7 @@ def test_frame_burst_keeps_only_the_newest_frame(processes, probe, model):
     probe.wait_for(settled)
 
 
+@pytest.mark.every_third_run
 def test_inference_rate_is_limited_by_the_byte_budget(processes, probe, model):
     start(processes, model=str(model), rate_max=20.0).wait_for_output(READY)
     sensor = Sensor(probe, Image)
@@ -615,6 +616,7 @@ def test_invalid_settings_are_configuration_errors(case, probe, model):
         node.destroy_node()
 
 
+@pytest.mark.rotate(2)
 @pytest.mark.parametrize(
     ('changes', 'said'),
     [

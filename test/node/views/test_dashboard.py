@@ -41,6 +41,7 @@ def dashboard(*words: str, **variables: str) -> tuple[int, str]:
     return done.returncode, done.stderr
 
 
+@pytest.mark.every_third_run
 def test_dashboard_rejects_a_short_token_and_an_unusable_address(ros_environment, tmp_path):
     code, error = dashboard(SWARM_DASHBOARD_TOKEN='short')
     assert (code, error) == (2, 'the token has 5 characters, give it 16 or more\n')

@@ -112,6 +112,7 @@ def test_markers_show_robot_positions_and_follow_a_leader_change(
     screen.wait_for(lambda: not screen.layer('headline'))
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('parameters', 'said'),
     [

@@ -18,6 +18,8 @@ import zlib
 import pytest
 
 PERIOD = 3
+# Shifts the turns of the files against each other. With this one, all runs cost about the same.
+SALT = 6
 
 
 def chosen(cases: int, count: int, turn: int) -> set[int]:
@@ -60,7 +62,7 @@ class Rotation:
     def _turn(self, file: Path) -> int:
         # Files differ, so that one run meets all releases and links. The tests of one file do not,
         # so that they can share a parametrized fixture.
-        return self._number + zlib.crc32(file.name.encode())
+        return self._number + zlib.crc32(file.name.encode(), SALT)
 
     def _functions_left_out(self, items: list[pytest.Item]) -> Iterator[pytest.Item]:
         positions_in: dict[Path, dict[str, int]] = defaultdict(dict)

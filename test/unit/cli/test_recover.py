@@ -204,6 +204,7 @@ def test_joining_fenced_robot_keeps_agreements_and_drops_state_and_stop_records(
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('action', ['recover', 'join', 'follow'])
 def test_interrupted_recovery_loses_nothing_and_resumes_on_the_next_run(tmp_path, action):
     following = GenerationRecord(Generation(70), Standing.FOLLOWING).record()

@@ -93,6 +93,7 @@ def test_simulate_wifi_failure_prints_the_flag_in_the_replay_command(
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_simulate_cameras_counts_the_checked_answers(capsys: pytest.CaptureFixture[str]) -> None:
     assert main(['simulate', '--cameras', '--seeds', '1', '--base', '29', '--jobs', '1']) == 0
     said = capsys.readouterr().out

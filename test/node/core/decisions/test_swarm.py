@@ -85,6 +85,7 @@ def test_read_service_is_announced_after_all_other_services(processes):
 # -- parameters -----------------------------------------------------------------------------------
 
 
+@pytest.mark.every_third_run
 def test_robot_weight_can_be_changed_at_runtime(processes):
     robots = RobotProcesses(processes, 3, {'subject.animal.quorum': 'all'})
     robots.start_all()
@@ -104,6 +105,7 @@ def test_robot_weight_can_be_changed_at_runtime(processes):
         assert decide('animal/2') == 'dog'
 
 
+@pytest.mark.every_third_run
 def test_belief_resend_period_can_be_changed_at_runtime(processes):
     # Evidence from a single robot decides nothing here, so the subject stays open.
     robots = RobotProcesses(processes, 3, {'belief_resend': 60.0, 'subject.animal.deadline': 600.0,

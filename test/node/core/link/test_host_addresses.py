@@ -100,6 +100,7 @@ def test_robot_rejoins_after_ip_change_and_stays_stopped(processes, tmp_path, fi
     check_new_address(processes, tmp_path, launcher, fixed_address)
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('heard', [False, True])
 def test_standalone_inference_node_restarts_when_the_network_comes_up(processes, tmp_path, heard):
     model = mean_colour_model(tmp_path / 'mean.onnx', ['n', 3, 8, 8])
@@ -129,6 +130,7 @@ def test_standalone_inference_node_restarts_when_the_network_comes_up(processes,
         assert node.interrupt() == 0
 
 
+@pytest.mark.every_third_run
 def test_cyclone_node_discovers_peers_started_before_the_network_came_up(processes):
     """With Cyclone DDS, a node discovers both earlier local processes and other hosts."""
     pytest.importorskip('cyclonedds')

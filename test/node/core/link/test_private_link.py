@@ -111,6 +111,7 @@ def test_private_link_exposes_only_frames_and_keeps_the_ros_graph_local(
         assert [line for line in problems if not STALLED.search(line)] == []
 
 
+@pytest.mark.every_third_run
 def test_shared_link_exposes_topic_names_in_a_packet_capture(processes, tmp_path):
     with on_hosts(processes, Namespaces(2)) as hosts, captured(hosts, 0) as packets:
         for robot in [start_robot(processes, hosts, n, tmp_path, 2) for n in (0, 1)]:

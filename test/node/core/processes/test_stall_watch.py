@@ -62,6 +62,7 @@ def program(tmp_path, monkeypatch):
     return write
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('kind', ['restartable', 'with state', 'managed', 'deactivated'])
 def test_node_restarts_after_a_stall_unless_it_would_lose_state(processes, program, kind):
     node = processes.start([sys.executable, '-m', program(SAMPLE), kind], 'sample')

@@ -127,6 +127,7 @@ def test_robot_restarts_despite_forged_frames_in_its_name(processes, repository,
         check_sums(probe)
 
 
+@pytest.mark.every_third_run
 def test_robot_without_keys_is_ignored_by_a_signed_swarm(processes, keys):
     robots = RobotProcesses(processes, 3)
     for robot in ROBOTS[:2]:
@@ -147,6 +148,7 @@ def test_robot_without_keys_is_ignored_by_a_signed_swarm(processes, keys):
         assert list(probe.statuses['robot_1'].alive) == ROBOTS[:2]
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('spoil', 'said'),
     [

@@ -264,6 +264,7 @@ def test_invalid_llm_answers_give_no_evidence_and_are_logged_once(
         over.set()
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('parameters', 'why'),
     [

@@ -103,6 +103,7 @@ async def mode(swarm: AsyncioSwarmClient) -> str:
     return ''.join(decision.choice for decision in (await swarm.read('mode')).decisions)
 
 
+@pytest.mark.every_third_run
 def test_terminal_approver_handles_requests_from_several_assistants(terminal: Terminal) -> None:
     async def everything() -> None:
         async with (
@@ -170,6 +171,7 @@ def test_approval_is_bound_to_exact_arguments_and_expires(probe: SwarmProbe) -> 
     asyncio.run(asyncio.wait_for(everything(), 2 * WAIT_S))
 
 
+@pytest.mark.every_third_run
 def test_dashboard_approval_needs_the_token_and_must_match_the_shown_request(
     probe: SwarmProbe,
 ) -> None:

@@ -29,6 +29,7 @@ def scrape(port: int) -> dict[str, float]:
     return samples(get(port, '/metrics')[1])
 
 
+@pytest.mark.every_third_run
 def test_robot_runs_with_metrics_port_in_use_and_binds_it_once_free(processes):
     port = free_ports()
     robots = RobotProcesses(processes, 1, {'metrics_port': port})
@@ -62,6 +63,7 @@ def test_robot_runs_with_metrics_port_in_use_and_binds_it_once_free(processes):
         socket.create_server(('127.0.0.1', port)).close()
 
 
+@pytest.mark.every_third_run
 def test_robot_runs_without_prometheus_client_installed(processes, tmp_path):
     (tmp_path / 'prometheus_client.py').write_text('raise ModuleNotFoundError("not installed")')
     path = f'{tmp_path}:{processes.environment.get("PYTHONPATH", "")}'
@@ -71,6 +73,7 @@ def test_robot_runs_without_prometheus_client_installed(processes, tmp_path):
     robot.wait_for_output(IN_CONTACT)
 
 
+@pytest.mark.every_third_run
 def test_liveness_probe_fails_when_the_loop_hangs_in_a_write(processes, tmp_path):
     port, hang = free_ports(), tmp_path / 'hang'
     robots = RobotProcesses(processes, 1, {'metrics_port': port})

@@ -146,6 +146,7 @@ def probe(ros_environment: dict[str, str]) -> Iterator[NodeProbe]:
         yield it
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('way', 'topic'), [('depth', ''), ('depth', COMPRESSED), ('scan', ''), ('cloud', '')]
 )

@@ -222,6 +222,7 @@ def test_doctor_reports_a_robot_with_another_discovery_range(field):
     field.expect(verdicts.robot_searches_localhost)
 
 
+@pytest.mark.every_third_run
 def test_doctor_without_a_swarm_file_passively_detects_range_or_domain_mismatch(field):
     field.start(FIRST)
     field.filter(LAPTOP, 'output', 'meta l4proto { udp, tcp } counter')

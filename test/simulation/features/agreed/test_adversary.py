@@ -48,6 +48,7 @@ def fought(seed: int) -> tuple[AdversaryReport | None, Exception | None]:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @seeds(150, costly=True)
 def test_agreement_invariants_hold_against_an_adversary(seed: int) -> None:
     _, error = fought(seed)
@@ -121,6 +122,7 @@ def test_three_robots_with_one_byzantine_robot_lose_liveness(
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_adversary_run_is_deterministic_across_processes() -> None:
     """A seed gives the same digest in processes with different string hashing."""
     program = (

@@ -72,6 +72,7 @@ def test_a_turn_in_the_dock_is_counted():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_restarted_robot_holds_the_line_to_its_dock_until_it_has_undocked(monkeypatch):
     trial = DockTrial('voltage', misses=0.0, **FAST)
     body = trial.fleet.robots['robot_1'].body
@@ -90,6 +91,7 @@ def test_restarted_robot_holds_the_line_to_its_dock_until_it_has_undocked(monkey
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_robot_that_has_backed_out_does_not_dock_again_after_a_restart_of_the_server():
     trial = DockTrial('voltage', misses=0.0, **FAST)
     body = trial.fleet.robots['robot_1'].body

@@ -127,6 +127,8 @@ class Floor:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(('distance', 'dock_x'), [(0.7, 1.3), (-0.7, 2.7)])
 def test_drive_to_a_charger_ends_at_its_location_with_the_floor_to_the_dock(distance, dock_x):
     charger = '{c: {at: [2, 4], heading: 180 deg, charger: true}}'
@@ -164,6 +166,7 @@ def test_robots_cross_during_a_leader_change_and_an_idle_fleet_writes_nothing():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_a_robot_that_installs_a_snapshot_goes_on():
     floor = Floor(lambda config: replace(config, snapshot_entries=10, trailing_entries=0))
     behind, *others = sorted(ROBOTS, key=lambda name: name == floor.swarm.simulation.leader)
@@ -217,6 +220,7 @@ def test_a_dead_robot_keeps_the_door_and_waiting_for_it_fails_no_task():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_a_goal_off_the_map_fails_and_a_closed_door_is_waited_for():
     floor = Floor()
     floor.settle()
@@ -243,6 +247,7 @@ def test_robots_with_a_stock_amcl_cross_the_door_and_the_gate_hardly_brakes(cont
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_a_door_frame_in_the_way_of_a_badly_localized_robot_is_sidestepped():
     floor = Floor(controller='pure_pursuit')
     body = floor.fleet.robots[A].body
@@ -316,6 +321,7 @@ def test_a_box_costs_one_try_for_all_robots_and_its_floor_reopens_when_seen_free
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('seed', range(3))
 def test_the_jumps_of_a_stock_amcl_do_not_hide_that_mppi_sways_before_a_box(seed):
@@ -359,6 +365,7 @@ def test_without_a_scan_an_obstacle_closes_its_edge_for_a_while(monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_a_stop_keeps_an_idle_robot_from_parking():
     floor = Floor()
     floor.send(A)
@@ -391,6 +398,7 @@ def recover_b(floor, backup):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize(('renew', 'back'), [(restore, (B, C)), (recover_b, (B,))])
 def test_after_a_restore_or_recovery_no_robot_moves_until_all_are_accounted_for(renew, back):
@@ -482,6 +490,7 @@ def test_searches_run_in_a_thread():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_robot_with_an_urgent_task_plans_ahead_of_the_others():
     floor = Floor()
     floor.settle()

@@ -45,6 +45,7 @@ def from_the_start(score, elsewhere):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_another_robot_decides_a_weak_track_from_a_new_angle(tmp_path):
     searchers = watching(tmp_path, from_the_start(0.35, {'crate': 0.95}), 2)
     searchers.until(lambda: searchers.table().looks)
@@ -58,6 +59,7 @@ def test_another_robot_decides_a_weak_track_from_a_new_angle(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_robot_with_another_model_looks_first(tmp_path):
     for other in ('robot_2', 'robot_3'):
         searchers = watching(tmp_path, lambda _: {'crate': 0.6}, 3)
@@ -73,6 +75,7 @@ def test_subject_without_its_quorum_gets_a_second_robot(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_reflection_is_not_there_and_does_not_hide_a_later_object(tmp_path):
     searchers = watching(tmp_path, from_the_start(0.7, None), more='tracks_detected: 0.1')
     question = settled(searchers)
@@ -113,6 +116,7 @@ def test_budget_bounds_the_looks_and_the_question_still_ends(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_tasks_of_users_go_before_further_looks(tmp_path):
     searchers = watching(tmp_path, lambda _: {'crate': 0.4}, places=((4, 4), (5, 3)))
     searchers.until(lambda: searchers.state().tasks.tasks_of('robot_1'))

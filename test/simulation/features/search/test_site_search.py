@@ -24,6 +24,7 @@ ROOM = {'side': 6.0, 'walls': ()}
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('right_of_way', [False, True])
 def test_search_finds_its_label_and_names_a_closed_room(tmp_path, right_of_way):
@@ -69,6 +70,7 @@ def test_floor_behind_an_unknown_obstacle_is_unseen_or_the_result_warns(tmp_path
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @produces('search-stalled')
 def test_search_without_a_camera_is_reported_and_sees_nothing(tmp_path):
     searchers = Searchers(tmp_path, robots=1, **ROOM)
@@ -103,6 +105,7 @@ def test_retry_starts_one_search_and_cancel_ends_its_tasks(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_object_that_a_restart_has_lost_is_found_again(tmp_path):
     searchers = Searchers(tmp_path, scripted((5.5, 3, lambda _: {'crate': 0.95})), 1, **ROOM)
     searchers.place('robot_1', 3.0, 3.0)
@@ -116,6 +119,7 @@ def test_object_that_a_restart_has_lost_is_found_again(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_search_continues_from_a_backup(tmp_path):
     searchers = Searchers(tmp_path, robots=1, **ROOM)
     name = searchers.start()

@@ -231,6 +231,7 @@ def test_tutorial_delivers_a_load_in_single_lanes(tmp_path, capsys, floor, warni
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_robots_whose_graphs_differ_during_an_update_share_a_door(tmp_path):
     shades = drawn(12, 8, (0.5, 0.5, 5.9, 7.5), (5.9, 3.5, 6.1, 4.5), (6.1, 0.5, 11.5, 7.5))
     shades[120:150, 10:60] = 205

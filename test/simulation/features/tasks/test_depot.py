@@ -51,6 +51,7 @@ def test_checker_finds_robots_that_ignore_closed_floor(monkeypatch):
         depot.run(150, checker.check)
 
 
+@pytest.mark.every_third_run
 def test_checker_finds_a_spare_that_delivers_nothing(monkeypatch):
     monkeypatch.setattr(LoadMemory, '_awaits_person', lambda *_: True)
     depot = Depot(3, starts=ONE_WEST_TWO_EAST)
@@ -64,6 +65,7 @@ def test_checker_finds_a_spare_that_delivers_nothing(monkeypatch):
         depot.run(120, checker.check)
 
 
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('locations', [('east_1',), ('east_1', 'west_2'), ('east_3', 'east_1')])
 def test_empty_robot_hands_back_a_task_that_is_closed_off_and_takes_it_later(locations):
     depot = Depot(1, starts=WEST)
@@ -80,6 +82,7 @@ def test_empty_robot_hands_back_a_task_that_is_closed_off_and_takes_it_later(loc
     assert depot.finishes('far')
 
 
+@pytest.mark.every_third_run
 def test_loaded_robot_waits_out_of_the_way_and_leaves_other_tasks_to_others():
     depot = Depot(2, starts=f'{WEST}, 0.55,7.45,0')
     carry(depot, 'pallet', 'west_1', 'east_1')
@@ -128,6 +131,7 @@ def test_robot_does_not_choose_the_nearer_charger_behind_a_closed_door():
     assert depot.run(60, lambda: visit.charger) and visit.charger.name == 'far'
 
 
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('localization', ['', 'localization: amcl, amcl_deviation: 0.05'])
 @pytest.mark.parametrize('pause_s', [0, 20])
@@ -175,6 +179,7 @@ def test_spare_vouches_for_neither_the_load_nor_the_floor(down_s, resolution, co
     assert depot.finishes('pallet') and not depot.findings()
 
 
+@pytest.mark.every_third_run
 @produces('robot-replaced')
 def test_spare_that_restarts_before_it_has_a_worker_still_does_not_vouch():
     depot = Depot(3, starts=ONE_WEST_TWO_EAST)
@@ -190,6 +195,7 @@ def test_spare_that_restarts_before_it_has_a_worker_still_does_not_vouch():
     assert {'load-waiting', 'robot-replaced'} <= depot.findings().keys()
 
 
+@pytest.mark.every_third_run
 def test_parked_robot_that_has_lost_its_disk_needs_no_person():
     depot = Depot(3, starts=ONE_WEST_TWO_EAST)
     depot.fleet.power_off('robot_1')
@@ -200,6 +206,8 @@ def test_parked_robot_that_has_lost_its_disk_needs_no_person():
     assert depot.finishes('pallet') and not depot.routes.closures
 
 
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('keeps_loads', [True, False])
 @produces('transport-may-repeat')
 def test_restored_mission_does_not_repeat_its_pickup(keeps_loads):
@@ -237,6 +245,8 @@ def test_each_unknown_load_needs_its_own_acknowledgement():
     assert [(x.code, x.robots) for x in depot.fleet.findings()] == [('load-unknown', ('robot_1',))]
 
 
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('is_triggered', [False, True])
 @produces('schedule-stuck')
 def test_run_that_does_not_end_is_a_finding_of_its_schedule(is_triggered):
@@ -270,6 +280,7 @@ def test_driver_learns_when_a_mission_uses_the_robot(mission):
     assert missions[1:] == ['']
 
 
+@pytest.mark.every_third_run
 def test_driver_learns_which_robot_waits_for_its_place():
     depot = Depot(2, starts=f'{WEST}, 0.55,7.45,0')
     demands = {}

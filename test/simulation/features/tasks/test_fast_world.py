@@ -69,6 +69,7 @@ def test_seed_determines_the_run():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_load_on_a_dead_robot_stays_unfinished_until_it_is_back():
     shift = shift_of('simulation: {starts: [2, 3, 0, 4, 5, 0, 5, 1, 0]}')
     swarm, fleet = shift.swarm, shift.fleet
@@ -90,6 +91,7 @@ def test_load_on_a_dead_robot_stays_unfinished_until_it_is_back():
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('more', 'options', 'code', 'text'),
     [

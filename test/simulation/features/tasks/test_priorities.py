@@ -82,6 +82,7 @@ def under_a_stream(seed, robots):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize(('seed', 'robots'), [(0, 1), (1, 1), (2, 3), (3, 3)])
 def test_low_priorities_get_their_turns_under_a_stream_of_urgent_work(seed, robots):
@@ -94,6 +95,7 @@ def test_low_priorities_get_their_turns_under_a_stream_of_urgent_work(seed, robo
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_low_priorities_would_starve_without_turns(monkeypatch):
     monkeypatch.setattr(priorities, '_turn_before', lambda *_: 0)
     assert not [name for name in under_a_stream(0, 1) if name.startswith('low')]
@@ -142,6 +144,7 @@ def test_priority_0_is_not_encoded():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('aging_s', 'order'), [(0, ['urgent', 'new', 'old']), (20, ['urgent', 'old', 'new'])]

@@ -22,6 +22,7 @@ from swarm_consensus.features.tasks.runtime.feature import TaskFeature
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('seed', range(3))
 def test_no_load_is_picked_up_twice_or_forgotten(seed):
@@ -75,6 +76,7 @@ def findings(site):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_lost_carrier_is_reported_and_continues_before_other_tasks_when_it_returns():
     site = held_at('dropoff', deadline_ms=30_000)
     site.workers['r1'].x = 7.0
@@ -113,6 +115,7 @@ def test_pickup_that_the_log_has_missed_is_settled_by_the_worker():
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(2)
 @pytest.mark.parametrize(
     ('said', 'status', 'x'),
     [

@@ -139,6 +139,7 @@ print(encoded(config.policies))
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_same_file_gives_the_profile_of_the_last_release(repository, tmp_path) -> None:
     file = tmp_path / 'swarm.yaml'
     file.write_text(FILE + '  door: {labels: [open, shut], level: agreed, revise: on_change}\n')
@@ -234,6 +235,7 @@ def test_a_large_profile_arrives_despite_loss(seed: int) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('size', [8, 16])
 def test_large_swarm_detects_learner_mismatch_with_neighbor_only_traffic(size, sent) -> None:

@@ -239,6 +239,7 @@ def test_policy_comparison_does_not_delay_first_decision(level: Level) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @seeds(12, costly=True)
 def test_a_minority_with_a_loose_policy_never_prevails(seed: int) -> None:
     """Loss, reboots, elections and partitions, with weak evidence on new subjects all the time."""
@@ -271,6 +272,7 @@ def test_a_minority_with_a_loose_policy_never_prevails(seed: int) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @seeds(12, costly=True)
 def test_decisions_continue_during_rolling_policy_change(seed: int) -> None:
     random = Random(seed)

@@ -131,6 +131,7 @@ def test_averaging_conserves_mass_and_converges_under_random_faults(seed: int) -
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(3)
 @pytest.mark.parametrize('graph', [ring, grid, geometric, full])
 @pytest.mark.parametrize('loss', [0.0, 0.1, 0.3])
@@ -149,6 +150,7 @@ def test_averaging_converges_on_every_topology(graph: object, loss: float) -> No
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_averaging_message_size_does_not_grow_with_swarm() -> None:
     """The message size does not grow with the number of partners."""
     sizes = {}

@@ -122,6 +122,7 @@ def test_a_robot_that_restarts_is_counted_once() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_robot_without_evidence_averages_and_old_evidence_expires() -> None:
     """Once all evidence has expired, the subject closes and causes no more traffic."""
     swarm = VirtualSwarm(3, policies=[averaged(3, evidence_age_max_ns=20 * SECOND)])
@@ -140,6 +141,7 @@ def test_robot_without_evidence_averages_and_old_evidence_expires() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_averaging_without_quorum_ends_undecided() -> None:
     """The quorum counts contributing robots; without it, the subject ends undecided."""
     swarm = VirtualSwarm(3, policies=[averaged(3, quorum=2, deadline_ns=20 * SECOND)])

@@ -127,6 +127,7 @@ def check_counts(swarm: VirtualSwarm) -> dict[str, StatusReport]:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_belief_flood_keeps_commit_latency_low() -> None:
     radio = Radio()
     swarm = swarm_of(3, radio)
@@ -269,6 +270,7 @@ def test_snapshot_is_sent_in_small_chunks_while_log_advances() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_belief_flood_and_snapshot_share_the_budget_while_the_log_advances() -> None:
     radio = Radio()
     swarm, away = swarm_with_a_robot_behind(radio)

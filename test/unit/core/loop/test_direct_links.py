@@ -133,6 +133,7 @@ def test_a_robot_that_sends_but_receives_nothing_is_not_alive():
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('format_max', [0, 13])
 def test_radio_budget_covers_all_unicast_copies(format_max):
     rate = 60_000

@@ -76,6 +76,7 @@ def check(swarm: VirtualSwarm, robots: Sequence[str], rule: str = 'log_linear') 
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(3)
 @pytest.mark.parametrize('rule', ['log_linear', 'linear', 'median'])
 @pytest.mark.parametrize('loss', [0.0, 0.3])

@@ -61,6 +61,7 @@ def test_neighbours_are_mutual_and_at_most_four(count):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_the_idle_traffic_of_a_robot_does_not_grow_with_the_swarm():
     few, many = (packets(settled(robots, crowd=True), 4) / 4 / robots for robots in (10, 30))
     assert many < 1.2 * few < 25
@@ -111,6 +112,7 @@ def test_failure_detection_is_as_fast_as_with_broadcasts():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @seeds(4)
 def test_packet_loss_does_not_mark_robots_dead(seed):
     swarm = settled(seed=seed, faults=Faults(loss=0.1), crowd=True)
@@ -120,6 +122,7 @@ def test_packet_loss_does_not_mark_robots_dead(seed):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_alive_sets_follow_partition_and_healing():
     swarm = settled(crowd=True)
     halves = swarm.robots[:7], swarm.robots[7:]

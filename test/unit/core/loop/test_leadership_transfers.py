@@ -30,6 +30,7 @@ def test_any_robot_can_request_leadership_transfer(loss: float) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('named', [True, False])
 def test_transfer_response_names_actual_new_leader(named: bool) -> None:

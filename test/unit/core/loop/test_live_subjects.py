@@ -274,6 +274,7 @@ def many_labels(count):
     return ', '.join(f'label_{number}' for number in range(count))
 
 
+@pytest.mark.every_third_run
 @pytest.mark.parametrize('robots', [3, pytest.param(9, marks=pytest.mark.slow)])
 def test_steady_scene_with_1000_labels_is_cheap_and_a_change_is_sent_at_once(robots):
     site = Site(EXPIRES, robots, many_labels(1000)).cameras(*[(0.05, 0.03)] * robots)

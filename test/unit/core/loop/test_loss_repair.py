@@ -94,6 +94,7 @@ def test_far_fewer_writes_of_a_follower_wait_for_a_heartbeat_at_one_percent_loss
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_lossless_links_carry_no_more_bytes_before_and_after_a_lossy_period():
     plain = bytes_of_decisions(started(robots=3, loss_repair=False))
     swarm = started(robots=3)
@@ -176,6 +177,7 @@ def test_a_learners_proposal_is_repaired_in_a_large_swarm():
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(2)
 @pytest.mark.parametrize('level', LEVELS)
 @pytest.mark.parametrize('leads', [False, True])
 def test_a_roaming_robot_catches_up_within_100_ms_without_an_election(level, leads):
@@ -195,6 +197,7 @@ def test_a_roaming_robot_catches_up_within_100_ms_without_an_election(level, lea
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_a_leader_keeps_its_term_through_500_ms_at_every_phase_of_its_heartbeat():
     swarm = started(robots=3)
     leader, world = swarm.leader, swarm.world
@@ -207,6 +210,7 @@ def test_a_leader_keeps_its_term_through_500_ms_at_every_phase_of_its_heartbeat(
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('level', [Level.FUSED, Level.COMMITTED])
 def test_a_roaming_learner_catches_up_within_100_ms(level):
     swarm = started(level, robots=12, voters_max=3)

@@ -274,6 +274,7 @@ def test_schedules_are_replayed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch)
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_searches_and_questions_are_replayed(tmp_path, monkeypatch):
     (site := tmp_path / 'site').mkdir()
     detector = scripted((3, 3, lambda _: {'crate': 0.4}))
@@ -306,6 +307,7 @@ def test_station_calls_are_replayed(tmp_path: Path, monkeypatch: pytest.MonkeyPa
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_every_boot_of_every_robot_replays_identically(studio: Studio) -> None:
     """Every boot replays frame for frame, including a killed boot and the next one."""
     assert len(studio.configs) == 4
@@ -617,6 +619,7 @@ def messages(path: Path) -> tuple[list[Any], str]:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_corrupt_recording_yields_intact_prefix_and_reports_damage(studio: Studio) -> None:
     """Messages before a corrupt byte are intact, and the damage is reported."""
     path = next(iter(studio.configs))

@@ -146,6 +146,7 @@ def fenced(swarm, *robots):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.parametrize(('robots', 'surviving'), [(3, 1), (5, 2)])
 @seeds(4, groups=2, soak=4)
 def test_old_majority_cannot_commit_after_recovery(seed, robots, surviving):

@@ -104,6 +104,7 @@ class SwarmObserver(Observer):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_an_idle_swarm_sends_no_probes() -> None:
     """No probes are needed while all robots receive the presence messages."""
     ears = SwarmObserver()
@@ -165,6 +166,7 @@ def test_indirectly_reachable_robot_stays_alive() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('loss', [0.1, 0.3])
 def test_lossy_radio_marks_no_robot_dead(loss: float) -> None:
@@ -318,6 +320,7 @@ def test_guest_evidence_is_relayed_to_distant_robots() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('gossip', [Gossip.AVERAGING, Gossip.ROBUST])
 def test_guest_is_excluded_from_averaged_and_robust_subjects(gossip: Gossip) -> None:

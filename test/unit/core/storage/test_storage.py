@@ -404,6 +404,7 @@ def batch_from(twin: ListTwin, step: object) -> Persist:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @given(steps)
 @settings(
     max_examples=80,

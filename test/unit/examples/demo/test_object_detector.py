@@ -32,6 +32,7 @@ def test_model_card_and_metadata_match_the_detector_file() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @needs_mujoco
 def test_rendered_views_are_reproducible_and_have_valid_boxes() -> None:
     """Rendered views are reproducible, and their boxes are valid and inside the image."""

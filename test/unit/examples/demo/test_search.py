@@ -155,6 +155,7 @@ def test_search_robots_avoid_walls_and_each_other() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @needs_mujoco
 def test_search_sim_prints_a_report_and_writes_an_image(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]

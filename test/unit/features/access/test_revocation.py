@@ -58,6 +58,7 @@ def follower(swarm: VirtualSwarm, *besides: str) -> str:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(2)
 @pytest.mark.parametrize('seed', range(6))
 def test_voters_and_guests_ignore_revoked_robot_within_2_s(seed):

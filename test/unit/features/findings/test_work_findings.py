@@ -115,6 +115,7 @@ def test_all_robots_report_a_failed_mission():
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('mission', 'text', 'seconds'),
     [
@@ -139,6 +140,7 @@ def check_all_robots_report(finding, text, seconds, cause):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @produces('tasks-stalled')
 def test_tasks_stall_while_all_robots_charge():
     fleet = Fleet()
@@ -153,6 +155,7 @@ def test_tasks_stall_while_all_robots_charge():
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('finding', 'text', 'states'),
     [
@@ -235,6 +238,8 @@ def test_a_long_queue_a_late_task_a_patient_mission_and_a_stop_give_no_finding()
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('finding', ['mission-failed', 'tasks-failed'])
 def test_acknowledgement_holds_over_restarts_until_the_next_failure(finding):
     fleet = Fleet()

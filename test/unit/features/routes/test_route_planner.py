@@ -215,6 +215,7 @@ def test_search_gives_up_at_its_limit(monkeypatch):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_corridors_hold_as_many_robots_as_the_capacity_says():
     roadmap = roadmap_of(['.' * 12] * 2 + ['#' * 10 + '..'] + ['.' * 12] * 2)
     goals = [(0, 0), (0, 4)]
@@ -230,6 +231,7 @@ def test_corridors_hold_as_many_robots_as_the_capacity_says():
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('seed', range(3))
 def test_table_accepts_every_plan_in_dense_traffic(seed):

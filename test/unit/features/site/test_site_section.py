@@ -106,6 +106,7 @@ def test_swarm_without_site_imports_nothing_heavy(tmp_path):
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(11)
 @pytest.mark.parametrize(
     ('site', 'door', 'message'),
     [
@@ -221,6 +222,7 @@ def differences(swarm: InProcessSwarm) -> list[str]:
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(2)
 @pytest.mark.parametrize(
     ('site', 'named'),
     [

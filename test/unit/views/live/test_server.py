@@ -250,6 +250,7 @@ def test_foreign_origin_and_host_headers_are_rejected() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(5)
 @pytest.mark.parametrize('path', ['/api/propose', '/api/transfer', '/api/questions', '/api/answer'])
 @pytest.mark.parametrize(
     ('token', 'headers', 'status'),

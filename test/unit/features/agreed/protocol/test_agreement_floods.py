@@ -135,6 +135,7 @@ def hold_bounds(robot: Robot) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize(('common', 'seed'), [(True, 0), (True, 1), (False, 2)])
 def test_message_flood_does_not_block_agreement(common: bool, seed: int) -> None:

@@ -141,6 +141,7 @@ def test_names_are_forgotten_and_reused_under_faults(seed: int) -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_storm_detects_epochs_that_overtake_a_census(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(UnderWay, 'awaits_census', lambda self, subject: False)
     with pytest.raises(AssertionError, match='forgotten early'):

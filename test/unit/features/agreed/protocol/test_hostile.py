@@ -66,6 +66,7 @@ messages = st.one_of(statements, statements, true_pieces, false_pieces)
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('variant', ['common', 'graded', 'crash'])
 @settings(max_examples=150)

@@ -78,6 +78,7 @@ def test_swarm_resumes_after_simultaneous_power_failure() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 def test_a_robot_that_was_away_for_a_hundred_epochs_catches_up(loss: float) -> None:

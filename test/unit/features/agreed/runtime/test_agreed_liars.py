@@ -146,6 +146,7 @@ def test_exclude_policy_mutes_liar_and_removes_it_from_voters() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_a_liar_with_two_inputs_cannot_make_honest_robots_differ() -> None:
     for seed in range(1, 5):
         swarm = start_agreed(4, seed, keyed=True)

@@ -274,6 +274,7 @@ def test_robot_catches_up_after_short_partition() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('keyed', [False, True])
 def test_concurrent_proposals_converge_despite_loss(keyed: bool) -> None:

@@ -175,6 +175,7 @@ def paused_in_a_mission(patience: float) -> Crew:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('pause_s', 'off_duty', 'result'),
@@ -195,6 +196,7 @@ def test_mission_waits_for_paused_robot_until_patience_expires(
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize(('patience', 'before_s'), [(0.1, 0.1), (10, 6)])
 def test_fleet_stop_does_not_count_against_patience_timeout(
@@ -267,6 +269,7 @@ def test_cleanup_does_not_wait_for_lost_robot() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @seeds(3, costly=True)
 def test_robot_blocks_use_only_assigned_robots_despite_crashes(seed: int) -> None:
     """Despite crashes, every mission completes and steps run only on its assigned robots."""

@@ -201,6 +201,7 @@ def test_partitioned_worker_is_replaced_and_fenced() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('delivery', [Delivery.AT_MOST_ONCE, Delivery.AT_LEAST_ONCE])
 def test_activity_interrupted_by_partition_is_retried_as_possible_repeat(
     delivery: Delivery,

@@ -36,6 +36,7 @@ def finished_storm(seed: int) -> MissionDriver:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @seeds(6)
 def test_missions_complete_under_faults_and_repeats_are_reported(seed: int) -> None:
     driver = finished_storm(seed)
@@ -67,6 +68,7 @@ def test_missions_complete_under_faults_and_repeats_are_reported(seed: int) -> N
         assert runs <= allowed, f'seed {seed}: {token} ran {runs} times'
 
 
+@pytest.mark.every_third_run
 @seeds(6)
 def test_each_activity_completes_once_under_faults(seed: int) -> None:
     missions = finished_storm(seed)

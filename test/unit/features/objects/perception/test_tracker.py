@@ -42,6 +42,7 @@ def places(*points: tuple[float, float, float]) -> NDArray[np.float64]:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('moving', 'lasting'), [(False, 0.0), (False, 0.8), (True, 0.0), (True, 0.5)]
@@ -106,6 +107,7 @@ def swaps_in_a_crossing(seed: int) -> bool:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @seeds(1)
 def test_crossing_objects_keep_their_track_numbers(seed: int) -> None:
     # Occasionally both objects are detected where they would be if they had turned back.

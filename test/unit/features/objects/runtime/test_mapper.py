@@ -165,6 +165,7 @@ def test_robots_converge_on_one_map_deterministically_per_seed(odometry_only: bo
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('limit_s', [2, 30])
 def test_beliefs_come_from_tracks_only_if_landmarks_are_too_old(limit_s: int) -> None:
@@ -183,6 +184,7 @@ def test_beliefs_come_from_tracks_only_if_landmarks_are_too_old(limit_s: int) ->
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('level', Level)
 def test_keep_forgets_only_the_labels_of_objects_off_the_map(level: Level) -> None:

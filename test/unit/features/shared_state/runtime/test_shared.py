@@ -237,6 +237,7 @@ def test_long_offline_robot_is_settled_and_returns_with_all_its_writes() -> None
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_settlement_requires_quorum(swarm: VirtualSwarm) -> None:
     user = SharedUser(swarm)
     swarm.reconfigure('r1', shared_retire_ns=5 * SECOND)

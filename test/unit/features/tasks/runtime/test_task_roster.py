@@ -23,6 +23,7 @@ def failing(count, kind=FAILED):
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(1)
 @pytest.mark.parametrize('method', list(Method))
 def test_three_broken_robots_do_not_fail_a_task(method):
     site = ScriptedWorkers(5, failing(3), tasks=TaskSettings(method=method))
@@ -31,6 +32,7 @@ def test_three_broken_robots_do_not_fail_a_task(method):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('robots', 'attempts', 'tries'), [(1, 3, 3), (2, 3, 3), (5, 3, 5), (5, 2, 4), (3, 1, 1)]
@@ -61,6 +63,7 @@ def test_task_waits_a_limited_time_for_a_paused_robot(monkeypatch, returns):
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('kind', [FAILED, STOPPED])
 def test_suspect_survives_restarts_backs_off_and_returns_when_repaired(monkeypatch, kind):

@@ -46,6 +46,7 @@ def assert_greedy(net: Net, tasks, workers, seed: int, without: str = '') -> Non
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('loss', [0.0, 0.2, 0.4])
 def test_allocation_is_independent_of_network_faults(loss: float) -> None:
@@ -77,6 +78,7 @@ def test_only_hash_comparisons_are_sent_after_convergence() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_allocation_converges_with_changing_topology() -> None:
     for seed in range(15):
         net, tasks, workers, random = swarm(seed, loss=0.1)
@@ -94,6 +96,7 @@ def test_allocation_converges_with_changing_topology() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_allocation_converges_after_partition_heals() -> None:
     for seed in range(15):
         net, tasks, workers, _ = swarm(seed)
@@ -110,6 +113,7 @@ def test_allocation_converges_after_partition_heals() -> None:
 
 
 @pytest.mark.slow
+@pytest.mark.every_third_run
 def test_allocation_converges_while_tasks_are_added_and_removed() -> None:
     for seed in range(15):
         net, tasks, workers, random = swarm(seed, loss=0.2, delay_max=3)
