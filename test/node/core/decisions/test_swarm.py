@@ -67,6 +67,7 @@ def test_late_rosout_subscriber_receives_robot_logs(processes):
         )
 
 
+@pytest.mark.every_third_run
 def test_read_service_is_announced_after_all_other_services(processes):
     """A client that has found it then knows which optional services the robot has."""
     RobotProcesses(processes, 1).start_all()

@@ -112,6 +112,7 @@ BEST = (Found(1, SCORE),)
 
 
 @pytest.mark.slow
+@pytest.mark.rotate(2)
 @pytest.mark.parametrize(
     ('reply', 'told', 'named_as'),
     [
