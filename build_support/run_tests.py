@@ -24,8 +24,8 @@ import time
 # Avoid `python -m pytest`, which would import our launch/ and test/ directories as packages.
 PYTEST = str(Path(sys.executable).with_name('pytest'))
 BESIDE = '--beside='
-# This gives a sixth of a robot's CPU share. At 19, tests would stall for minutes among many robots.
-NICENESS = 8
+# This gives a third of a robot's CPU share. At 19, tests would stall for minutes among many robots.
+NICENESS = 5
 # Exit code of pytest when no test is selected.
 NO_TESTS = 5
 LOOK_S = 0.2

@@ -153,7 +153,6 @@ def test_colcon_installs_cpp_type_support_and_headers(workspace: Path) -> None:
     assert list(home.glob('include/**/swarm_consensus/msg/decision.hpp'))
 
 
-@pytest.mark.rotate(4)
 @pytest.mark.parametrize('name', EXECUTABLES)
 def test_ros2_run_executables_print_usage(
     workspace: Path, environment: dict[str, str], name: str

@@ -13,7 +13,7 @@ import time
 import pytest
 
 PROGRAM = Path(__file__).resolve().parents[2] / 'build_support' / 'run_tests.py'
-NICENESS = 8
+NICENESS = 5
 # Holds the niceness of the process's session, if Linux supports autogroups.
 GROUP = Path('/proc/self/autogroup')
 TESTS = f"""

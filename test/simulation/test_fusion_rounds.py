@@ -8,7 +8,6 @@ from swarm_testing.simulations.fusion.graphs import GRAPHS
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(4)
 @pytest.mark.parametrize('graph', sorted(GRAPHS))
 @pytest.mark.parametrize(
@@ -26,7 +25,6 @@ def test_averaging_converges_to_the_centralized_result(
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(5)
 @pytest.mark.parametrize('graph', sorted(GRAPHS))
 @pytest.mark.parametrize(
     ('loss', 'moving'), [(0.0, False), (0.1, False), (0.3, False), (0.0, True)]
@@ -61,7 +59,6 @@ def test_on_a_ring_rounds_grow_with_the_square_of_the_robots() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_fusion_simulation_is_deterministic() -> None:
     """Two runs of one seed give identical results."""
     case = Case('geometric', 15, 0.2, seed=5)

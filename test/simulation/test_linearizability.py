@@ -205,7 +205,6 @@ def random_history(random: Random) -> History:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_checker_agrees_with_brute_force_search() -> None:
     verdicts = {True: 0, False: 0}
     for seed in range(4_000):

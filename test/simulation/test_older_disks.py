@@ -29,7 +29,6 @@ def plan_of(seed: int) -> Plan:
     return replace(plan, absent=absent, troubled_ns=6 * SECOND, vehemence=max(3, plan.vehemence))
 
 
-@pytest.mark.every_third_run
 @seeds(4, soak=10)
 def test_nothing_acknowledged_is_lost_and_reads_stay_linearizable(seed: int) -> None:
     Storm(seed, plan=plan_of(seed)).run()

@@ -144,7 +144,6 @@ def test_up_exits_cleanly_on_sigterm(processes: ProcessGroup, swarm_file: Path) 
     assert not any(alive(pid) for pid in pids(swarm))
 
 
-@pytest.mark.every_third_run
 @pytest.mark.skipif(sys.platform != 'linux', reason='PR_SET_PDEATHSIG is of Linux')
 def test_no_node_outlives_a_killed_swarm_up(processes: ProcessGroup, swarm_file: Path) -> None:
     swarm = up(processes, swarm_file, '--ready-timeout', '0')

@@ -287,7 +287,6 @@ def test_sim_time_pauses_while_inactive_and_follows_the_speed_parameter(
         probe.wait_for(lambda: any(each.clock.sec < before for each in clock[heard:]))
 
 
-@pytest.mark.every_third_run
 def test_missing_mujoco_gives_an_install_hint(processes: ProcessGroup, tmp_path: Path) -> None:
     (tmp_path / 'mujoco.py').write_text("raise ImportError('no', name='mujoco')\n")
     environment = dict(processes.environment or {})

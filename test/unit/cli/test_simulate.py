@@ -50,7 +50,6 @@ def test_simulate_agreed_prints_summary_and_trace_of_a_seed(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_simulate_agreed_counts_results_of_several_seeds(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
@@ -83,7 +82,6 @@ def test_simulate_wifi_uses_that_radio(
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('flags', ['--wifi', '--agreed --wifi'])
 def test_simulate_wifi_failure_prints_the_flag_in_the_replay_command(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch, flags: str
@@ -122,7 +120,6 @@ def test_simulate_cameras_refuses_other_modes(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_simulate_reports_a_killed_worker_process(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -56,7 +56,6 @@ def test_usage_error_exits_with_code_2(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_verbs_without_nodes_need_no_ros(good: Path) -> None:
     """`check` and `params` run where rclpy cannot be imported at all."""
     code = (
@@ -397,7 +396,6 @@ def test_broken_pipe_is_not_an_error() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_characters_outside_the_terminal_encoding_are_escaped(good: Path) -> None:
     good.write_text(GOOD.replace('go]', 'fährt, go]'))
     done = subprocess.run(

@@ -75,7 +75,6 @@ def result_of(event: Event) -> Any:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @both
 def test_team_visits_each_box_and_the_critic_reviews_the_results(crash: bool) -> None:
     world = World()

@@ -96,7 +96,6 @@ def test_robots_pass_each_other_in_a_room_but_not_in_a_door(floor, passed):
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('power', [False, True])
 def test_robot_stops_in_a_crash_and_finishes_after_a_reboot(power):
     swarm, fleet, robot = fleet_of(WEST)

@@ -134,7 +134,6 @@ def test_partitions_are_drawn_as_unlinked_rings_with_quorum_labels(swarm: Virtua
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_unreachable_robot_is_faded_and_labelled(swarm: VirtualSwarm) -> None:
     swarm.world.crash('r1')
     swarm.run(30.0)

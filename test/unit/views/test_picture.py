@@ -75,7 +75,6 @@ def test_healthy_swarm_is_one_partition_with_a_leader(swarm: VirtualSwarm) -> No
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_partition_appears_in_the_snapshot_and_heals(swarm: VirtualSwarm) -> None:
     onlooker = Onlooker(swarm)
     minority, majority = ('r1', 'r2'), ('r3', 'r4', 'r5')
@@ -121,7 +120,6 @@ def test_one_way_link_failure_is_shown(swarm: VirtualSwarm) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_crashed_robot_is_dead_and_departed_robot_is_not_unreachable(swarm: VirtualSwarm) -> None:
     onlooker = Onlooker(swarm)
     swarm.world.crash('r1')

@@ -46,7 +46,6 @@ def extreme(part: Any, random: Random) -> Any:
     return random.choice(EXTREMES[type(part)]) if is_replaced else part
 
 
-@pytest.mark.every_third_run
 @pytest.mark.seeds
 def test_invalid_channel_requests_do_not_crash_the_robot(processes: ProcessGroup, tmp_path) -> None:
     """Requests on the channel bypass ROS, so the channel must validate them itself."""
@@ -82,7 +81,6 @@ def test_invalid_channel_requests_do_not_crash_the_robot(processes: ProcessGroup
     assert robot.alive and {CallStatus.OK, CallStatus.REFUSED} <= statuses, f'seed {BASE}'
 
 
-@pytest.mark.every_third_run
 def test_requests_without_a_quorum_have_the_same_status_on_both_paths(processes, monkeypatch):
     # The robot answers only at the timeout, so the client must allow for busy cores.
     monkeypatch.setattr(client_calls, 'GRACE_S', WAIT_S)

@@ -181,7 +181,6 @@ def test_channel_matches_ros_services_and_ignores_invalid_clients(processes, mon
         asyncio.run(main(ChannelOffer.from_text(probe.wait_for(lambda: offers)[0].data)))
 
 
-@pytest.mark.every_third_run
 def test_channel_works_with_every_executor(processes, monkeypatch):
     RobotProcesses(processes, 1, QUICK).start('robot_1')
     with NodeProbe('/') as probe:
@@ -275,7 +274,6 @@ def test_pending_requests_fail_over_to_the_next_robot(swarm, probe):
     asyncio.run(main())
 
 
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('local_channel', [True, False])
 def test_write_interrupted_by_deactivation_returns_unknown(processes, local_channel):

@@ -161,7 +161,6 @@ def use_in_child(swarm):
     asyncio.run(use())
 
 
-@pytest.mark.every_third_run
 @pytest.mark.filterwarnings('ignore:.*fork.*:DeprecationWarning')
 def test_client_raises_in_a_forked_child_and_stays_usable_in_the_parent(processes):
     async def main():

@@ -67,7 +67,6 @@ def test_late_rosout_subscriber_receives_robot_logs(processes):
         )
 
 
-@pytest.mark.every_third_run
 def test_read_service_is_announced_after_all_other_services(processes):
     """A client that has found it then knows which optional services the robot has."""
     RobotProcesses(processes, 1).start_all()

@@ -124,7 +124,6 @@ def test_a_relay_that_dies_or_hangs_is_reported_and_replaced(join, monkeypatch):
     wait_until(lambda: a.problems() == b.problems() == ())
 
 
-@pytest.mark.every_third_run
 def test_urgent_frames_come_first_and_a_simulated_radio_applies(join):
     a, b = join('a'), join('b', reaches=lambda sender: sender != 'far')
     for kind in (TrafficClass.LOG, TrafficClass.BELIEF, TrafficClass.BULK):

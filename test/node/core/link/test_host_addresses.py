@@ -100,7 +100,6 @@ def test_robot_rejoins_after_ip_change_and_stays_stopped(processes, tmp_path, fi
     check_new_address(processes, tmp_path, launcher, fixed_address)
 
 
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('heard', [False, True])
 def test_standalone_inference_node_restarts_when_the_network_comes_up(processes, tmp_path, heard):

@@ -110,7 +110,6 @@ def test_a_connected_zenoh_robot_connects_to_a_name_that_resolves_late(processes
         third.wait_for_output(QUORUM)
 
 
-@pytest.mark.every_third_run
 def test_cyclone_starts_without_its_interface_and_resolves_a_peer_name_late(processes, tmp_path):
     pytest.importorskip('cyclonedds')
     files = [HostsFile(tmp_path, name) for name in 'ab']

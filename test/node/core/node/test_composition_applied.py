@@ -138,7 +138,6 @@ def test_parameters_of_the_file_reach_the_node_with_their_types(
     assert folder.string_value.endswith('/state')
 
 
-@pytest.mark.every_third_run
 def test_robot_is_killed_and_started_again_through_the_supervisor(supervisor: Supervisor) -> None:
     label = 'alpha/consensus_node'
     first = supervisor.states()[label].pid

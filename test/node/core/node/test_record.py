@@ -141,7 +141,6 @@ def test_replay_of_a_mission_with_a_worker_kill_does_not_rerun_activities(
     assert len(list(target.glob('effect *'))) == 10 and len(runs.splitlines()) >= 10
 
 
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('parameters', 'why'),

@@ -39,7 +39,6 @@ sys.exit(code)
 """
 
 
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(('case', 'code'), [('signal', 0), ('exit', 0), ('anew', 1)])
 def test_node_exits_despite_a_shutdown_deadlock_after_saving_its_state(processes, case, code):
     node = processes.start([sys.executable, '-c', NODE, case])

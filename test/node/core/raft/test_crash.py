@@ -81,7 +81,6 @@ def test_lagging_robot_catches_up_after_restart(swarm, probe):
         assert bytes(decision.value) == bytes([number]) * 30_000
 
 
-@pytest.mark.every_third_run
 def test_second_process_cannot_use_the_same_storage_directory(processes):
     swarm = RobotProcesses(processes, 1)
     first = swarm.start('robot_1')

@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 
 from builtin_interfaces.msg import Time
-import pytest
 from rosgraph_msgs.msg import Clock
 from sensor_msgs.msg import Image
 from std_msgs.msg import Header
@@ -18,7 +17,6 @@ from swarm_consensus.inference.node.sensors import stamp_and_frame
 from swarm_consensus.msg import Frame, PeerStatus, SwarmStatus
 
 
-@pytest.mark.every_third_run
 def test_an_invalid_time_on_the_clock_is_ignored(processes):
     robot = RobotProcesses(processes, 1, {'use_sim_time': True}).start('robot_1')
     with NodeProbe('/robot_1') as probe:
@@ -32,7 +30,6 @@ def test_an_invalid_time_on_the_clock_is_ignored(processes):
     assert robot.interrupt() == 0
 
 
-@pytest.mark.every_third_run
 def test_a_frame_with_an_overlong_sender_is_counted(processes):
     robot = RobotProcesses(processes, 1).start('robot_1')
     robot.wait_for_output('all robots support format')

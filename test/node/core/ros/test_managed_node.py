@@ -281,7 +281,6 @@ print(code, names)
 """
 
 
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('forked', [False, True])
 @pytest.mark.parametrize(('robots', 'code'), [('[a, b]', 2), ('[nobody]', 0)])

@@ -145,7 +145,6 @@ def test_terminal_approver_handles_requests_from_several_assistants(terminal: Te
     asyncio.run(asyncio.wait_for(everything(), 2 * WAIT_S))
 
 
-@pytest.mark.every_third_run
 def test_approval_is_bound_to_exact_arguments_and_expires(probe: SwarmProbe) -> None:
     async def everything() -> None:
         async with AsyncioSwarmClient('robot_1') as swarm, assistant(swarm) as client:

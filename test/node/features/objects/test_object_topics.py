@@ -132,7 +132,6 @@ def test_object_seen_by_one_robot_appears_in_all_maps(
         assert [each.id for each in newest_of(maps)] == [before['jug']] != ['object_1']
 
 
-@pytest.mark.every_third_run
 def test_robot_without_a_map_frame_reports_why_objects_are_not_shared(
     processes: ProcessGroup,
 ) -> None:

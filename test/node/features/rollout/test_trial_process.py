@@ -28,14 +28,12 @@ def trial(running, new, is_wanted=lambda: True, **settings):
     return run_trial(request, is_wanted)
 
 
-@pytest.mark.every_third_run
 def test_detector_is_measured_on_live_images(detector, tmp_path):
     result = trial(detector, with_ballast(detector, tmp_path / 'new.onnx', size=25_000_000))
     assert result.accepted and 'agrees on 1 of 1 live images' in result.text
     assert int(re.search(r'(\d+) MB', result.text)[1]) >= 24
 
 
-@pytest.mark.every_third_run
 def test_classifier_and_truncated_file_cannot_replace_a_detector(detector, tmp_path):
     result = trial(detector, mean_colour_model(tmp_path / 'new.onnx', [1, 3, 64, 64]))
     assert not result.accepted and 'output' in result.text

@@ -133,7 +133,6 @@ def test_observer_can_only_press_the_stop_button_and_refusals_name_the_right(yar
     assert run_swarm('stop', '--release', '--as', OPERATOR, yard.file, *PATIENT)[0] == 0
 
 
-@pytest.mark.every_third_run
 def test_concurrent_commands_start_their_own_stations_and_leave_no_process(yard):
     own = ('--swarm-file', yard.file, '--as', OPERATOR)
     watch = yard.start('kv', 'watch', 'side', '--past', '--robot', 'r1', *own, *PATIENT)
@@ -146,7 +145,6 @@ def test_concurrent_commands_start_their_own_stations_and_leave_no_process(yard)
     wait_until(lambda: not any(map(is_running, started)))
 
 
-@pytest.mark.every_third_run
 def test_mcp_server_and_views_work_through_a_station(yard, tmp_path):
     # These imports take seconds, which only this test should pay.
     import aiohttp
@@ -215,7 +213,6 @@ def top_shows(yard: Yard, *words: str) -> bool:
     return code == 0 and all(word in out for word in words)
 
 
-@pytest.mark.every_third_run
 def test_beliefs_published_at_a_station_count_are_not_echoed_and_show_in_top(yard):
     with yard.station(OPERATOR), user_node() as (node, executor):
         decisions, seen = [], []

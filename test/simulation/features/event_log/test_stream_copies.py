@@ -14,7 +14,6 @@ from swarm_testing.simulations.event_log.storm import run_seed
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @seeds(2, soak=20)
 def test_acknowledged_records_survive_robot_losses(seed: int) -> None:
     report = run_seed(seed)
@@ -22,7 +21,6 @@ def test_acknowledged_records_survive_robot_losses(seed: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_stream_catch_up_uses_spare_bandwidth_and_does_not_delay_commits() -> None:
     report = CatchingUp(1, 100_000, 6).run()
     assert 0.8 < report.share < 1.0

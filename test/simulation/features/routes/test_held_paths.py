@@ -231,7 +231,6 @@ def test_a_fleet_stop_keeps_all_routes():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('fault', ['partition', 'stall', 'unheard'])
 def test_a_robot_that_was_cleared_meanwhile_never_gets_its_old_path(fault):
@@ -268,7 +267,6 @@ def test_a_robot_that_was_cleared_meanwhile_never_gets_its_old_path(fault):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_the_robot_continues_after_each_restart_of_its_runtime():
     floor = Floor(r1=WEST)
     floor.go('r1', EAST)
@@ -346,7 +344,6 @@ def test_a_restarted_robot_does_not_trust_a_stored_manual_mode():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_robot_that_is_cut_off_can_be_pushed_back_while_all_wait():
     floor = Floor(r1=WEST, r2=EAST)
     floor.swarm.world.network.split([['r2'], ['r1', 'r3']])

@@ -67,7 +67,6 @@ def is_found(monkeypatch, pattern, blurs=False):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_checker_finds_a_timeout_that_frees_floor(monkeypatch):
     def execute(table, operation, time_ms, original=RouteTable.execute):
         if isinstance(operation, ops.LoseRobot):
@@ -101,7 +100,6 @@ def test_checker_finds_a_robot_that_drives_one_step_too_far(monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_checker_finds_a_lost_robot_that_never_continues(monkeypatch):
     def step(batcher, now, view, original=ProgressBatcher.step):
         batcher._reports = {

@@ -108,7 +108,6 @@ def test_person_gets_the_images_and_can_correct_the_answer(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_budget_bounds_the_looks_and_the_question_still_ends(tmp_path):
     more = 'second_look_budget: 1, second_look_timeout: 45'
     searchers = watching(tmp_path, lambda _: {'crate': 0.4}, more=more)

@@ -39,7 +39,6 @@ def test_fleet_works_through_random_faults(seed):
     DepotStorm(seed).run()
 
 
-@pytest.mark.every_third_run
 def test_checker_finds_robots_that_ignore_closed_floor(monkeypatch):
     monkeypatch.setattr(BlockageWatch, 'observe', lambda *_: None)
     depot = Depot(1, starts=WEST)
@@ -66,7 +65,6 @@ def test_checker_finds_a_spare_that_delivers_nothing(monkeypatch):
         depot.run(120, checker.check)
 
 
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('locations', [('east_1',), ('east_1', 'west_2'), ('east_3', 'east_1')])
 def test_empty_robot_hands_back_a_task_that_is_closed_off_and_takes_it_later(locations):
@@ -234,7 +232,6 @@ def test_restored_mission_does_not_repeat_its_pickup(keeps_loads):
     assert not depot.findings()
 
 
-@pytest.mark.every_third_run
 @produces('load-unknown')
 def test_each_unknown_load_needs_its_own_acknowledgement():
     depot = Depot(2, starts=f'{WEST}, 13.45,1.275,0')

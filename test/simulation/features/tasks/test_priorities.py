@@ -35,7 +35,6 @@ def why(site, name):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_urgent_work_goes_first_after_a_restart_and_later_work_does_not_idle_the_robot():
     site = paused_world()
     site.add('later', priority=9, opens_ms=600_000)

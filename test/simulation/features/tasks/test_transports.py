@@ -95,7 +95,6 @@ def test_lost_carrier_is_reported_and_continues_before_other_tasks_when_it_retur
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_robot_that_is_lost_on_its_approach_needs_no_person():
     site = held_at('approach')
     site.power_off('r1')
@@ -104,7 +103,6 @@ def test_robot_that_is_lost_on_its_approach_needs_no_person():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_pickup_that_the_log_has_missed_is_settled_by_the_worker():
     site = held_at('pickup')
     site.world.crash('r1')
@@ -117,7 +115,6 @@ def test_pickup_that_the_log_has_missed_is_settled_by_the_worker():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(2)
 @pytest.mark.parametrize(
     ('said', 'status', 'x'),

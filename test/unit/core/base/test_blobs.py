@@ -28,7 +28,6 @@ def pattern(size: int) -> bytes:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @given(st.integers(1, 40 * CHUNK_BYTES))
 @example(1)
 @example(CHUNK_BYTES)
@@ -62,7 +61,6 @@ def test_identical_chunks_are_deduplicated():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('size', [5, 3 * CHUNK_BYTES, FANOUT * CHUNK_BYTES + 9])
 def test_join_detects_missing_or_corrupt_chunk(size):

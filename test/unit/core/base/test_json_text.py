@@ -14,7 +14,6 @@ from swarm_consensus.core.base.json_text import json_text, valid_json
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_every_character_round_trips_and_output_is_printable() -> None:
     text = ''.join(chr(code) for code in range(sys.maxunicode + 1) if not 0xD800 <= code < 0xE000)
     written = json_text({text[:300]: text})

@@ -97,7 +97,6 @@ def test_character_limit_does_not_count_bytes(client: SwarmClient) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_contribution_larger_than_any_model_is_refused(client: SwarmClient) -> None:
     answer = client.contribute('m', {'weights': np.zeros(145 * MIB, np.uint8)}).result()
     assert not answer.accepted

@@ -89,7 +89,6 @@ def sent(monkeypatch: pytest.MonkeyPatch) -> Counter[type]:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(3)
 @pytest.mark.parametrize(
     ('old', 'new', 'named'),
     [
@@ -157,7 +156,6 @@ def test_roles_are_compared_but_member_keys_are_not() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_finding_clears_when_robot_restarts_with_matching_file(tmp_path) -> None:
     files = {'r1': FILE, 'r2': FILE, 'r3': FILE.replace('0.9', '0.5')}
     swarm = started([config_of(tmp_path, robot, text) for robot, text in files.items()])
@@ -181,7 +179,6 @@ def test_per_robot_settings_are_neither_reported_nor_sent(tmp_path, sent) -> Non
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(('name', 'entry'), [('eye', 'eye.onnx'), ('new', 'inference[0].model')])
 def test_model_hash_mismatch_is_reported(tmp_path, name, entry) -> None:
     configs = [config_of(tmp_path, robot, WITH_MODEL, eye=b'a') for robot in ('r1', 'r2')]
@@ -193,7 +190,6 @@ def test_model_hash_mismatch_is_reported(tmp_path, name, entry) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('content', [b'big', b'other'])
 def test_models_missing_on_other_robots_are_not_a_mismatch(tmp_path, content) -> None:
     robots = (

@@ -97,7 +97,6 @@ def test_low_confidence_under_majority_policy_is_not_published_as_decided(level:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(4)
 @LEVELS
 @pytest.mark.parametrize(
@@ -178,7 +177,6 @@ def test_agreed_level_decides_once_third_policy_is_known() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('level', [Level.COMMITTED, Level.AGREED])
 def test_robot_with_outdated_policy_decides_nothing_on_return(level) -> None:
     swarm = swarm_of(*[loose(level)] * 3)
@@ -226,7 +224,6 @@ def test_robot_decides_among_peers_of_older_releases(level: Level, format_max: i
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @LEVELS
 def test_policy_comparison_does_not_delay_first_decision(level: Level) -> None:
     def first_s(seed: int, format_max: int) -> float:

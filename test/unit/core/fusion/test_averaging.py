@@ -86,7 +86,6 @@ def random_vector(random: Random) -> np.ndarray:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @seeds(100, costly=True)
 def test_averaging_conserves_mass_and_converges_under_random_faults(seed: int) -> None:
     """

@@ -74,7 +74,6 @@ def test_flow_model_takes_same_rounds_as_protocol_without_loss() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('moving', [False, True])
 def test_flow_model_takes_similar_rounds_as_protocol_with_loss(moving: bool) -> None:
     """The round counts are only similar, because the runs draw different losses and splits."""
@@ -86,7 +85,6 @@ def test_flow_model_takes_similar_rounds_as_protocol_with_loss(moving: bool) -> 
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_flow_model_rejects_unsettled_topology() -> None:
     """`Flows` rejects isolated robots, several roots, half-open links and too many partners."""
     random = Random(1)

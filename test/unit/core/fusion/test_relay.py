@@ -78,7 +78,6 @@ def test_full_mesh_relays_no_items() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_relay_sends_fewer_items_than_flooding_in_large_swarm() -> None:
     """Flooding would make every robot send every item once."""
     swarm = RelaySwarm(geometric(100, Random(1)), 1, spread_ticks=8)

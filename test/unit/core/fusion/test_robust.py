@@ -152,7 +152,6 @@ def test_faulty_robot_prevents_convergence_on_non_robust_graph() -> None:
     assert np.ptp(crowd.estimates(), axis=0)[0] > 5.0
 
 
-@pytest.mark.every_third_run
 @seeds(40, costly=True)
 def test_estimate_equals_mean_without_trimming(seed: int) -> None:
     """Without trimming, a full graph gives the central mean, apart from the anchor term."""

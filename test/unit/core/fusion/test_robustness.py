@@ -50,7 +50,6 @@ def all_digraphs(robots: int) -> Iterator[list[int]]:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('robots', [2, 3, 4])
 def test_is_robust_matches_definition_on_all_small_graphs(robots: int) -> None:
     """`is_robust` matches the definition on all digraphs of up to four robots."""

@@ -49,7 +49,6 @@ def test_lookup_interpolates_between_stamps(robot):
     )
 
 
-@pytest.mark.every_third_run
 @seeds(20, groups=1)
 def test_lookup_matches_scipy_on_random_trees(seed):
     dice = np.random.default_rng(seed)

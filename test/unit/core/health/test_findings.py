@@ -24,7 +24,6 @@ ROOT = Path(__file__).resolve().parents[4]
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_findings_follow_the_loss_of_voters():
     swarm = VirtualSwarm(3)
     leader = swarm.elect()

@@ -97,7 +97,6 @@ def test_a_restarted_robot_is_awaited_only_after_its_first_evidence() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('seed', SEEDS)
 def test_a_robot_that_is_heard_only_through_relays_is_awaited(seed: int) -> None:
     swarm, leader, (far, *others) = started(seed, level=Level.FUSED)

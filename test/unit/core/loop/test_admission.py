@@ -70,7 +70,6 @@ def value_at(swarm: VirtualSwarm, robot: str) -> bytes | str:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_robot_added_to_swarm_file_is_admitted_by_suggested_command() -> None:
     """A new robot reports the fix once in its log and in every response; the leader lists all."""
     swarm = with_another_file(*names(5))
@@ -103,7 +102,6 @@ def test_robot_serves_requests_immediately_after_admission() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     'robots',
     [

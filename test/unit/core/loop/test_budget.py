@@ -220,7 +220,6 @@ def test_presence_rate_drops_under_pressure_without_false_failures() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_proposals_over_budget_are_refused_without_retransmissions() -> None:
     radio = Radio()
     swarm = swarm_of(3, radio)
@@ -248,7 +247,6 @@ def test_proposals_over_budget_are_refused_without_retransmissions() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_snapshot_is_sent_in_small_chunks_while_log_advances() -> None:
     radio = Radio()
     swarm, away = swarm_with_a_robot_behind(radio)

@@ -46,7 +46,6 @@ def test_reboot_after_log_compaction_restores_state() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('loss', [0.0, 0.3])
 def test_lagging_robot_catches_up_from_snapshot(loss: float) -> None:
     """A returning robot publishes each missed decision once, then follows the log."""

@@ -94,7 +94,6 @@ def test_votes_return_to_the_robots_that_a_person_chose():
     assert voters(swarm) == {'r3', 'r4', 'r5'}
 
 
-@pytest.mark.every_third_run
 def test_update_keeps_the_voters_of_the_older_release(monkeypatch):
     monkeypatch.setattr(UsualVoters, 'on_tick', lambda *_: None)
     swarm = started(4, format_max=24)
@@ -110,7 +109,6 @@ def test_update_keeps_the_voters_of_the_older_release(monkeypatch):
     assert swarm.runtime('r1').state.format >= 25 and voters(swarm) == {'r2', 'r3', 'r4'}
 
 
-@pytest.mark.every_third_run
 def test_robots_without_a_quorum_name_the_voters_of_the_newest_log():
     swarm = started()
     for robot in swarm.robots:
@@ -126,7 +124,6 @@ def test_robots_without_a_quorum_name_the_voters_of_the_newest_log():
     swarm.run_until(lambda: all(swarm.status(each).status.has_quorum for each in early))
 
 
-@pytest.mark.every_third_run
 def test_voter_that_starts_late_in_a_new_swarm_gets_its_vote():
     swarm = VirtualSwarm(4, voters_max=3, replace_ns=REPLACE_S * SECOND)
     swarm.world.crash('r1')

@@ -57,7 +57,6 @@ def test_swarm_broadcasts_while_robot_with_older_format_is_present():
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('format_max', [0, 13])
 def test_status_counts_sent_bytes_and_packets(format_max):
     swarm, leader, _ = led(5, format_max=format_max)
@@ -84,7 +83,6 @@ def test_a_robot_catches_up_over_a_lossy_link(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(('loss', 'mtu'), [(0.2, 1_500), (0.0, 1_280)])
 def test_large_values_reach_all_robots_over_a_bad_link(loss, mtu):
     swarm, leader, last = led(faults=Faults(loss=loss))
@@ -135,7 +133,6 @@ def test_a_robot_that_sends_but_receives_nothing_is_not_alive():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('format_max', [0, 13])
 def test_radio_budget_covers_all_unicast_copies(format_max):

@@ -113,7 +113,6 @@ def test_reported_evidence_age_includes_time_in_transit() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_partitions_fuse_own_evidence_and_merge_after_healing() -> None:
     """Evidence of unreachable robots is dropped, and restored when they reconnect."""
     swarm = VirtualSwarm(6, policies=[fused(6)])

@@ -36,7 +36,6 @@ def lost_quorum(swarm: VirtualSwarm, robot: str) -> bool:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @seeds(3)
 @pytest.mark.parametrize('robots', [2, 3, 7])
 def test_leadership_transfer_causes_no_warning(robots, seed):

@@ -50,7 +50,6 @@ def test_probes_raise_write_throughput_at_50_percent_loss(monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     'settings',

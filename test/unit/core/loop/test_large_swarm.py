@@ -68,7 +68,6 @@ def test_the_idle_traffic_of_a_robot_does_not_grow_with_the_swarm():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_write_costs_one_packet_per_learner_and_arrives_immediately():
     swarm = settled(20)
     idle = packets(swarm, 4)
@@ -84,7 +83,6 @@ def test_write_costs_one_packet_per_learner_and_arrives_immediately():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @seeds(4)
 def test_learners_fill_their_gaps_and_serve_their_own_writes_despite_loss(seed):
     swarm = settled(seed=seed, faults=Faults(loss=0.2), crowd=True)
@@ -138,7 +136,6 @@ def test_alive_sets_follow_partition_and_healing():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_stop_reaches_all_robots_in_one_hop_and_all_report_at_rest():
     swarm = settled()
     run_gates(swarm, 4)
@@ -152,7 +149,6 @@ def test_stop_reaches_all_robots_in_one_hop_and_all_report_at_rest():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_motion_gates_stay_open_during_election_and_close_without_majority():
     swarm = settled(crowd=True)
     run_gates(swarm, 4)
@@ -182,7 +178,6 @@ def test_evidence_on_a_committed_subject_goes_to_the_voters_only():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_evidence_on_a_fused_subject_reaches_all_robots_despite_loss():
     fused = policy(ROBOTS, level=Level.FUSED, quorum=ROBOTS, deadline_ns=4 * SECOND)
     swarm = settled(policies=[fused], faults=Faults(loss=0.2), crowd=True)

@@ -288,7 +288,6 @@ def test_steady_scene_with_1000_labels_is_cheap_and_a_change_is_sent_at_once(rob
         assert [answer.choice for answer in site.published(robot)] == ['label_1', 'label_2', '']
 
 
-@pytest.mark.every_third_run
 @pytest.mark.parametrize('robots', [3, pytest.param(6, marks=pytest.mark.slow)])
 def test_dissenter_with_many_likely_labels_does_not_block_the_decision(robots):
     """Real networks favour a group of similar labels, such as the breeds of dogs."""

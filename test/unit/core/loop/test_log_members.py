@@ -59,7 +59,6 @@ def write(swarm: VirtualSwarm, robot: str, key: str) -> Status:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_admitted_guests_serve_keys_tasks_and_beliefs() -> None:
     """Admitted guests serve keys, tasks and beliefs; until then they refuse with a hint."""
     swarm = open_swarm()
@@ -103,7 +102,6 @@ def test_admitted_guests_serve_keys_tasks_and_beliefs() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_returning_robot_follows_previously_unknown_leader() -> None:
     """A returning robot follows a leader that was only a guest when the robot left."""
     swarm = open_swarm(replace_ns=3600 * SECOND)
@@ -126,7 +124,6 @@ def test_returning_robot_follows_previously_unknown_leader() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('older', [False, True], ids=['new disk', 'older copy'])
 def test_data_loss_of_admitted_guest_voter_is_detected(older: bool) -> None:
@@ -151,7 +148,6 @@ def test_data_loss_of_admitted_guest_voter_is_detected(older: bool) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_guests_with_keys_are_admitted_to_signed_swarm() -> None:
     keys = deal('zoo', (*names(3), *GUESTS), 0, Random(1).randbytes)
     swarm = open_swarm(keys=keys)
@@ -160,7 +156,6 @@ def test_guests_with_keys_are_admitted_to_signed_swarm() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_unlisted_member_becomes_guest_again_after_removal() -> None:
     swarm = open_swarm()
     let_in(swarm)
@@ -183,7 +178,6 @@ def test_admission_is_refused_for_absent_robot_or_closed_swarm() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_robots_with_newer_swarm_file_are_admitted_by_existing_members() -> None:
     """Newcomers are admitted even if they form the majority in their own swarm.yaml."""
     swarm = VirtualSwarm(3, open_membership=True, replace_ns=3600 * SECOND)

@@ -62,7 +62,6 @@ def findings(swarm):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('level', LEVELS)
 def test_repair_at_least_halves_the_time_to_a_decision_at_30_percent_loss(level):
@@ -127,7 +126,6 @@ def test_a_full_channel_is_offered_about_as_many_packets_as_without_repair(queue
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @produces('radio-congested')
 def test_congestion_is_reported_and_repair_resumes_after_it_each_time():
     swarm = started(robots=3, loss=0.2)
@@ -142,7 +140,6 @@ def test_congestion_is_reported_and_repair_resumes_after_it_each_time():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_crash_is_still_detected_on_an_overloaded_channel():
     swarm = started()
     set_radio(swarm, delay_min_ns=80 * MILLISECOND, delay_max_ns=100 * MILLISECOND)
@@ -169,7 +166,6 @@ def test_entries_for_idle_learners_of_a_large_swarm_are_not_repeated(monkeypatch
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_learners_proposal_is_repaired_in_a_large_swarm():
     swarm = started(robots=12, loss=0.2, voters_max=3)
     learner = next(r for r in swarm.robots if r not in swarm.status(r).status.voters)
@@ -181,7 +177,6 @@ def test_a_learners_proposal_is_repaired_in_a_large_swarm():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(2)
 @pytest.mark.parametrize('level', LEVELS)
 @pytest.mark.parametrize('leads', [False, True])
@@ -215,7 +210,6 @@ def test_a_leader_keeps_its_term_through_500_ms_at_every_phase_of_its_heartbeat(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('level', [Level.FUSED, Level.COMMITTED])
 def test_a_roaming_learner_catches_up_within_100_ms(level):
@@ -231,7 +225,6 @@ def test_a_roaming_learner_catches_up_within_100_ms(level):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_learners_do_not_mistake_the_pause_after_an_append_for_a_gap(monkeypatch):
     swarm, random, requests = started(robots=12, voters_max=3), Random(1), []
     swarm.run(6)

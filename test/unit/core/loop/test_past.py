@@ -58,7 +58,6 @@ def test_robot_restored_from_old_disk_copy_is_treated_as_lost_log(reboots: int) 
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('snapshot_entries', [10_000, 2])
 def test_diverged_logs_are_kept_and_reported(snapshot_entries: int) -> None:
     """
@@ -101,7 +100,6 @@ def test_diverged_logs_are_kept_and_reported(snapshot_entries: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_later_snapshot_does_not_overwrite_diverged_log() -> None:
     """A diverged log is not overwritten by a later snapshot from the other two robots."""
     swarm = VirtualSwarm(3, name_probe_ns=SECOND, snapshot_entries=5, trailing_entries=0)

@@ -43,7 +43,6 @@ def write(swarm: VirtualSwarm, robot: str, seconds: float) -> float:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(2)
 @pytest.mark.parametrize('ways', WAYS)
 @pytest.mark.parametrize('robots', [3, 5])
 def test_robot_cut_off_from_leader_can_write_and_read(robots: int, ways: str) -> None:
@@ -61,7 +60,6 @@ def test_robot_cut_off_from_leader_can_write_and_read(robots: int, ways: str) ->
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('ways', WAYS)
 def test_robot_cut_off_from_leader_can_write_despite_packet_loss(ways: str) -> None:
     for seed in range(3):

@@ -419,7 +419,6 @@ def test_fast_reboot_causes_no_name_conflict() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('lots_ms', [(700,), (400, 600, 800)])
 def test_delayed_frames_of_previous_boot_cause_no_name_conflict(lots_ms: tuple[int, ...]) -> None:

@@ -56,7 +56,6 @@ def commits(swarm: VirtualSwarm, robot: str) -> bool:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('seed', range(2))
 def test_flooding_robot_is_rate_limited_and_reported_while_others_commit(seed: int) -> None:
     keys = swarm_keys(names(3))
@@ -87,7 +86,6 @@ def test_flooding_robot_is_rate_limited_and_reported_while_others_commit(seed: i
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_honest_robots_are_never_rate_limited_under_load_and_faults() -> None:
     faults, random = Faults(loss=0.02), Random(3)
     swarm = VirtualSwarm(
@@ -109,7 +107,6 @@ def test_honest_robots_are_never_rate_limited_under_load_and_faults() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_large_swarm_reaches_newest_format_and_uses_macs() -> None:
     """The leader must learn the format of robots that are not its neighbours."""
     seen = LogFrames()

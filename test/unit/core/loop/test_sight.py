@@ -119,7 +119,6 @@ def test_robot_without_beliefs_warns_if_peers_have_some() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_inference_node_problem_and_silence_are_reported() -> None:
     swarm = VirtualSwarm(policies=[revised()])
     swarm.elect()
@@ -150,7 +149,6 @@ def test_label_order_mismatch_is_reported_on_both_sides() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_undecided_reason_names_robots_without_evidence() -> None:
     """The reason names the robots without evidence, and the cause if it is known locally."""
     swarm = VirtualSwarm(4, policies=[revised(4)])
@@ -201,7 +199,6 @@ def test_low_confidence_reason_names_robots_without_evidence(level: Level) -> No
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('level', list(Level))
 def test_repeating_a_belief_adds_no_evidence(level: Level) -> None:
     swarm = VirtualSwarm(policies=[policy(3, level=level, quorum=1, support=1, revise=True)])

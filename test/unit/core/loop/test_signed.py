@@ -256,7 +256,6 @@ def test_refused_duplicate_name_does_not_evict_original_robot() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_fast_reboot_causes_no_name_conflict() -> None:
     faults = Faults(delay_max_ns=200 * MILLISECOND)
     for seed in range(5):

@@ -108,7 +108,6 @@ def test_snapshot_plus_log_suffix_equals_full_replay(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_state_encoding_is_independent_of_hash_seed() -> None:
     """The encoded state does not depend on the iteration order of sets and dicts."""
     program = (

@@ -102,7 +102,6 @@ def test_newer_boot_is_detected_and_older_boot_is_ignored():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_claim_order_does_not_affect_member_state():
     claims = [
         alive('b', 1), suspect('b', 'a', 1), dead('b', 'a', 1), alive('b', 1, 1),
@@ -181,7 +180,6 @@ def test_malformed_claims_are_counted(claim):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_random_claims_never_crash_or_lower_member_version():
     for seed in range(200):
         random = Random(seed)

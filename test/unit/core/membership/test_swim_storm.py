@@ -18,7 +18,6 @@ def test_membership_invariants_hold_under_random_faults(seed):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_forgotten_member_rejoins_as_newcomer():
     # In this seed, a robot that all peers had forgotten, with its refutations, returns between two
     # checks.
@@ -65,7 +64,6 @@ def _old_boots_are_believed(monkeypatch):
 
 # Each mutation has a seed that catches it; the following seeds are tried as a fallback.
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('mistake', 'first'),

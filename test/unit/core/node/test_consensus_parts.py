@@ -60,7 +60,6 @@ def test_every_runtime_output_has_one_handler():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_tracking_is_not_imported_unless_configured():
     program = (
         'import sys, swarm_consensus.core.node.consensus_node; '

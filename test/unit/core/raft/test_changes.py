@@ -150,7 +150,6 @@ def test_illegal_change_reports_reason(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_quorums_of_consecutive_change_steps_intersect() -> None:
     random = Random(5)
     apart = 0

@@ -324,7 +324,6 @@ def test_every_boot_of_every_robot_replays_identically(studio: Studio) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_replay_reproduces_signatures_common_coin_and_byte_budget(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -373,7 +372,6 @@ def not_run(context: object, given: object) -> object:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_replay_reruns_missions_but_not_activities(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -460,7 +458,6 @@ def test_replay_is_independent_of_hash_seed(studio: Studio) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_replay_with_other_settings_reports_first_divergence(studio: Studio) -> None:
     for path, config in studio.configs.items():
         found = studio.replay(path, heartbeat_ticks=config.heartbeat_ticks + 1)
@@ -483,7 +480,6 @@ def changed(path: Path, change: Callable[[int, Any], Any]) -> Path:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_replay_reports_diverging_decision(studio: Studio) -> None:
     path = next(path for path in studio.configs if studio.replay(path).whole)
 
@@ -561,7 +557,6 @@ def test_a_replay_ignores_the_frames_that_the_recorded_release_ignored(recorded,
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_recording_with_former_request_names_is_replayed(studio: Studio) -> None:
     """Recordings of releases that defined all requests in one module still replay."""
     earlier = {now: name for name, now in FORMER_NAMES.items()}
@@ -657,7 +652,6 @@ def test_invalid_recording_is_rejected_with_reason(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_recording_of_another_version_is_refused(studio: Studio) -> None:
     path = next(iter(studio.configs))
 

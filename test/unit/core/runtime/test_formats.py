@@ -91,7 +91,6 @@ def test_absent_member_blocks_format_upgrade() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_downgraded_robot_is_reported_as_lagging() -> None:
     swarm = VirtualSwarm(3)
     swarm.elect()

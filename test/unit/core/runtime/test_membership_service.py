@@ -154,7 +154,6 @@ def test_halves_of_a_partition_declare_each_other_dead_within_the_suspicion_time
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_indirectly_reachable_robot_stays_alive() -> None:
     swarm = VirtualSwarm(4)
     swarm.elect()

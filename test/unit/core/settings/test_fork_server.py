@@ -120,7 +120,6 @@ def test_no_fork_server_for_few_or_external_programs() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_preloaded_modules_start_no_thread_and_load_no_ros() -> None:
     """Forking does not copy threads, and ROS libraries start threads when loaded."""
     code = (

@@ -33,7 +33,6 @@ VALUES = st.one_of(*SCALARS, *(st.lists(scalar) for scalar in SCALARS))
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @given(st.dictionaries(TEXT.filter(bool), VALUES))
 def test_parameter_values_round_trip_with_their_types(parameters: dict[str, Value]) -> None:
     text = parameter_yaml('/robot_1/node', parameters)

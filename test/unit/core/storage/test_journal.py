@@ -112,7 +112,6 @@ def test_append_syncs_one_block_and_does_not_touch_database(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_random_writes_and_kills_match_reference_storage(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -205,7 +204,6 @@ def test_the_commit_index_survives_a_kill(tmp_path: Path, format_in_force: int) 
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_previous_release_reads_all_entries_or_refuses_to_open(
     tmp_path: Path, repository: Path
 ) -> None:

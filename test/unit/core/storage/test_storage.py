@@ -220,7 +220,6 @@ def test_entries_not_contiguous_with_snapshot_are_rejected(
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 def test_large_snapshot_round_trips(open_storage: Open) -> None:
     data = b''.join(b'%08d' % i for i in range(1_250_000))
     storage = open_storage()

@@ -109,7 +109,6 @@ def test_revoked_voter_does_not_count_towards_quorum():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_stored_and_relayed_evidence_of_revoked_key_is_ignored():
     """r4 hears r3 only through r1, whose swarm.yaml lacks the operator, so it keeps relaying."""
     waits = {'deadline_ns': 4 * SECOND, 'evidence_age_max_ns': 9 * SECOND, 'quorum': 2}
@@ -146,7 +145,6 @@ def test_revocation_applies_immediately_after_restart():
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('deleted', [False, True])
 def test_robot_with_new_disk_learns_revocation_after_log_compaction(deleted):
     swarm = start_with_keys(4, snapshot_entries=10, trailing_entries=0)
@@ -185,7 +183,6 @@ def test_snapshot_includes_key_changes(monkeypatch):
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(('seed', 'missed'), [(1, 0), (2, 20)])
 def test_returning_robot_accepts_leader_admitted_during_its_absence(seed, missed):
     """The new leader is the only robot in reach, so nobody else can tell."""
@@ -311,7 +308,6 @@ def test_revocation_applies_on_full_disk_and_is_persisted_later():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_no_key_updates_are_sent_once_robots_are_in_sync(monkeypatch):
     swarm = start_with_keys(12, crowd=True)
     admit(swarm, 'r1', 'scout')

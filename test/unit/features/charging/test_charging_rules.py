@@ -235,7 +235,6 @@ def test_key_of_a_removed_charger_causes_no_writes_and_blocks_no_early_charge():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_writes_do_not_grow_with_the_queue_and_its_order_holds():
     hall = Hall(1, *[0.19 - n / 200 for n in range(20)])
     assert hall.run(15)[-1] == 'charging'

@@ -115,7 +115,6 @@ def test_all_robots_report_a_failed_mission():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('mission', 'text', 'seconds'),

@@ -127,7 +127,6 @@ def test_lost_robot_names_its_passage_and_queue_until_it_is_cleared(settings):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @produces('floor-conflict')
 def test_overlapping_claims_are_a_finding_and_cannot_be_cleared(settings):
     fleet = Fleet(settings, {'r1': (2.0, 2.0), 'r2': (2.2, 2.0)})
@@ -161,7 +160,6 @@ def test_goal_behind_a_closed_area_is_a_finding_until_it_is_reopened(settings):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @produces('right-of-way-inactive')
 def test_right_of_way_that_is_not_in_force_is_a_finding(settings):
     fleet = Fleet(settings, {}, format_max=20)
@@ -236,7 +234,6 @@ def test_goal_with_very_long_work_is_reached(settings):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @produces('localization-poor')
 def test_uncertain_pose_is_a_finding(settings):
     pose = messages.RoutePose((2.0, 2.0), uncertainty=1.6)
@@ -244,7 +241,6 @@ def test_uncertain_pose_is_a_finding(settings):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('point', 'text'),

@@ -201,7 +201,6 @@ def test_ordering_agrees_with_its_twin_on_random_routes(first_seed):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_ordering_agrees_with_its_twin_on_many_routes_with_and_without_circles():
     assert {compare_with_twin(seed) for seed in range(60, 300)} == {False, True}
 

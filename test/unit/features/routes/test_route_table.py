@@ -250,7 +250,6 @@ def test_the_geometry_agrees_with_sampled_distances_at_its_bounds():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_replica_that_is_restored_at_each_entry_stays_equal():
     rng = random.Random(1)
     table, copy = Table(), RouteTable()

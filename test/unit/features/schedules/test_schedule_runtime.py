@@ -37,7 +37,6 @@ def started(schedules=ROUND, **more):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('policy', 'begun', 'live', 'skipped'),
@@ -109,7 +108,6 @@ def test_refusals():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @produces('schedule-failed')
 def test_a_refused_task_is_reported_until_one_begins(monkeypatch):
     driver = started()
@@ -177,7 +175,6 @@ def test_clocks_that_all_go_back_repeat_nothing():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_clocks_that_all_jump_ahead_begin_only_the_window_and_resume_turns_back():
     driver = started(ROUND.replace('}', ', catch_up: 10 s}'))
     driver.simulation.clock_errors_s = dict.fromkeys(ROBOTS, DAY_S)
@@ -226,7 +223,6 @@ def test_a_changed_file_counts_once_most_voters_have_it():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_replicas_need_no_cron_library(monkeypatch):
     driver = ScheduleDriver("round: {cron: '1 7 * * *', time_zone: Europe/Berlin, at: '1, 2'}")
     driver.swarm.run_to(55)

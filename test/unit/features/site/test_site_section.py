@@ -106,7 +106,6 @@ def test_swarm_without_site_imports_nothing_heavy(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(11)
 @pytest.mark.parametrize(
     ('site', 'door', 'message'),

@@ -151,7 +151,6 @@ def test_under_faults_a_call_runs_at_most_once_and_streams_have_no_gap(seed: int
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_large_call_over_lossy_link_does_not_block_small_calls() -> None:
     stations = started(faults=Faults(0.03, 0.01, MILLISECOND, 2 * MILLISECOND))
     swarm = stations.swarm
@@ -166,7 +165,6 @@ def test_large_call_over_lossy_link_does_not_block_small_calls() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('budget', ['bytes_per_second', 'radio_bytes_per_second'])
 def test_images_use_spare_bandwidth_and_delay_no_stop_or_commit(budget: str) -> None:

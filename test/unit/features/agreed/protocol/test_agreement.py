@@ -27,7 +27,6 @@ def test_concurrent_instances_agree_and_leave_one_disk_row_per_subject(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.parametrize('common', [True, False])
 @pytest.mark.parametrize(('count', 'faults', 'lies'), SWARMS[:2])
 @seeds(6, costly=True)
@@ -40,7 +39,6 @@ def test_agreement_tolerates_lost_duplicate_and_delayed_messages(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.parametrize(('count', 'faults', 'lies'), SWARMS[:3])
 @seeds(3)
 def test_agreement_progresses_with_f_robots_down(

@@ -149,7 +149,6 @@ def test_byte_budget_reduces_retransmission_of_delayed_messages() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_byte_budget_coalesces_replies_to_resend_requests() -> None:
     def statements(budgeted: bool) -> int:
         swarm = Swarm(3, 7, 2, loss=0.2, delay_ticks=40, resend_ticks=2, budgeted=budgeted)

@@ -243,7 +243,6 @@ SEEDS = 60
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_CONF_binds_the_value_before_the_first_coin_share() -> None:
     for seed in range(SEEDS):
         assert not escapes(seed, confirm=True), seed

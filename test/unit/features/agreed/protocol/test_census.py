@@ -132,7 +132,6 @@ def storm(seed: int) -> None:
         assert [key for key in robot.disk if CENSUS not in key] == []
 
 
-@pytest.mark.every_third_run
 @pytest.mark.rotate(2)
 @pytest.mark.parametrize(
     'seed', [0, 1, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(2, 12))]

@@ -99,7 +99,6 @@ def test_arbitrary_messages_cause_no_exception_or_equivocation(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @settings(max_examples=150)
 @given(heard=st.lists(messages, max_size=25))
 def test_single_liar_cannot_trigger_votes_or_a_decision(heard: list[Statement | Piece]) -> None:

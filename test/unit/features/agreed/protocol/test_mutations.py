@@ -594,7 +594,6 @@ BY_TEST: list[tuple[Callable[[Patch], None], Callable[[], None]]] = [
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(4)
 @pytest.mark.parametrize('mutation', BY_STORM, ids=lambda mutation: mutation.__name__)
 def test_injected_mutation_is_detected_under_random_faults(
@@ -611,7 +610,6 @@ def test_injected_mutation_is_detected_under_random_faults(
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(10)
 @pytest.mark.parametrize(
     ('mutation', 'test'), BY_TEST, ids=[mutation.__name__ for mutation, _ in BY_TEST]
 )

@@ -103,7 +103,6 @@ LIARS = st.lists(ballots_of_anybody, min_size=0, max_size=3)
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @settings(max_examples=300)
 @given(st.data(), st.sampled_from(['median', 'trimmed_mean']), st.integers(1, 3))
 def test_liars_cannot_move_numeric_result_outside_honest_range(
@@ -128,7 +127,6 @@ def test_liars_cannot_move_numeric_result_outside_honest_range(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @settings(max_examples=300)
 @given(st.data(), st.sampled_from(['plurality', 'weighted_plurality', 'log_linear']))
 def test_liars_cannot_change_the_plurality_of_equal_honest_proposals(
@@ -144,7 +142,6 @@ def test_liars_cannot_change_the_plurality_of_equal_honest_proposals(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @settings(max_examples=300)
 @given(st.data(), st.integers(1, 3), st.sampled_from(['plurality', 'median', 'trimmed_mean']))
 def test_liars_cannot_change_unanimous_honest_label(

@@ -135,7 +135,6 @@ def test_missing_value_is_pulled_from_peers(common: bool) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(('thresholds', 'common'), VARIANTS, ids=IDS)
 @settings(max_examples=40)
 @given(

@@ -203,7 +203,6 @@ def test_only_full_statement_can_request_a_resend() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(
     ('thresholds', 'kind'),
     [(FOUR, 'common'), (FOUR, 'graded'), (THREE_CRASH, 'graded'), (SEVEN, 'common')],

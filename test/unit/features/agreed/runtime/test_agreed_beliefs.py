@@ -187,7 +187,6 @@ def _policies_of(swarm: VirtualSwarm) -> tuple:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(('format_max', 'epochs'), [(0, range(1)), (28, range(5, 12))])
 def test_persistent_dissenter_causes_bounded_number_of_epochs(
     format_max: int, epochs: range

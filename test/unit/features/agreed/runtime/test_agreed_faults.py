@@ -57,7 +57,6 @@ def test_power_failure_at_any_point_causes_no_equivocation(point: CrashPoint, ke
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_swarm_resumes_after_simultaneous_power_failure() -> None:
     for seed in range(1, 8):
         swarm = start_agreed(4, seed)
@@ -124,7 +123,6 @@ def halt_mid_epoch(swarm: VirtualSwarm) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('how', ['new disk', 'rotten record'])
 def test_robot_with_lost_votes_skips_epochs_it_may_have_voted_in(how: str) -> None:
     """A robot that lost its votes stays silent in those epochs, even after another reboot."""
@@ -205,7 +203,6 @@ def test_full_disk_pauses_agreement_until_space_is_freed() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_swarm_converges_after_all_disks_were_full() -> None:
     swarm = start_agreed(4, 3, Faults(loss=0.1))
     random = Random(9)

@@ -205,7 +205,6 @@ def test_sent_ballot_without_a_quorum_is_unknown_and_decided_when_robots_return(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_epoch_started_without_quorum_completes_when_robots_return() -> None:
     swarm = start_agreed(4)
     swarm.world.crash('r3')
@@ -298,7 +297,6 @@ def test_concurrent_proposals_converge_despite_loss(keyed: bool) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(2)
 @pytest.mark.parametrize(
     ('robots', 'lies', 'bears'),
     [(1, False, 0), (2, False, 0), (3, False, 1), (5, False, 2), (4, True, 1), (7, True, 2)],

@@ -135,7 +135,6 @@ def test_unconfirmed_read_times_out_as_unknown() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(3)
 @pytest.mark.parametrize('seed', range(1, 9))
 def test_read_is_not_confirmed_by_an_older_ballot(seed: int) -> None:
     """

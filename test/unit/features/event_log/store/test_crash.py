@@ -162,7 +162,6 @@ def readable(stream: Stream) -> tuple[set[int], set[int]]:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_corruption_is_reported_and_intact_records_are_served() -> None:
     disk = FragileFolder({})
     write(opened(disk, False), 0, [])

@@ -102,7 +102,6 @@ class Crew:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('place', [0, 1, 2])
 def test_robot_block_runs_all_steps_on_nearest_robot(place: int) -> None:
     crew = Crew()
@@ -112,7 +111,6 @@ def test_robot_block_runs_all_steps_on_nearest_robot(place: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_reserved_robot_serves_one_mission_and_no_tasks() -> None:
     crew = Crew(takes_ms=300)
     for number in range(6):
@@ -133,7 +131,6 @@ def test_reserved_robot_serves_one_mission_and_no_tasks() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('victim', ['robot', 'leader', 'worker'])
 def test_robot_assignment_survives_restart_of_any_robot(victim: str) -> None:
     crew = Crew(seed=3, takes_ms=400)
@@ -217,7 +214,6 @@ def test_fleet_stop_does_not_count_against_patience_timeout(
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_paused_robot_keeps_task_until_it_reports_stopped() -> None:
     crew = Crew()
     crew.swarm.world.put('r2', TaskRequest(1, AddTask(Task('t', 0.0, 0.0)), 't', SECOND))

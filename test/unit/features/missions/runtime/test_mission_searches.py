@@ -109,7 +109,6 @@ def test_search_runs_once_through_a_failover_and_a_snapshot(tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('status', ['CANCELLED', 'FAILED'])
 def test_search_and_its_looks_end_with_the_mission(tmp_path, monkeypatch, status):

@@ -112,7 +112,6 @@ def test_mission_runs_to_completion(robots: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(5)
 @pytest.mark.parametrize('step', range(10))
 @pytest.mark.parametrize('moment', ['begun', 'done'])
@@ -202,7 +201,6 @@ def test_partitioned_worker_is_replaced_and_fenced() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('delivery', [Delivery.AT_MOST_ONCE, Delivery.AT_LEAST_ONCE])
 def test_activity_interrupted_by_partition_is_retried_as_possible_repeat(
@@ -444,7 +442,6 @@ def test_missions_continue_after_snapshot_catch_up() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('reboots', [False, True])
 def test_first_mission_received_by_snapshot_wakes_dormant_feature(reboots) -> None:
     swarm = VirtualSwarm(missions=code, snapshot_entries=10, trailing_entries=0)

@@ -56,7 +56,6 @@ class Fleet:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('limit', ['start_to_close', 'schedule_to_close', 'heartbeat', 'within'])
 def test_stop_interrupts_step_without_consuming_timeout_or_retries(limit):
@@ -88,7 +87,6 @@ def test_step_timeout_resumes_after_stop_release():
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(('name', 'given'), [('once', None), ('step', {'schedule_to_start': 2})])
 def test_no_step_starts_during_a_stop(name, given):
     fleet = Fleet()

@@ -61,7 +61,6 @@ class Robots:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(2)
 @pytest.mark.parametrize('degrees', [0.0, None])
 @pytest.mark.parametrize(('score', 'mapped'), [(0.3, 0.0), (0.6, 0.6), (0.9, 0.9)])
 def test_stationary_robot_confidence_equals_detector_score(score, mapped, degrees):

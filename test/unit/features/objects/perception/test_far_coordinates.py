@@ -63,7 +63,6 @@ def team_maps(origin, along_m):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(2)
 @pytest.mark.parametrize('along_m', [0.05, 1.5])
 @pytest.mark.parametrize('origin', ORIGINS.values(), ids=ORIGINS)

@@ -232,7 +232,6 @@ class Pair:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_robot_seen_before_alignment_is_not_mapped_as_object() -> None:
     pair = Pair()
     pair.see([[('box', pair.positions[1].tolist())], []], 12)
@@ -242,7 +241,6 @@ def test_robot_seen_before_alignment_is_not_mapped_as_object() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_map_distortion_does_not_duplicate_objects() -> None:
     bent = [(label, (x + 0.45, y)) for label, (x, y) in ROOM[-2:]]
     pair = Pair()
@@ -286,7 +284,6 @@ def test_robots_align_before_new_objects_are_confirmed() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_robots_align_by_objects_with_moderate_scores() -> None:
     pair = Pair()
     pair.see([ROOM, ROOM], 22, score=0.6)

@@ -96,7 +96,6 @@ def _after(pose: Floats, way: float, turn: float) -> Floats:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('seed', [0, 1, 2])
 def test_slam_is_more_accurate_than_odometry(seed: int) -> None:
@@ -111,7 +110,6 @@ def test_slam_is_more_accurate_than_odometry(seed: int) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_slam_recovers_from_wheel_slip() -> None:
     drive = Drive(2)
     drive.go(200.0)
@@ -126,7 +124,6 @@ def test_slam_recovers_from_wheel_slip() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_passing_robots_are_not_used_as_landmarks() -> None:
     drive = Drive(7, mates=4)
     drive.go(200.0)

@@ -60,7 +60,6 @@ def find(objects: LikelyObjects, wanted: Thing, reach: float = 0.15) -> int:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @seeds(4, groups=2, costly=True)
 def test_each_object_is_mapped_once_despite_network_faults(seed: int) -> None:
     random = np.random.default_rng(seed)
@@ -168,7 +167,6 @@ def test_false_object_is_outvoted_by_two_observers() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('off', [(0.3, 0.0, 0.0), (0.0, 1.5, 0.0)])
 def test_robot_with_position_offset_is_flagged_and_does_not_shift_map(
     off: tuple[float, ...],
@@ -243,7 +241,6 @@ def test_robots_join_shared_map_once_their_frames_are_placed() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_removed_object_disappears_and_regains_id_on_return() -> None:
     team = Team(3)
     for _ in range(6):
@@ -322,7 +319,6 @@ def test_lost_object_position_comes_from_last_observer() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize(('away', 'same'), [(1.0, True), (12.0, False)])
 def test_object_lost_by_all_robots_regains_id_when_seen_again(away, same) -> None:
     team = Team(3)
@@ -402,7 +398,6 @@ def test_stationary_objects_use_little_bandwidth() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_track_count_is_bounded_and_overflow_is_reported() -> None:
     random = np.random.default_rng(3)
     things = [('cup', place) for place in (random.random((700, 3)) - 0.5) * 100.0]

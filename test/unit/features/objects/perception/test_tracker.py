@@ -67,7 +67,6 @@ def test_position_covariance_is_consistent_with_errors(moving: bool, lasting: fl
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @seeds(12, costly=True)
 def test_tracker_beats_nearest_neighbour_with_false_and_missed_detections(seed: int) -> None:
     sensing = Sensing(detected=0.8, false=3.0, label_error=0.1)

@@ -92,7 +92,6 @@ def test_budget_delayed_objects_are_sent_without_another_image(seed: int) -> Non
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_a_flood_of_new_objects_leaves_budget_for_the_pose() -> None:
     robot = Member('r1', NAMES, publisher=PublisherSettings(bytes_per_s=5_000.0))
     poses_ns = []

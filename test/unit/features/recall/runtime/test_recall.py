@@ -112,7 +112,6 @@ BEST = (Found(1, SCORE),)
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(2)
 @pytest.mark.parametrize(
     ('reply', 'told', 'named_as'),
     [

@@ -110,7 +110,6 @@ def test_fields_out_of_bounds_never_reach_a_replica(write: tuple[object, ...]) -
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_random_messages_keep_replica_within_limits() -> None:
     """Thousands of random messages raise no exception and exceed no limit."""
     for seed in range(300):

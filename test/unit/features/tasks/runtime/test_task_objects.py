@@ -123,7 +123,6 @@ def test_task_refuses_unknown_object_and_resolves_old_object_id() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_task_is_cancelled_with_its_object_unless_awarded() -> None:
     """A task is cancelled with its object, unless it has a holder, which may have removed it."""
     swarm = begin(value_bytes_max=10)

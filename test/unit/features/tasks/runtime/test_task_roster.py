@@ -23,7 +23,6 @@ def failing(count, kind=FAILED):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('method', list(Method))
 def test_three_broken_robots_do_not_fail_a_task(method):
@@ -49,7 +48,6 @@ def test_impossible_tasks_fail_and_make_no_robot_suspect(robots, attempts, tries
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('returns', [True, False])
 def test_task_waits_a_limited_time_for_a_paused_robot(monkeypatch, returns):
     monkeypatch.setattr(roster, 'ABSENCE_MS', 15_000)
@@ -103,7 +101,6 @@ def test_hand_back_counts_against_a_robot_except_in_a_stop(code, setbacks):
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_open_tasks_say_why_they_wait():
     site = ScriptedWorkers(3, dict.fromkeys(('r1', 'r2', 'r3')))
     site.says['r1'] = [WorkerUpdate(Worker('r1', 0, 0, capabilities=('gripper',), payload_kg=5))]
@@ -147,7 +144,6 @@ def test_award_and_hand_back_are_explained():
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_silent_workers_are_known_even_after_a_restart():
     site = ScriptedWorkers(5)
     site.says |= {'r3': [WorkerPause()], 'r4': [WorkerUpdate(None)]}

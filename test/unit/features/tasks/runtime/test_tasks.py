@@ -104,7 +104,6 @@ def test_each_task_is_awarded_to_nearest_robot_and_completed() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_burst_of_tasks_is_completed_exactly_once_each() -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
     leader = swarm.elect()
@@ -136,7 +135,6 @@ def test_duplicate_add_request_adds_task_once() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('how', ['killed', 'cut off'])
 def test_task_of_lost_robot_is_reassigned_after_it_has_stopped(how: str) -> None:
@@ -248,7 +246,6 @@ def test_a_robot_without_tasks_shuts_down_at_once() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.rotate(1)
 @pytest.mark.parametrize('why', ['no quorum', 'no report', 'full disk'])
 def test_shutdown_handback_times_out(why: str) -> None:
     swarm = VirtualSwarm(3, tasks=PATIENT)
@@ -345,7 +342,6 @@ def test_team_task_starts_on_all_members() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_future_task_is_not_awarded_until_departure_time() -> None:
     swarm = VirtualSwarm(3, tasks=replace(PATIENT, busy_bids=True))
     leader = swarm.elect()
@@ -409,7 +405,6 @@ def test_missing_capability_is_reported_immediately_and_once() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 @pytest.mark.rotate(1)
 @pytest.mark.parametrize('method', Method)
 def test_every_method_respects_deadlines_and_expires_infeasible_tasks(method: Method) -> None:
@@ -546,7 +541,6 @@ def test_go_order_is_renewed_before_it_expires() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_go_order_is_renewed_in_time_with_short_duty_ttl() -> None:
     short = TaskSettings(
         duty_ns=SECOND // 2, renew_ns=SECOND // 10, stop_ns=SECOND // 10, silence_ns=3600 * SECOND

@@ -57,7 +57,6 @@ def test_allocation_is_independent_of_network_faults(loss: float) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_lossy_network_leaves_conflicts_without_hash_comparison() -> None:
     """Hash comparisons are needed to repair losses, which shows that the loss test can fail."""
     wrong = 0
@@ -131,7 +130,6 @@ def test_allocation_converges_while_tasks_are_added_and_removed() -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_tasks_of_crashed_robot_are_reallocated() -> None:
     for seed in range(15):
         net, tasks, workers, random = swarm(seed, robots=6)

@@ -108,7 +108,6 @@ def best_by_brute_force(field, workers, bundle_max: int) -> float:
 
 
 @pytest.mark.slow
-@pytest.mark.every_third_run
 def test_cbba_scores_at_least_half_of_brute_force_optimum() -> None:
     shares = []
     for seed in range(40):
