@@ -78,6 +78,7 @@ gazebo:  ## install Gazebo from conda-forge into build/ (3 GB), unless this mach
 	@$(BIN)/python build_support/install_gazebo.py
 
 TESTS ?=
+PART ?= all
 ROTATION ?= all
 PYTEST_ARGS ?=
 # Robots mostly wait, so one more file of their tests runs at a time than there are cores. With
@@ -120,9 +121,12 @@ test:
 	@$(BIN)/pytest $(TESTS) $(PYTEST_ARGS)
 endif
 
-test-all:  ## all other tests, except soaks and downloads of models (ROTATION=n for the choice of CI)
+CHOICE = $(addprefix --part=,$(filter-out all,$(PART))) \
+	$(addprefix --rotation=,$(filter-out all,$(ROTATION)))
+
+test-all:  ## all other tests, except soaks and downloads of models (PART=core, features or rest; ROTATION=n)
 	@$(SET_UP) demo sim view test bench docs
-	@$(call run_tests,$(OTHER_RUNS),$(addprefix --rotation=,$(filter-out all,$(ROTATION))))
+	@$(call run_tests,$(OTHER_RUNS),$(CHOICE))
 
 # Each worker compiles all tests for the older pytest. 0 runs them in one process.
 LIBRARY_WORKERS ?= auto

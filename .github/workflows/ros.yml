@@ -48,7 +48,7 @@ jobs:
           colcon test
           colcon test-result --verbose
 
-  # All test files, on the ROS 2 wheels. The nightly run also takes all of the rotating cases.
+  # The tests on the ROS 2 wheels: one part of `make test-all` for each change, and all every night.
   wheels:
     runs-on: ubuntu-24.04
     timeout-minutes: 300
@@ -60,6 +60,6 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - name: Run the tests
         env:
-          ROTATION: ${{ github.event_name == 'schedule' && 'all' || '' }}
+          PART: ${{ github.event_name == 'schedule' && 'all' || '' }}
         # Network namespaces and mounts need root.
-        run: sudo env PATH="$PATH" ROTATION="$ROTATION" bash .ci/run
+        run: sudo env PATH="$PATH" PART="$PART" ROTATION=all bash .ci/run
