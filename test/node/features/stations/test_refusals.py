@@ -98,9 +98,18 @@ def as_an_observer(swarm: GuardedSwarm) -> None:
         expect(lambda grown: grown[REFUSED] == len(REQUESTS))
         flood = swarm.intruder.begin('flood', OBSERVER, REQUESTS, FLOOD, PER_SECOND)
         assert swarm.inspector.decide(FLOOD / PER_SECOND)
-        assert flood.result(WAIT_S) == {'REFUSED': FLOOD}
+        ends = flood.result(WAIT_S)
+        # At the limit of open urgent calls, a new one interrupts the oldest. The gateway may then
+        # count that call a second time.
+        evicted = ends['INTERRUPTED']
+        assert ends['REFUSED'] + evicted == FLOOD, ends
         causes = (REFUSED, f'{STATION}call_rate', f'{STATION}too_many_calls', f'{STATION}late')
-        expect(lambda grown: sum(grown[each] for each in causes) == FLOOD)
+        expect(
+            lambda grown: (
+                FLOOD <= sum(grown[each] for each in causes) <= FLOOD + evicted
+                and evicted <= grown[f'{STATION}too_many_calls']
+            )
+        )
 
 
 def with_recorded_frames(swarm: GuardedSwarm) -> None:
