@@ -93,6 +93,9 @@ def _cheapest(costs: Sequence[Sequence[float]]) -> list[int]:
                     distance[each], before[each] = through, column
                 if distance[each] < best:
                     nearest, best = each, distance[each]
+                elif distance[each] == best and row_of[each] < 0 <= row_of[nearest]:
+                    # A free column ends the search. Otherwise equal costs would take cubic time.
+                    nearest = each
             column, reached = nearest, best
             done[column] = True
             if row_of[column] < 0:

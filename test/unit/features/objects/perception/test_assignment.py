@@ -8,7 +8,7 @@ import numpy as np
 from scipy.optimize import linear_sum_assignment
 from swarm_testing.seeds import seeds
 
-from swarm_consensus.features.objects.perception.assignment import assign
+from swarm_consensus.features.objects.perception.assignment import _cheapest, assign
 
 
 @seeds(400, groups=1)
@@ -29,3 +29,16 @@ def test_assignment_is_optimal(seed: int) -> None:
     assert len({row for row, _, _ in found}) == len(found) == len({each for _, each, _ in found})
     best = worth[linear_sum_assignment(worth, maximize=True)].sum()
     assert abs(sum(value for _, _, value in found) - best) < 1e-9
+
+
+def test_equal_costs_read_each_row_once() -> None:
+    """Duplicate detections have equal costs. A search through all rows stalls the node."""
+    reads = []
+
+    class Costs(list):
+        def __getitem__(self, row):
+            reads.append(row)
+            return super().__getitem__(row)
+
+    assert _cheapest(Costs([[-1.5] * 50] * 50)) == list(range(50))
+    assert len(reads) == 50
