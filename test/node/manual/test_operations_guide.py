@@ -206,7 +206,7 @@ def recover(depot):
     depot.follow()
 
 
-# The procedures in the order of the guide, with the number of their blocks of commands.
+# Each procedure of the guide, in order, and how many shell code blocks it has.
 PROCEDURES = {
     set_up: 3,
     change_file_and_monitor: 2,

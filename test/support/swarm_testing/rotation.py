@@ -18,7 +18,7 @@ import zlib
 import pytest
 
 PERIOD = 3
-# Shifts the turns of the files against each other. With this one, all runs cost about the same.
+# Seed of the hash of file names, chosen so that all rotations take about the same time.
 SALT = 6
 
 
