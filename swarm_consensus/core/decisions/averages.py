@@ -49,6 +49,12 @@ def components(rule: str, log_likelihood: Sequence[float], weight: float) -> Flo
     return weighted
 
 
+def mean_probabilities(sums: Floats, labels: int) -> tuple[Floats, float]:
+    """Return each label's mean probability, and the mean sum of squares; the weight must be > 0."""
+    weight = float(sums[-2])
+    return np.clip(sums[-2 - labels : -2] / weight, 0.0, 1.0), float(sums[-1]) / weight
+
+
 def pooled(rule: str, sums: Floats, labels: int) -> tuple[Floats, float] | None:
     """
     Compute the pooled result from the sum of all robots' vectors.

@@ -12,7 +12,8 @@ weights.
 If robot i has changed by d_i, the true sum is the mean of the n vectors S + n d_i. The sums at
 which a label has at least a given confidence form a convex set. So if no robot finds that S + n d_i
 lowers the confidence by more than a tolerance, all changes together do not either. This method is
-known as geometric monitoring.
+known as geometric monitoring. It also watches the sum that tells whether the robots reject the
+leading label (contradiction.py).
 """
 
 from __future__ import annotations
@@ -25,6 +26,7 @@ import numpy as np
 
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.contradiction import backing
 from swarm_consensus.core.decisions.fusion import Floats, normalise
 from swarm_consensus.core.decisions.summary import (
     BEST_LABELS,
@@ -68,6 +70,8 @@ class Contest:
         labels together, if there are any.
     :param weight: sum of the robots' weights.
     :param is_wide: whether the summaries need the detail WIDE.
+    :param backing: of the leading label; negative if the robots reject it.
+    :param guess: the label that then takes its place.
     """
 
     contenders: Annotated[tuple[int, ...], Bounds(length_max=CONTENDERS_MAX)]
@@ -75,6 +79,8 @@ class Contest:
     weight: float
     robots: int
     is_wide: bool
+    backing: float
+    guess: int | None
 
     @property
     def detail(self) -> Detail:
@@ -90,6 +96,7 @@ class Contest:
             and len(self.sums) == min(count + 1, labels)
             and self.weight > 0.0
             and self.robots > 0
+            and (self.guess is None or self.guess < labels)
         )
 
     def confidence(self, rule: str) -> float:
@@ -119,6 +126,14 @@ class Contest:
         may_decide = confidence < required <= confidence + shift
         return shift >= -CONFIDENCE_TOLERANCE and not may_decide
 
+    def backing_by(self, belief: BeliefBounds, weight: float) -> float:
+        """Return what a belief adds to `backing`."""
+        return _backing(self.contenders[0], [belief], np.array([weight]))
+
+    def may_turn(self, backing_change: float) -> bool:
+        """Return whether such a change on all robots would begin or end a rejection."""
+        return (self.backing < 0.0) != (self.backing + self.robots * backing_change < 0.0)
+
 
 def contest_of(rule: str, beliefs: Sequence[BeliefBounds], weights: Floats) -> Contest:
     """Return the contest of at least one belief."""
@@ -141,13 +156,24 @@ def _contest(
     contenders = _contenders(rule, beliefs, weights, detail)
     weight = float(weights.sum())
     sums = weights @ np.array([_scores(rule, belief, contenders, weight) for belief in beliefs])
+    of_leader = _backing(contenders[0], beliefs, weights)
+    guess = None
+    if of_leader < 0.0:
+        guess = int((weights @ np.exp([belief.lower for belief in beliefs])).argmax())
     return Contest(
         contenders=tuple(contenders),
         sums=tuple(sums.tolist()),
         weight=weight,
         robots=len(beliefs),
         is_wide=detail is WIDE,
+        backing=of_leader,
+        guess=guess,
     )
+
+
+def _backing(label: int, beliefs: Sequence[BeliefBounds], weights: Floats) -> float:
+    lower = np.array([belief.lower for belief in beliefs])
+    return backing(np.exp(lower[:, label]), np.exp(lower.max(axis=1)), weights)
 
 
 def _contenders(

@@ -73,6 +73,7 @@ def applies_to_pool(policy: Policy, own: Policy) -> bool:
     return own.gossip is Gossip.EXACT or (
         (policy.fusion, policy.half_life_ns, policy.evidence_age_max_ns)
         == (own.fusion, own.half_life_ns, own.evidence_age_max_ns)
+        and (own.gossip is Gossip.ROBUST or policy.correlation <= own.correlation)
         and (own.gossip is not Gossip.ROBUST or policy.liars <= own.liars)
     )
 

@@ -8,6 +8,10 @@ cannot veto. Median: the weighted median of p_i(x) per label, normalized to sum 
 normalization, robots with less than half the weight cannot move a label outside the range of the
 others.
 
+Robots with the same model make the same mistakes, so their observations are not independent. With a
+`correlation`, the log-linear pool divides all weights by the design effect (Kish, 1965). That keeps
+the best label, and lowers the confidence. The other rules gain no confidence from equal beliefs.
+
 If the subject has a half-life, weights decay with the age of the evidence.
 """
 
@@ -83,16 +87,24 @@ RULES: dict[str, Callable[[Floats, Floats], Floats]] = {
 }
 
 
-def fuse(rule: str, log_likelihood: Floats, weights: Floats) -> Floats:
+def design_effect(beliefs: float, correlation: float) -> float:
+    """Return how many of these correlated beliefs are worth one independent belief."""
+    return 1.0 + (beliefs - 1) * correlation
+
+
+def fuse(rule: str, log_likelihood: Floats, weights: Floats, correlation: float = 0.0) -> Floats:
     """
     Fuse the robots' evidence.
 
     :param rule: a key of RULES.
     :param log_likelihood: shape (robots, labels), natural log, finite.
     :param weights: shape (robots,), > 0.
+    :param correlation: of the robots' errors, 0..1.
     :returns: probabilities, shape (labels,).
     :raises KeyError: unknown rule.
     """
+    if rule == 'log_linear':
+        weights = weights / design_effect(len(weights), correlation)
     return RULES[rule](log_likelihood, weights)
 
 

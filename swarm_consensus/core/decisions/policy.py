@@ -85,11 +85,17 @@ class Policy:
     liars: int = 0
     expires_after_ns: int = 0
     keep_ns: int = 0
+    correlation: float = 0.0
 
     @property
     def follows(self) -> bool:
         """Return whether the answer follows the sensors, so that no decision is final."""
         return self.revise or self.level is Level.FUSED
+
+    @property
+    def is_correlated(self) -> bool:
+        """Return whether `correlation` affects the fusion rule."""
+        return self.correlation > 0.0 and self.fusion == 'log_linear'
 
 
 class Policies:

@@ -14,7 +14,7 @@ from collections.abc import Callable, Sequence
 import math
 
 from swarm_consensus.core.decisions.arithmetic import median, normalise, scaled, trimmed_mean
-from swarm_consensus.core.decisions.fusion import LOG_RATIO_MIN
+from swarm_consensus.core.decisions.fusion import LOG_RATIO_MIN, design_effect
 
 # One robot's log-likelihood per label: 0 for the best, never below LOG_RATIO_MIN.
 Row = tuple[float, ...]
@@ -101,7 +101,9 @@ POOLING: dict[str, Callable[[Rows, Weights, int], list[float]]] = {
 }
 
 
-def pool(rule: str, rows: Rows, weights: Weights, trim: int) -> list[float]:
+def pool(
+    rule: str, rows: Rows, weights: Weights, trim: int, correlation: float = 0.0
+) -> list[float]:
     """
     Pool the votes of robots.
 
@@ -109,6 +111,10 @@ def pool(rule: str, rows: Rows, weights: Weights, trim: int) -> list[float]:
     :param rows: one row per robot, at least one.
     :param weights: one weight per robot, > 0.
     :param trim: number of robots that the trimmed mean drops on each side; less than half.
+    :param correlation: of the robots' errors, 0..1.
     :returns: a probability for each label.
     """
+    if rule == 'log_linear':
+        divisor = design_effect(len(rows), correlation)
+        weights = [weight / divisor for weight in weights]
     return POOLING[rule](rows, weights, trim)

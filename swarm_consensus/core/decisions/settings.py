@@ -20,6 +20,10 @@ class SubjectSettings(SettingsGroup):
     robots that lie, `committed` goes into the replicated log."""
     confidence: Annotated[float, Option(0.0, 1.0)] = 0.8
     """Probability that the best label must reach."""
+    correlation: Annotated[float, Option(0.0, 1.0)] = 0.0
+    """How much the robots share their mistakes: with `fusion: log_linear`, n beliefs count as
+    n / (1 + (n - 1) * correlation). Use 0.9 if they run the same model, or measure it with
+    `swarm calibrate`. 0: their errors are independent."""
     quorum: str = 'majority'
     """How many robots must have evidence: `majority`, `all` or a number."""
     settle_ns: Annotated[int, Option(0.0, 60.0, 's')] = 50 * MILLISECOND

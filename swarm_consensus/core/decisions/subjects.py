@@ -373,7 +373,7 @@ class Subjects:
             voters = tuple(opened.table.fresh(policy, now_ns)) if exact else ()
             return Verdict(Status.UNDECIDED, '', 0.0, voters, robots)
         status = Status.DECIDED
-        if fused.confidence < policy.confidence:
+        if not fused.is_sure(policy):
             if not is_late:
                 return None
             status = Status.LOW_CONFIDENCE if policy.decide_at_deadline else Status.UNDECIDED
@@ -387,7 +387,7 @@ class Subjects:
             robots=robots,
             oldest_ns=fused.oldest_ns,
             spread=fused.spread,
-            reason=fused.doubt,
+            reason='; '.join(filter(None, (fused.doubt, fused.disagreement))),
         )
 
     def is_settled(

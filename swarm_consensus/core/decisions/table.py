@@ -14,7 +14,16 @@ import numpy as np
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.contest import Contest, contest_of
-from swarm_consensus.core.decisions.fusion import LOG_RATIO_MIN, Floats, fading, fuse, spread
+from swarm_consensus.core.decisions.contradiction import BestLabel, unless_rejected
+from swarm_consensus.core.decisions.fusion import (
+    LOG_RATIO_MIN,
+    Floats,
+    design_effect,
+    fading,
+    fuse,
+    normalise,
+    spread,
+)
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.rule_names import POOLS
 from swarm_consensus.core.decisions.summary import BeliefBounds, exact_bounds
@@ -23,10 +32,8 @@ from swarm_consensus.core.decisions.types import Level, RobotEvidence
 # Decaying evidence is fused again after at most this fraction of its half-life.
 FADING_STEP = 1 / 256
 
-# The index of the best label, and its probability.
-Leading = tuple[int, float]
 # A rule that only the level AGREED has; None means that it decides nothing.
-AgreedRule = Callable[[Sequence[RobotEvidence]], Leading | None]
+AgreedRule = Callable[[Sequence[RobotEvidence]], BestLabel | None]
 
 
 @value
@@ -41,6 +48,7 @@ class Fused:
     :param oldest_ns: age of the oldest evidence.
     :param spread: disagreement between the robots, 0..1 (fusion.spread); -1 except at level fused.
     :param doubt: why the requested robustness against lying robots is not guaranteed, or ''.
+    :param disagreement: who says what, if `best` is only a guess (contradiction.py).
     """
 
     best: int
@@ -50,6 +58,11 @@ class Fused:
     oldest_ns: int
     spread: float
     doubt: str = ''
+    disagreement: str = ''
+
+    def is_sure(self, policy: Policy) -> bool:
+        """Return whether the result is sure enough for the status DECIDED."""
+        return self.confidence >= policy.confidence and not self.disagreement
 
 
 @dataclass(slots=True)
@@ -90,7 +103,7 @@ class _Pool:
     oldest_born_ns: int
     until_ns: int | None
     is_fused: bool = False
-    leading: Leading | None = None
+    leading: BestLabel | None = None
     spread: float = -1.0
     contest: Contest | None = None
 
@@ -105,7 +118,7 @@ class BeliefTable:
     def __init__(self, rule: AgreedRule | None = None) -> None:
         self._rule = rule
         self._held: dict[str, HeldBelief] = {}
-        self._pools: dict[tuple[str, int, int], _Pool] = {}
+        self._pools: dict[tuple[str, float, int, int], _Pool] = {}
 
     def put(self, belief: HeldBelief) -> bool:
         """Store a belief unless a newer one of its robot is held; return whether it was stored."""
@@ -142,14 +155,14 @@ class BeliefTable:
             self._fuse(pool, policy, now_ns)
         if pool.leading is None:
             return None
-        best, confidence = pool.leading
         return Fused(
-            best=best,
-            confidence=confidence,
+            best=pool.leading.index,
+            confidence=pool.leading.confidence,
             robots=len(pool.fresh),
             voters=tuple(pool.fresh),
             oldest_ns=max(0, now_ns - pool.oldest_born_ns),
             spread=pool.spread,
+            disagreement=pool.leading.disagreement,
         )
 
     def contest(self, policy: Policy, now_ns: int) -> Contest | None:
@@ -157,12 +170,14 @@ class BeliefTable:
         pool = self._pool(policy, now_ns)
         if pool.contest is None and pool.fresh and policy.fusion in POOLS:
             bounds = [belief.bounds for belief in pool.fresh.values()]
-            pool.contest = contest_of(policy.fusion, bounds, _weights(pool, policy, now_ns))
+            divisor = design_effect(len(bounds), policy.correlation)
+            weights = _weights(pool, policy, now_ns) / divisor
+            pool.contest = contest_of(policy.fusion, bounds, weights)
         return pool.contest
 
     def _pool(self, policy: Policy, now_ns: int) -> _Pool:
         limit_ns = policy.evidence_age_max_ns
-        key = (policy.fusion, limit_ns, policy.half_life_ns)
+        key = (policy.fusion, policy.correlation, limit_ns, policy.half_life_ns)
         pool = self._pools.get(key)
         if pool is not None and (pool.until_ns is None or now_ns <= pool.until_ns):
             return pool
@@ -181,25 +196,45 @@ class BeliefTable:
         return pool
 
     def _fuse(self, pool: _Pool, policy: Policy, now_ns: int) -> None:
-        beliefs = pool.fresh.values()
         weights = _weights(pool, policy, now_ns)
-        has_summary = any(belief.is_summary for belief in beliefs)
         if self._rule is not None:
-            pool.leading = self._rule([belief.evidence for belief in beliefs])
-        elif has_summary and (contest := self.contest(policy, now_ns)) is not None:
-            pool.leading = (contest.contenders[0], contest.confidence(policy.fusion))
+            pool.leading = self._rule([belief.evidence for belief in pool.fresh.values()])
         else:
-            pool.leading = leading_of(fuse(policy.fusion, _rows(pool), weights))
+            pool.leading = self._best_label(pool, weights, policy, now_ns)
         # The other levels have no field for the spread, and it costs as much as the fusion.
         if policy.level is Level.FUSED:
             pool.spread = spread(_rows(pool), weights)
         pool.is_fused = True
 
+    def _best_label(self, pool: _Pool, weights: Floats, policy: Policy, now_ns: int) -> BestLabel:
+        beliefs = pool.fresh.values()
+        has_summary = any(belief.is_summary for belief in beliefs)
+        if has_summary and (contest := self.contest(policy, now_ns)) is not None:
+            best = BestLabel(contest.contenders[0], contest.confidence(policy.fusion))
+            if contest.guess is None:
+                return best
+            probabilities = np.exp([belief.bounds.lower for belief in beliefs])
+        else:
+            rows = _rows(pool)
+            best = leading_of(fuse(policy.fusion, rows, weights, policy.correlation))
+            is_unanimous = not rows[:, best.index].any()
+            if is_unanimous:
+                return best
+            probabilities = normalise(rows)
+        return unless_rejected(
+            best,
+            probabilities,
+            weights,
+            robots=tuple(pool.fresh),
+            labels=policy.labels,
+            is_robust=policy.fusion not in POOLS,
+        )
 
-def leading_of(probabilities: Floats) -> Leading:
+
+def leading_of(probabilities: Floats) -> BestLabel:
     """Return the best label of a distribution and its probability."""
     best = int(probabilities.argmax())
-    return best, float(probabilities[best])
+    return BestLabel(best, float(probabilities[best]))
 
 
 def _version(evidence: RobotEvidence) -> tuple[int, int]:

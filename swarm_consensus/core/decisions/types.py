@@ -80,7 +80,7 @@ class Verdict:
     :param robots: number of contributing robots.
     :param oldest_ns: age of the oldest evidence.
     :param spread: disagreement between the robots (fusion.spread).
-    :param reason: explanation if the result is not guaranteed.
+    :param reason: explanation if the result is not guaranteed, or if the robots disagree.
     """
 
     status: Status

@@ -12,8 +12,9 @@ from dataclasses import dataclass, field
 import itertools
 from random import Random
 
-from swarm_consensus.core.decisions.averages import components, pooled, width
-from swarm_consensus.core.decisions.fusion import fading
+from swarm_consensus.core.decisions.averages import components, mean_probabilities, pooled, width
+from swarm_consensus.core.decisions.contradiction import unless_rejected_by_sums
+from swarm_consensus.core.decisions.fusion import design_effect, fading
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.table import Fused, leading_of
 from swarm_consensus.core.decisions.types import Gossip
@@ -127,7 +128,9 @@ class Averages(FusedSubjects[_Average]):
             del self._works[subject]
             self._deciding.subjects.close(subject)
             return
-        found = pooled(each.policy.fusion, sums[:-1], len(each.policy.labels))
+        labels = each.policy.labels
+        discounted = sums[:-1] / design_effect(max(robots, 1), each.policy.correlation)
+        found = pooled(each.policy.fusion, discounted, len(labels))
         if not steady or not robots or found is None:
             self._deciding.give(subject, None, now_ns)
             return
@@ -136,6 +139,15 @@ class Averages(FusedSubjects[_Average]):
             # The protocol also remembers the age of beliefs that have left the sums.
             oldest_ns = min(oldest_ns, each.policy.evidence_age_max_ns)
         probabilities, spread = found
-        best, confidence = leading_of(probabilities)
-        fused = Fused(best, confidence, robots, voters=(), oldest_ns=oldest_ns, spread=spread)
+        means, mean_square = mean_probabilities(discounted, len(labels))
+        best = unless_rejected_by_sums(leading_of(probabilities), means, mean_square, labels)
+        fused = Fused(
+            best=best.index,
+            confidence=best.confidence,
+            robots=robots,
+            voters=(),
+            oldest_ns=oldest_ns,
+            spread=spread,
+            disagreement=best.disagreement,
+        )
         self._deciding.give(subject, fused, now_ns)

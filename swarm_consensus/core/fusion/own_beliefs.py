@@ -17,6 +17,7 @@ import numpy as np
 from swarm_consensus.core.base.units import MILLISECOND
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.contest import CONFIDENCE_TOLERANCE, NARROW, Contest
+from swarm_consensus.core.decisions.fusion import design_effect
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.rule_names import POOLS
 from swarm_consensus.core.decisions.subjects import EvidenceResult
@@ -267,15 +268,7 @@ def _matters(
     if step > PROBABILITY_STEP or new.evidence.weight != sent.evidence.weight:
         return True
     if contest is not None:
-        after = new.weight(policy, now_ns) * contest.scores(policy.fusion, new.bounds)
-        before = sent.weight(policy, now_ns) * contest.scores(policy.fusion, sent.bounds)
-        if not contest.tolerates(policy.fusion, after - before, policy.confidence):
-            return True
-        # The exact value of a contender replaces a bound, which may have held the confidence down.
-        was_bound = np.flatnonzero(~sent.bounds.is_exact[list(contest.contenders)])
-        gain = np.zeros_like(after)
-        gain[was_bound] = (after - before)[was_bound]
-        return bool(np.abs(contest.shift(policy.fusion, gain)).max() > CONFIDENCE_TOLERANCE)
+        return _moves_pool(new, sent, contest, policy, now_ns)
     if policy.level is Level.AGREED:
         # The confidence comes from ballots, which carry the whole newest belief.
         has_new_label = new.bounds.upper.argmax() != sent.bounds.upper.argmax()
@@ -283,3 +276,29 @@ def _matters(
     # If no probability changes by more than a factor, neither does a median or a trimmed mean.
     factor = np.abs(new.bounds.upper - sent.bounds.upper).max()
     return bool(policy.half_life_ns or factor > CONFIDENCE_TOLERANCE)
+
+
+def _moves_pool(
+    new: HeldBelief, sent: HeldBelief, contest: Contest, policy: Policy, now_ns: int
+) -> bool:
+    divisor = design_effect(contest.robots, policy.correlation)
+    new_weight = new.weight(policy, now_ns) / divisor
+    sent_weight = sent.weight(policy, now_ns) / divisor
+    after = new_weight * contest.scores(policy.fusion, new.bounds)
+    before = sent_weight * contest.scores(policy.fusion, sent.bounds)
+    if not contest.tolerates(policy.fusion, after - before, policy.confidence):
+        return True
+    if contest.guess is not None:
+        fall = np.exp(sent.bounds.lower[contest.guess]) - np.exp(new.bounds.lower[contest.guess])
+        if fall > CONFIDENCE_TOLERANCE:
+            return True
+    # The end of a rejection can wait, unless it gives a decision.
+    if contest.guess is None or contest.confidence(policy.fusion) >= policy.confidence:
+        backing = contest.backing_by(new.bounds, new_weight)
+        if contest.may_turn(backing - contest.backing_by(sent.bounds, sent_weight)):
+            return True
+    # The exact value of a contender replaces a bound, which may have held the confidence down.
+    was_bound = np.flatnonzero(~sent.bounds.is_exact[list(contest.contenders)])
+    gain = np.zeros_like(after)
+    gain[was_bound] = (after - before)[was_bound]
+    return bool(np.abs(contest.shift(policy.fusion, gain)).max() > CONFIDENCE_TOLERANCE)

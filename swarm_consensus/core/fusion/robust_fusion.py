@@ -20,6 +20,7 @@ import numpy as np
 from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.averages import bounded
+from swarm_consensus.core.decisions.contradiction import unless_rejected
 from swarm_consensus.core.decisions.fusion import Floats, fading, normalise
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.table import leading_of
@@ -191,10 +192,10 @@ class RobustFusion(FusedSubjects[_Estimate]):
         probabilities = normalise(each.protocol.values)
         each.recent.append(probabilities)
         moved = np.ptp(np.array(each.recent), axis=0).max()
-        best, confidence = leading_of(probabilities)
+        best = leading_of(probabilities)
         liars = each.policy.liars
         is_steady = len(each.recent) >= STEADY_ROUNDS and moved <= STEADY_STEP
-        if not is_steady or self._is_outdated(subject, best, liars, now_ns):
+        if not is_steady or self._is_outdated(subject, best.index, liars, now_ns):
             self._deciding.give(subject, None, now_ns)
             return
         doubt = ''
@@ -203,7 +204,22 @@ class RobustFusion(FusedSubjects[_Estimate]):
                 f'the graph of who hears whom is not known to be {2 * liars + 1}-robust, so '
                 f'{liars} that lie may not be outvoted'
             )
-        fused = replace(evidence, best=best, confidence=confidence, doubt=doubt)
+        beliefs = self._deciding.subjects.beliefs(subject, now_ns)
+        best = unless_rejected(
+            best,
+            np.exp([belief.bounds.lower for belief in beliefs.values()]),
+            np.ones(len(beliefs)),
+            robots=tuple(beliefs),
+            labels=each.policy.labels,
+            is_robust=True,
+        )
+        fused = replace(
+            evidence,
+            best=best.index,
+            confidence=best.confidence,
+            doubt=doubt,
+            disagreement=best.disagreement,
+        )
         self._deciding.give(subject, fused, now_ns)
 
     def _is_outdated(self, subject: str, label: int, liars: int, now_ns: int) -> bool:

@@ -155,4 +155,4 @@ def _has_moved(contest: Contest | None, before: Contest | None, policy: Policy) 
         return False
     change = contest.confidence(policy.fusion) - before.confidence(policy.fusion)
     has_new_form = (contest.contenders[0], contest.detail) != (before.contenders[0], before.detail)
-    return has_new_form or abs(change) > CONFIDENCE_TOLERANCE
+    return has_new_form or contest.guess != before.guess or abs(change) > CONFIDENCE_TOLERANCE

@@ -133,6 +133,7 @@ def policy_from(name: str, given: SubjectSettings, robots: int) -> Policy:
         liars=given.liars or (robots - 1) // 4,
         expires_after_ns=given.expires_after_ns,
         keep_ns=given.keep_ns,
+        correlation=given.correlation,
     )
 
 

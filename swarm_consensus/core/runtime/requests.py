@@ -11,6 +11,7 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.contradiction import DISAGREE
 from swarm_consensus.core.decisions.types import Decision, Level, RoundView, Status, no_answer
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.subjects.belief_health import evidence_of
@@ -36,6 +37,8 @@ class _Decide:
     request: DecideRequest
     deadline_ns: int
     told: RoundView
+    # The reason of the last UNDECIDED during the wait, if it was a contradiction.
+    disagreement: str = ''
 
 
 class Requests:
@@ -134,6 +137,8 @@ class Requests:
             if is_awaited or decision.status is Status.REFUSED:
                 del self._decides[key]
                 outputs.append(DecideResponse(key, decision))
+            else:
+                waiting.disagreement = decision.reason if DISAGREE in decision.reason else ''
 
     # -- deadlines ------------------------------------------------------------------------------
 
@@ -167,7 +172,7 @@ class Requests:
                 continue
             robots = waiting_decide.told.robots
             status, reason = Status.UNDECIDED, f'deadline passed, {evidence_of(len(robots))}'
-            reason += missing(subject, robots)
+            reason = waiting_decide.disagreement or reason + missing(subject, robots)
             status, reason = _why(no_quorum[level(subject)], status, reason)
             outputs.append(DecideResponse(key, no_answer(subject, level(subject), status, reason)))
 

@@ -11,15 +11,23 @@ from swarm_consensus.core.base.bounds import Bounds
 from swarm_consensus.core.base.values import fields_of, replace, value
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.rule_names import rule_problem
+from swarm_consensus.core.decisions.types import Level
 
 PROFILE_FORMAT = 17
 PROFILE_BYTES_MAX = 4 << 20
 # Fits into the smallest `frame_bytes_max` that a robot may have.
 PART_BYTES = 8_000
 
-# Keys of a subject that release 0.5.0 lacks. They are left out while they are 0, so that the same
-# swarm.yaml has the same digests in all releases.
-_OPTIONAL_KEYS = ('expires_after', 'keep')
+# Keys of a subject that release 0.5.0 lacks, and their fields. They are left out while they are 0,
+# so that the same swarm.yaml has the same digests in all releases.
+_OPTIONAL_KEYS = {
+    'expires_after': 'expires_after_ns',
+    'keep': 'keep_ns',
+    'correlation': 'correlation',
+}
+# An older release would skip `correlation`, and compute another outcome at the level AGREED. It
+# takes this name for a user's rule that it lacks, and waits for the outcome of its peers instead.
+_CORRELATED_RULE = 'swarm_consensus:correlated_log_linear'
 
 _DIGEST = Bounds(length_max=8)
 
@@ -94,9 +102,11 @@ def encoded(item: Profile | tuple[Policy, ...]) -> bytes:
 
 def _wire_fields(policy: Policy) -> dict[str, object]:
     fields = fields_of(policy)
-    for key in _OPTIONAL_KEYS:
-        if not fields[f'{key}_ns']:
-            del fields[f'{key}_ns']
+    for name in _OPTIONAL_KEYS.values():
+        if not fields[name]:
+            del fields[name]
+    if policy.level is Level.AGREED and policy.is_correlated:
+        fields['fusion'] = _CORRELATED_RULE
     return fields
 
 
@@ -117,6 +127,11 @@ def decoded(data: bytes) -> Profile:
         raise ValueError(str(error)) from None
     for each in profile.policies:
         shortest_ns = min(each.half_life_ns, each.expires_after_ns, each.keep_ns)
-        if rule_problem(each.fusion, each.level) or shortest_ns < 0 or each.quorum < 1:
+        is_in_range = shortest_ns >= 0 and each.quorum >= 1 and 0.0 <= each.correlation <= 1.0
+        if rule_problem(each.fusion, each.level) or not is_in_range:
             raise ValueError(f'the policy of {each.name!r} is invalid')
-    return profile
+    policies = tuple(
+        replace(policy, fusion='log_linear') if policy.fusion == _CORRELATED_RULE else policy
+        for policy in profile.policies
+    )
+    return replace(profile, policies=policies)

@@ -13,8 +13,9 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterable, KeysView
 from dataclasses import dataclass, field
 
+from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.core.base.values import replace
-from swarm_consensus.core.decisions.electorate import ALONE, STRICTER, Electorate
+from swarm_consensus.core.decisions.electorate import ALONE, Electorate
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.subjects import EvidenceResult, Subjects
 from swarm_consensus.core.decisions.summary import BeliefBounds
@@ -322,9 +323,10 @@ class DecisionCoordinator:
             return None
         support = Support(
             label=policy.labels[fused.best],
-            is_firm=fused.confidence >= policy.confidence and not fused.doubt,
+            is_firm=fused.is_sure(policy) and not fused.doubt,
             confidence=fused.confidence,
             born_ns=now_ns - fused.oldest_ns,
+            disagreement=fused.disagreement,
         )
         if not self._lacks_evidence(policy):
             self.support.note(subject, support)
@@ -409,8 +411,8 @@ class DecisionCoordinator:
         missing = self.sight.missing(subject, verdict.voters)
         reason = f'the deadline passed with {evidence_of(verdict.robots)}{missing}'
         reason += _in_front(verdict.choice, verdict.confidence)
-        if verdict.reason == STRICTER:
-            reason += f'; {STRICTER}'
+        if verdict.reason:
+            reason += f'; {verdict.reason}'
         answer = no_answer(subject, self.level(subject), Status.UNDECIDED, reason)
         latency_s = elapsed_ns * 1e-9
         return replace(answer, voters=verdict.voters, latency_s=latency_s, robots=verdict.robots)
@@ -526,8 +528,10 @@ class DecisionCoordinator:
         # Sums do not name their robots.
         evidence = evidence_of(len(view.robots)) if view.robots else 'evidence'
         missing = self.sight.missing(subject, view.robots)
-        return evidence + _in_front(view.leading, view.confidence) + missing
+        text = evidence + _in_front(view.leading, view.confidence) + missing
+        fused = self.subjects.of_quorum(subject, now_ns)
+        return f'{text}; {fused.disagreement}' if fused and fused.disagreement else text
 
 
 def _in_front(label: str, confidence: float) -> str:
-    return f", '{label}' in front with {confidence:.2f}" if label else ''
+    return f", '{label}' in front with {format_confidence(confidence)}" if label else ''

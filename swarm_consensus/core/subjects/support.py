@@ -34,12 +34,14 @@ class Support:
     Evidence of a quorum for one label.
 
     :param born_ns: sensor time of its oldest belief.
+    :param disagreement: as in `Fused`.
     """
 
     label: str
     is_firm: bool
     confidence: float
     born_ns: int
+    disagreement: str = ''
 
 
 @dataclass(slots=True)
@@ -94,7 +96,7 @@ class DecisionSupport:
                 if before.born_ns > support.born_ns:
                     # A slow robot's belief does not make the support older than it was without it.
                     confidence = min(support.confidence, before.confidence)
-                    support = replace(before, confidence=confidence)
+                    support = replace(support, confidence=confidence, born_ns=before.born_ns)
                 break
         supports.append(support)
         if len(supports) > SUPPORTS_MAX:
@@ -138,6 +140,9 @@ class DecisionSupport:
         policy = self._policies.find(decision.subject)
         if support is None or policy is None:
             return replace(decision, oldest_age_s=age_s)
+        if support.disagreement and decision.status is Status.LOW_CONFIDENCE:
+            # The log stores no reason.
+            decision = replace(decision, reason=support.disagreement)
         # The age of weak evidence must not vouch for the confidence of other, stronger evidence.
         if policy.follows:
             confidence = min(decision.confidence, support.confidence)
@@ -184,7 +189,7 @@ class DecisionSupport:
         if answer.confidence >= decision.confidence - CONFIDENCE_TOLERANCE:
             return replace(answer, confidence=decision.confidence)
         # This robot's evidence is weaker. Only a decision that can expire needs an age at once.
-        return answer if self._lifetime_ns(decision) else decision
+        return answer if self._lifetime_ns(decision) else replace(decision, reason=answer.reason)
 
     @property
     def due_ns(self) -> int | None:

@@ -10,11 +10,14 @@ from __future__ import annotations
 from typing import Annotated
 
 from swarm_consensus.core.base.bounds import SIGNED, Bounds
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level, Status
 
 REASON_CHARACTERS_MAX = 1024
 _REASON = Bounds(length_max=REASON_CHARACTERS_MAX)
+# As `expected_revision` of a ballot without a proposal, where older releases ignore that field: the
+# sender knows that all robots check for contradictions (core/decisions/contradiction.py).
+ALL_CHECK_CONTRADICTIONS = -2
 
 
 @value
@@ -46,6 +49,15 @@ class Ballot:
         return bool(self.choice or self.value)
 
     @property
+    def enables_check(self) -> bool:
+        """Return whether the ballot has the mark ALL_CHECK_CONTRADICTIONS."""
+        return self.expected_revision == ALL_CHECK_CONTRADICTIONS and not self.proposes
+
+    def with_check(self) -> Ballot:
+        """Return the ballot with that mark, if it has no proposal."""
+        return self if self.proposes else replace(self, expected_revision=ALL_CHECK_CONTRADICTIONS)
+
+    @property
     def spoke(self) -> bool:
         """Return whether the ballot contains evidence or a proposal."""
         return bool(self.log_likelihood) or self.proposes
@@ -75,7 +87,7 @@ class EpochOutcome:
 
     :param epoch: epoch number, starting at 1.
     :param status: status of this epoch: DECIDED, LOW_CONFIDENCE or UNDECIDED.
-    :param reason: why the epoch decided nothing; '' if it decided.
+    :param reason: why the epoch decided nothing, or that the robots disagree; otherwise ''.
     :param requests: results of the proposals that have a request ID, in robot order.
     :param revision: number of decisions on the subject so far; the newest is in force. An epoch
         that confirms the current decision does not increment it.
@@ -119,7 +131,8 @@ def in_force(subject: str, outcome: EpochOutcome) -> Decision | None:
     """Return the decision in force after an epoch, or None if there is none yet."""
     if not outcome.revision:
         return None
-    return _decision(subject, outcome, outcome.decided_status, '')
+    is_guess = outcome.status is outcome.decided_status is Status.LOW_CONFIDENCE
+    return _decision(subject, outcome, outcome.decided_status, outcome.reason if is_guess else '')
 
 
 def answer(subject: str, outcome: EpochOutcome, end: RequestEnd) -> Decision:

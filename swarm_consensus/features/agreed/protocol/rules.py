@@ -22,11 +22,16 @@ import math
 import struct
 from typing import TypeVar
 
+import numpy as np
+
+from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.arithmetic import normalise
+from swarm_consensus.core.decisions.contradiction import BestLabel, unless_rejected
 from swarm_consensus.core.decisions.entry_point import RuleError, call_rule
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.pooling import Row, bounded, first_best, middle, one_hot, pool
-from swarm_consensus.core.decisions.rule_names import MIDDLES, is_entry_point
+from swarm_consensus.core.decisions.rule_names import MIDDLES, POOLS, is_entry_point
 from swarm_consensus.core.decisions.types import ANY_REVISION, Status
 from swarm_consensus.features.agreed.protocol.ballots import (
     REASON_CHARACTERS_MAX,
@@ -48,11 +53,13 @@ class Court:
     :param weights: weight of each robot, taken from swarm.yaml and never from its ballot.
     :param faults: number of robots that may fail.
     :param lies: whether faulty robots may lie; otherwise they only crash.
+    :param may_have_old_robots: whether the outcome must be that of release 0.5.0, byte by byte.
     """
 
     weights: Mapping[str, float]
     faults: int
     lies: bool
+    may_have_old_robots: bool = True
 
     @property
     def honest(self) -> int:
@@ -132,6 +139,10 @@ def judge(
     before = before or EpochOutcome(epoch=0)
     given = {robot: ballots.get(robot) for robot in sorted(robots)}
     cast = {robot: ballot for robot, ballot in given.items() if ballot is not None}
+    marks = sum(ballot.enables_check for ballot in cast.values())
+    # Older releases do not judge by a policy with `correlation` (core/runtime_types/profile.py).
+    if marks >= court.honest or policy.is_correlated:
+        court = replace(court, may_have_old_robots=False)
     objections = {robot: _objection(policy, ballot, before) for robot, ballot in cast.items()}
     votes = [
         vote
@@ -283,10 +294,31 @@ def _pooled(policy: Policy, court: Court, votes: list[_Vote], late: bool) -> _Fi
     """Pool votes over labels."""
     rows = [vote.row for vote in votes]
     weights = [vote.weight for vote in votes]
-    probabilities = pool(policy.fusion, rows, weights, court.trim(len(votes)))
-    best = first_best(probabilities)
-    choice = policy.labels[best]
-    return _sure_enough(policy, court, votes, late, choice, probabilities[best])
+    probabilities = pool(policy.fusion, rows, weights, court.trim(len(votes)), policy.correlation)
+    index = first_best(probabilities)
+    best = BestLabel(index, probabilities[index])
+    is_unanimous = not any(row[index] for row in rows)
+    # A proposal is meant to overrule the evidence, but liars alone must not switch the check off.
+    is_proposed = sum(vote.choice == policy.labels[index] for vote in votes) >= court.honest
+    if not (is_unanimous or is_proposed or court.may_have_old_robots):
+        is_weighted = policy.fusion in (*POOLS, 'weighted_plurality')
+        best = unless_rejected(
+            best,
+            np.array([normalise(row) for row in rows]),
+            weights if is_weighted else [1.0] * len(votes),
+            robots=_names(votes),
+            labels=policy.labels,
+            is_robust=policy.fusion not in POOLS,
+        )
+    return _sure_enough(
+        policy,
+        court,
+        votes,
+        late,
+        choice=policy.labels[best.index],
+        confidence=best.confidence,
+        disagreement=best.disagreement,
+    )
 
 
 def _by_user(
@@ -320,17 +352,29 @@ def _by_user(
     if result is None:
         return _Finding(f"the rule '{policy.fusion}' decided nothing")
     choice, confidence, value = result
-    finding = _sure_enough(policy, court, votes, late, choice, confidence)
+    finding = _sure_enough(policy, court, votes, late, choice=choice, confidence=confidence)
     return replace(finding, value=value) if value and finding.voters else finding
 
 
 def _sure_enough(
-    policy: Policy, court: Court, votes: list[_Vote], late: bool, choice: str, confidence: float
+    policy: Policy,
+    court: Court,
+    votes: list[_Vote],
+    late: bool,
+    *,
+    choice: str,
+    confidence: float,
+    disagreement: str = '',
 ) -> _Finding:
     """Check a choice against the required confidence."""
     status = Status.DECIDED
-    if confidence < policy.confidence:
-        text = f"'{choice}' is in front with {confidence:.2f}, {policy.confidence:g} is asked"
+    if disagreement:
+        if not (late and policy.decide_at_deadline):
+            return _Finding(disagreement)
+        status = Status.LOW_CONFIDENCE
+    elif confidence < policy.confidence:
+        shown = f'{confidence:.2f}' if court.may_have_old_robots else format_confidence(confidence)
+        text = f"'{choice}' is in front with {shown}, {policy.confidence:g} is asked"
         if not late:
             return _Finding(f'{text} before the deadline')
         if not policy.decide_at_deadline:
@@ -341,6 +385,7 @@ def _sure_enough(
         # A proposed value never expires, so liars alone must not make the decision one.
         proposers = []
     return _Finding(
+        reason=disagreement,
         status=status,
         choice=choice,
         value=_backed([vote.value for vote in proposers], court.support(policy), b''),

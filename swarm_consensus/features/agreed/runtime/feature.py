@@ -149,7 +149,12 @@ class AgreedFeature(AgreedLevel):
         session = f'{config.robot}:{core.incarnation}'
         self._retention = Retention(core, self.agreement, ages)
         self.subjects = AgreedSubjects(
-            config, self.agreement, session, core.deciding, self._retention
+            config,
+            self.agreement,
+            session,
+            core.deciding,
+            self._retention,
+            format_in_force=lambda: core.state.format,
         )
         self.accusations = Accusations(config, core.swarm, self.agreement, MESSAGES, core.verifier)
         for proof in proofs:

@@ -8,10 +8,11 @@ from dataclasses import replace
 from functools import partial
 from typing import TypeVar
 
+from swarm_consensus.core.decisions.contradiction import BestLabel
 from swarm_consensus.core.decisions.electorate import Electorate
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.rule_names import POOLS, is_entry_point
-from swarm_consensus.core.decisions.table import AgreedRule, Leading
+from swarm_consensus.core.decisions.table import AgreedRule
 from swarm_consensus.core.decisions.types import Level, RobotEvidence, Status, Vote
 from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, RequestEnd
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
@@ -123,14 +124,20 @@ class BallotJudge:
         rule = None if policy.fusion in POOLS else partial(self._fuse, policy)
         return replace(policy, quorum=self._court.quorum(policy), half_life_ns=0), rule
 
-    def _fuse(self, policy: Policy, beliefs: Sequence[RobotEvidence]) -> Leading | None:
+    def _fuse(self, policy: Policy, beliefs: Sequence[RobotEvidence]) -> BestLabel | None:
+        # Contradicting ballots give a guess only if they are late. A user's rule may act on `late`.
+        is_built_in = not is_entry_point(policy.fusion)
         ballots: dict[str, Ballot | None] = {
-            belief.robot: Ballot(belief.labels_hash, belief.log_likelihood) for belief in beliefs
+            belief.robot: Ballot(
+                belief.labels_hash, belief.log_likelihood, late=is_built_in
+            ).with_check()
+            for belief in beliefs
         }
-        outcome = self.judged(replace(policy, confidence=0.0), ballots, EpochOutcome(0), epoch=1)
+        easy = replace(policy, confidence=0.0, decide_at_deadline=True)
+        outcome = self.judged(easy, ballots, EpochOutcome(0), epoch=1)
         if outcome.choice not in policy.labels:
             return None
-        return policy.labels.index(outcome.choice), outcome.confidence
+        return BestLabel(policy.labels.index(outcome.choice), outcome.confidence, outcome.reason)
 
     def votes(self, policy: Policy, ballots: Mapping[str, Ballot | None]) -> list[Vote]:
         """Return the evidence in the ballots of an epoch."""

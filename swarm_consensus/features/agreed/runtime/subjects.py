@@ -16,14 +16,21 @@ than every earlier response.
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 from dataclasses import replace
 from functools import partial
 
 from swarm_consensus.core.decisions.policy import Policies, Policy
 from swarm_consensus.core.decisions.rule_names import MIDDLES, is_entry_point
 from swarm_consensus.core.decisions.subjects import EvidenceResult
-from swarm_consensus.core.decisions.types import Decision, Level, RoundView, Status, no_answer
+from swarm_consensus.core.decisions.types import (
+    LIVE_FORMAT,
+    Decision,
+    Level,
+    RoundView,
+    Status,
+    no_answer,
+)
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
@@ -62,6 +69,7 @@ class AgreedSubjects:
     :param agreement: the agreement protocol; only this class submits the ballots of subjects.
     :param session: prefix of generated request ids, unique to this robot and boot.
     :param deciding: coordinator of the other levels, which tracks the robots that have evidence.
+    :param format_in_force: returns the format that all robots are known to have.
     :ivar dropped: count of rejected evidence, by reason.
     """
 
@@ -72,7 +80,9 @@ class AgreedSubjects:
         session: str,
         deciding: DecisionCoordinator,
         retention: Retention,
+        format_in_force: Callable[[], int],
     ) -> None:
+        self._format_in_force = format_in_force
         self._config = config
         self._policies = Policies(config.policies)
         self._agreement = agreement
@@ -310,6 +320,8 @@ class AgreedSubjects:
         self, subject: str, agreed: AgreedSubject, epoch: int, outcome: EpochOutcome, now_ns: int
     ) -> None:
         ballot, mine = agreed.ballot(now_ns, outcome)
+        if agreed.policy.labels and self._format_in_force() >= LIVE_FORMAT:
+            ballot = ballot.with_check()
         self._agreement.propose(subject, epoch, BALLOTS.encode(ballot))
         agreed.mine[epoch] = replace(mine, begun_ns=agreed.opened.pop(epoch, now_ns))
         agreed.put_ns = now_ns

@@ -98,5 +98,5 @@ class AgreedTables:
         if outcome.decided_epoch == outcome.epoch and policy.evidence_age_max_ns:
             is_firm = outcome.status is Status.DECIDED
             born_ns = mine.begun_ns - policy.evidence_age_max_ns
-            support = Support(outcome.choice, is_firm, outcome.confidence, born_ns)
+            support = Support(outcome.choice, is_firm, outcome.confidence, born_ns, outcome.reason)
             self.deciding.support.note(subject, support)
