@@ -341,7 +341,9 @@ class AgreedFeature(AgreedLevel):
         alive = self._members.named_alive(now_ns)
         while looked_at:
             room = self._sender.room(TrafficClass.AGREEMENT)
+            before = len(outputs)
             subjects.judge(looked_at, now_ns, alive, outputs, room)
+            self._tell_waiting(outputs, before)
             self._carry_out(now_ns, outputs)
             # A finished epoch may allow the next one to start.
             looked_at = subjects.take_news()
