@@ -15,7 +15,8 @@ import sys
 import numpy as np
 import pytest
 
-from swarm_consensus.core.decisions.fusion import RULES
+from swarm_consensus.core.decisions import contradiction
+from swarm_consensus.core.decisions.fusion import RULES, fuse
 from swarm_consensus.core.decisions.types import Decision
 from swarm_consensus.core.subjects.belief_timing import BeliefTiming
 from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
@@ -105,6 +106,21 @@ def long_period_is_not_reported(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(BeliefTiming, 'note', lambda *_, **__: None)
 
 
+def correlation_is_ignored(patch: pytest.MonkeyPatch) -> None:
+    """Multiply the beliefs as if they were independent."""
+    original = CameraPlan.configs
+
+    def configs(plan: CameraPlan) -> object:
+        return original(replace(plan, policy=replace(plan.policy, correlation=0.0)))
+
+    patch.setattr(CameraPlan, 'configs', configs)
+
+
+def rejected_label_is_decided(patch: pytest.MonkeyPatch) -> None:
+    """Let one very sure robot overrule all others."""
+    patch.setattr(contradiction, 'REJECTION_RATIO', 0.0)
+
+
 # For each bug, a seed and the rule that it breaks there.
 RECORDED: dict[Bug, tuple[int, str]] = {
     slower_robot_is_never_counted: (4229, 'steady answer'),
@@ -162,13 +178,13 @@ def test_seed_repeats_exactly() -> None:
 
 @pytest.mark.parametrize('rule', RULES)
 def test_confidence_range_contains_the_fusion_of_every_possible_table(rule: str) -> None:
-    policy = replace(draw(1).policy, fusion=rule, quorum=2)
+    policy = replace(draw(1).policy, fusion=rule, quorum=2, correlation=0.5)
     held, *optional = np.log(np.random.default_rng(1).dirichlet([3, 2, 1], size=(4, 2)))
     low, high = confidence_range(policy, 0, [held], optional)
     for size in (1, 2, 3):
         for robots in combinations(optional, size):
             for table in product(held, *robots):
-                fused = RULES[rule](np.array(table), np.ones(len(table)))[0]
+                fused = fuse(rule, np.array(table), np.ones(len(table)), policy.correlation)[0]
                 assert low - 1e-9 <= fused <= high + 1e-9
                 exact = confidence_range(policy, 0, [row[None] for row in table], [])
                 assert exact == pytest.approx((fused, fused))

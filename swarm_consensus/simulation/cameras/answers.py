@@ -139,7 +139,8 @@ class AnswerChecker:
         if answer.status is Status.DECIDED and answer.confidence < self._policy.confidence:
             self._fail('confidence', robot, answer, 'it misses the confidence of the policy')
         since_ns = now_ns - age_ns - self._transit_ns if age_ns >= 0 else 0
-        possible = self.history.confidence_max(answer.choice, since_ns)
+        is_firm = answer.status is Status.DECIDED
+        possible = self.history.confidence_max(answer.choice, since_ns, is_firm=is_firm)
         # An agreed guess becomes final by proposals, which count as certain (docs/agreed.md).
         is_proposed = answer.level is Level.AGREED and answer.proposer and not self._policy.follows
         claimed = self._policy.confidence if is_proposed else answer.confidence

@@ -13,7 +13,7 @@ from enum import Enum
 import numpy as np
 from numpy.typing import NDArray
 
-from swarm_consensus.core.base.values import value
+from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.simulation.cameras.plan import ModelOutputs
 
@@ -29,7 +29,7 @@ class EvidenceStrength(Enum):
     """How the beliefs of a steady scene relate to the policy."""
 
     MEETS = 'meet the policy'
-    WEAK = 'have a quorum, but miss the confidence'
+    WEAK = 'have a quorum, but miss the confidence or contradict each other'
     TOO_FEW = 'have no quorum'
     BORDERLINE = 'allow several answers'
 
@@ -64,11 +64,33 @@ def expect(
         return ExpectedAnswer(EvidenceStrength.BORDERLINE)
     for label in sorted({int(outputs[0].argmax()) for outputs in held}):
         low, high = confidence_range(policy, label, held, optional)
+        backing_min, backing_max = backing_range(policy, label, held, optional)
+        if backing_max < 0 and low - LESS_SURE_MAX > 0.5 and policy.fusion == 'log_linear':
+            return _expect_guess(policy, held, optional)
+        if backing_min < 0:
+            continue
         if low - LESS_SURE_MAX >= policy.confidence:
             return ExpectedAnswer(EvidenceStrength.MEETS, policy.labels[label], low, high)
         if low - SURER_MAX > 0.5 and high + SURER_MAX < policy.confidence:
             return ExpectedAnswer(EvidenceStrength.WEAK, policy.labels[label], low, high)
     return ExpectedAnswer(EvidenceStrength.BORDERLINE)
+
+
+def _expect_guess(
+    policy: Policy, held: Sequence[ModelOutputs], optional: Sequence[ModelOutputs]
+) -> ExpectedAnswer:
+    """Return the answer if the robots reject the fused label: their mean, which is never firm."""
+    return expect(replace(policy, fusion='linear', confidence=np.inf), held, optional)
+
+
+def backing_range(
+    policy: Policy, label: int, held: Sequence[ModelOutputs], optional: Sequence[ModelOutputs]
+) -> tuple[float, float]:
+    """Like `confidence_range`, for a number that is negative if the robots reject the label."""
+    probabilities = [np.exp(outputs) for outputs in (*held, *optional)]
+    margins = [rows[:, [label]] - rows.max(axis=1, keepdims=True) / 2 for rows in probabilities]
+    low, high = _pooled_range(np.mean, margins, len(held), policy.quorum)
+    return float(low[0]), float(high[0])
 
 
 def confidence_range(
@@ -80,10 +102,14 @@ def confidence_range(
     :param held: for each robot that is in the table, the beliefs that it may have there.
     :param optional: the same for robots that may be missing. With `held`, they must be a quorum.
     """
+
+    def discounted_sum(rows: _Numbers, axis: int) -> _Numbers:
+        return np.asarray(rows.sum(axis=axis) / (1 + (len(rows) - 1) * policy.correlation))
+
     robots = [*held, *optional]
     if policy.fusion == 'log_linear':
         log_odds = [outputs - outputs[:, [label]] for outputs in robots]
-        low, high = _pooled_range(np.sum, log_odds, len(held), policy.quorum)
+        low, high = _pooled_range(discounted_sum, log_odds, len(held), policy.quorum)
         return float(1 / np.exp(high).sum()), float(1 / np.exp(low).sum())
     probabilities = [np.exp(outputs) for outputs in robots]
     if policy.fusion == 'linear':

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import numpy as np
 
-from swarm_consensus.simulation.cameras.expectation import confidence_range
+from swarm_consensus.core.base.values import replace
+from swarm_consensus.simulation.cameras.expectation import backing_range, confidence_range
 from swarm_consensus.simulation.cameras.plan import CameraPlan
 
 
@@ -16,7 +17,7 @@ class BeliefHistory:
         self._subject = subject
         # By robot and scene number, the time of the newest image that became a belief.
         self._images_ns: dict[str, dict[int, int]] = {robot: {} for robot in plan.cameras}
-        self._cache: dict[tuple[str, tuple[tuple[int, ...], ...]], float] = {}
+        self._cache: dict[tuple[str, tuple[tuple[int, ...], ...], bool], float] = {}
 
     def add(self, robot: str, scene: int, image_ns: int) -> None:
         """Record a belief."""
@@ -26,17 +27,20 @@ class BeliefHistory:
         """Return the time of the image of a robot's newest belief; it must have had one."""
         return max(self._images_ns[robot].values())
 
-    def confidence_max(self, label: str, since_ns: int) -> float:
+    def confidence_max(self, label: str, since_ns: int, *, is_firm: bool) -> float:
         """Return a bound on a label's confidence from images since a time; 0 without a quorum."""
         scenes = tuple(
             tuple(scene for scene, image_ns in images.items() if image_ns >= since_ns)
             for images in self._images_ns.values()
         )
-        if (label, scenes) not in self._cache:
-            self._cache[label, scenes] = self._confidence_max(label, scenes)
-        return self._cache[label, scenes]
+        key = (label, scenes, is_firm)
+        if key not in self._cache:
+            self._cache[key] = self._confidence_max(label, scenes, is_firm)
+        return self._cache[key]
 
-    def _confidence_max(self, label: str, scenes: tuple[tuple[int, ...], ...]) -> float:
+    def _confidence_max(
+        self, label: str, scenes: tuple[tuple[int, ...], ...], is_firm: bool
+    ) -> float:
         plan = self._plan
         robots = [
             np.vstack([plan.scenes[scene].outputs[self._subject][robot] for scene in seen])
@@ -45,5 +49,12 @@ class BeliefHistory:
         ]
         if len(robots) < plan.policy.quorum:
             return 0.0
-        _, high = confidence_range(plan.policy, plan.policy.labels.index(label), (), robots)
-        return high
+        index = plan.policy.labels.index(label)
+        _, high = confidence_range(plan.policy, index, (), robots)
+        if not is_firm:
+            # The guess of robots that contradict each other has their mean probability.
+            _, mean = confidence_range(replace(plan.policy, fusion='linear'), index, (), robots)
+            return max(high, mean)
+        _, backing_max = backing_range(plan.policy, index, (), robots)
+        # A median follows the majority, however sure the others are.
+        return high if backing_max >= 0 or plan.policy.fusion == 'median' else 0.0

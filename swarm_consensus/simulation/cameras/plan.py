@@ -143,6 +143,8 @@ def draw(seed: int) -> CameraPlan:
     random = Random(f'{seed}/cameras')
     count = random.randint(7, 9) if random.random() < 0.1 else random.choice([3, 3, 3, 4, 5])
     policy = _draw_policy(random, level=list(Level)[seed % 3], robots=count)
+    correlation = Random(f'{seed}/correlation').choice([0.0, 0.0, 0.5, 0.9])
+    policy = replace(policy, correlation=correlation)
     loss = random.choice([0.0, 0.0, 0.0, 0.02, 0.1])
     # A belief must arrive before the previous one expires, and a lost one needs several repairs.
     cycle_ns_max = policy.evidence_age_max_ns - (1_200 if loss else 150) * MILLISECOND

@@ -33,6 +33,7 @@ def _settings(plan: CameraPlan) -> str:
     return (
         f'{len(plan.cameras)} robots, loss {plan.loss:g}, {len(policy.labels)} labels, '
         f'{policy.level.name.lower()}, {policy.fusion}, quorum {policy.quorum}, '
+        f'correlation {policy.correlation:g}, '
         f'confidence {policy.confidence:g}, revise {"on_change" if policy.revise else "never"}, '
         f'on_deadline {"decide" if policy.decide_at_deadline else "give_up"}, '
         f'evidence_age_max {policy.evidence_age_max_ns / SECOND:g}, '

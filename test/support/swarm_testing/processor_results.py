@@ -19,7 +19,9 @@ from typing import Any
 import numpy as np
 
 from swarm_consensus.cli.replay import describe
-from swarm_consensus.core.decisions.pooling import POOLING, bounded, pool
+from swarm_consensus.core.decisions.pooling import POOLING, Rows, Weights, bounded, pool
+from swarm_consensus.core.decisions.settings import SubjectSettings
+from swarm_consensus.core.node.consensus_settings import policy_from
 from swarm_consensus.core.node.recording import runtime_maker
 from swarm_consensus.core.raft.effects import Persist
 from swarm_consensus.core.raft.entry import Entry, EntryKind
@@ -29,6 +31,8 @@ from swarm_consensus.core.settings.swarm_file import load_swarm
 from swarm_consensus.core.state.commands import COMMANDS
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import encode_state
+from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
+from swarm_consensus.features.agreed.protocol.rules import judge
 from swarm_consensus.features.site.checks import site_settings
 from swarm_consensus.missions import Interpreter
 from swarm_consensus.simulation.observer import Observer
@@ -89,7 +93,22 @@ def _poolings(rule: str) -> str:
         weights = [random.uniform(0.1, 2.0) for _ in range(random.randint(3, 7))]
         rows = [bounded([random.uniform(-9.0, 0.0) for _ in labels]) for _ in weights]
         digest.update(repr(pool(rule, rows, weights, trim=1)).encode())
+        digest.update(repr(_outcome(rule, rows, weights, random.uniform(0.1, 1.0))).encode())
     return digest.hexdigest()
+
+
+def _outcome(rule: str, rows: Rows, weights: Weights, correlation: float) -> EpochOutcome:
+    """Return the outcome of correlated ballots; random ones often contradict each other."""
+    labels = tuple(map(str, range(len(rows[0]))))
+    settings = SubjectSettings(labels=labels, level='agreed', fusion=rule, correlation=correlation)
+    policy = policy_from('sign', settings, len(rows))
+    ballots = {
+        f'r{number}': Ballot(policy.labels_hash, row, late=True).with_check()
+        for number, row in enumerate(rows)
+    }
+    return judge(
+        policy, list(ballots), weights, faults=1, lies=False, ballots=ballots, before=None, epoch=1
+    )
 
 
 def _storm(seed: int) -> str:
