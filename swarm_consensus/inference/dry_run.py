@@ -12,6 +12,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.inference.compressed import decode_file
 from swarm_consensus.inference.detection.detector import Thresholds
 from swarm_consensus.inference.errors import InvalidOutputError, ModelError, NonFiniteOutputError
@@ -46,10 +47,14 @@ def look(network: Network, picture: bytes, temperature: float, thresholds: Thres
         rule.temperature = temperature
         shares = np.exp(rule.apply(network.run()))
         best = np.argsort(-shares)[:LABELS_TOLD_MAX]
-        return [f'{shares[number] / shares.sum():.2f} {labels[number]}' for number in best]
+        return [
+            f'{format_confidence(shares[number] / shares.sum())} {labels[number]}'
+            for number in best
+        ]
     boxes = network.read(network.run(), thresholds)
     lines = [
-        f'{score:.2f} {labels[number]}, pixels {left:.0f}, {top:.0f} to {right:.0f}, {bottom:.0f}'
+        f'{format_confidence(score)} {labels[number]}, '
+        f'pixels {left:.0f}, {top:.0f} to {right:.0f}, {bottom:.0f}'
         for (left, top, right, bottom), score, number in zip(
             boxes.corners, boxes.scores, boxes.classes, strict=True
         )

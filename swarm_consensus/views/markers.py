@@ -14,6 +14,7 @@ import math
 from types import MappingProxyType
 import zlib
 
+from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.views.evidence.explanation import support_text
@@ -324,7 +325,8 @@ class _Drawing:
                     color if belief.fresh else color.faded(0.3),
                 )
                 old = '' if belief.fresh else f', {belief.age_s:.0f} s old'
-                words = f'{subject.subject}: {belief.choice} {100.0 * belief.confidence:.0f} %{old}'
+                sure = format_confidence_percent(belief.confidence)
+                words = f'{subject.subject}: {belief.choice} {sure}{old}'
                 lines.append(_words(words))
         for robot, lines in shown.items():
             if lines:
@@ -340,7 +342,7 @@ class _Drawing:
         for number, subject in enumerate(answered[:SUBJECTS_SHOWN]):
             assert subject.answer is not None
             answer = subject.answer
-            sure = f'{100.0 * answer.confidence:.0f} %'
+            sure = '(proposed)' if answer.proposed else format_confidence_percent(answer.confidence)
             said = 'expired' if answer.expired else f'{answer.choice} {sure}'
             text = _words(f'{subject.subject}: {said}, {answer.level}')
             color = label_color(subject, answer.choice)
@@ -394,7 +396,8 @@ class _Drawing:
             yield Marker(
                 'objects', ('object', each.id), Shape.CUBE, each.place_m, (wide, deep, high), color
             )
-            words = _words(f'{each.label or "?"} {100.0 * each.probability:.0f} %, {each.id}')
+            sure = format_confidence_percent(each.probability)
+            words = _words(f'{each.label or "?"} {sure}, {each.id}')
             above = (x, y, z + high / 2.0 + self._letter)
             yield self._text('objects', ('text', each.id), above, words, color, 0.6)
             if any(each.velocity_mps):

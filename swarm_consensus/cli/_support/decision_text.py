@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING, Any
 
 import msgspec
 
+from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.json_text import json_text
 from swarm_consensus.core.cli.printing import escaped, print_json
 from swarm_consensus.views.answers import is_proposed_value
-from swarm_consensus.views.evidence.explanation import Explanation, age_text, percent
+from swarm_consensus.views.evidence.explanation import Explanation, age_text
 
 if TYPE_CHECKING:
     from swarm_consensus.client import Decision
@@ -40,7 +41,7 @@ def _summary(decision: Decision) -> str:
     source = f'proposed by {decision.proposer}'
     if decision.voters or decision.level.name == 'FUSED':
         count = decision.robots or len(decision.voters)
-        source = f'{percent(decision.confidence)} sure, robots: {count}'
+        source = f'{format_confidence_percent(decision.confidence)} sure, robots: {count}'
     choice = decision.choice or f'<{len(decision.value)} bytes>'
     place = f'{decision.level.name.lower()}, revision {decision.revision}'
     age = '' if is_proposed_value(decision) else f', evidence {age_text(decision.oldest_age_s)}'

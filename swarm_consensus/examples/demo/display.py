@@ -9,6 +9,7 @@ from rich.live import Live
 from rich.table import Table
 from rich.text import Text
 
+from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.examples.demo.score import share
 from swarm_consensus.examples.demo.show import Moment
 from swarm_consensus.examples.demo.views import view_of
@@ -103,8 +104,8 @@ def picture(moment: Moment) -> Group:
     if decision is not None:
         below = Text(
             f'log entry {decision.index} in term {decision.term}: {decision.choice} with '
-            f'{decision.confidence:.2f}, by {len(decision.voters)} robots, on all robots after '
-            f'{sign.latency * 1e3:.0f} ms'
+            f'{format_confidence(decision.confidence)}, by {len(decision.voters)} robots, '
+            f'on all robots after {sign.latency * 1e3:.0f} ms'
         )
     return Group(result, below)
 

@@ -26,6 +26,7 @@ from swarm_consensus.client import (
     TaskState,
     TaskStatus,
 )
+from swarm_consensus.core.base.confidence import format_confidence
 
 # The prefixes of the names of this program's searches and tasks.
 SEARCH = 'tour/'
@@ -138,7 +139,8 @@ class Tour:
 def described(each: MapObject) -> str:
     """Describe an object's label and position."""
     x, y, _ = each.position
-    return f'{each.id} is a {each.label} ({each.probabilities[0]:.2f}) at {x:.2f}, {y:.2f}'
+    sure = format_confidence(each.probabilities[0])
+    return f'{each.id} is a {each.label} ({sure}) at {x:.2f}, {y:.2f}'
 
 
 def print_visit(name: str, state: TaskState) -> None:

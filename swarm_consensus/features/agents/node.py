@@ -25,6 +25,7 @@ from rclpy.qos import QoSProfile, ReliabilityPolicy
 from rclpy.qos_overriding_options import QoSOverridingOptions
 from sensor_msgs.msg import CompressedImage, Image
 
+from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.client.attributes import methods_of
 from swarm_consensus.core.client.base_client import BaseClient
@@ -317,7 +318,7 @@ class AgentNode(ManagedNode):
         belief.latency = (now_ns - stamp_to_ns(matter.stamp)) / 1e9
         self._beliefs.publish(belief)
         best = int(evidence.argmax())
-        self._last = f'{self._labels[best]} {math.exp(evidence[best]):.2f}'
+        self._last = f'{self._labels[best]} {format_confidence(math.exp(evidence[best]))}'
         self._trouble = ''
         if self._warned:
             self._warned = False

@@ -10,6 +10,7 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image, ImageDraw, ImageFont
 
+from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.inference.detection.detector import Boxes
 from swarm_consensus.inference.pixels import Pixels
 from swarm_consensus.inference.preprocess import ImagePreprocessor
@@ -33,7 +34,7 @@ def draw(pixels: Pixels, boxes: Boxes, labels: Sequence[str]) -> NDArray[np.uint
         color = (int(red * 255), int(green * 255), int(blue * 255))
         left, top, right, bottom = corners
         pen.rectangle((left, top, max(left, right - 1), max(top, bottom - 1)), None, color, line)
-        caption = f'{labels[number]} {score:.2f}'
+        caption = f'{labels[number]} {format_confidence(score)}'
         frame = pen.textbbox((left + line, top + line), caption, font)
         pen.rectangle(frame, color)
         is_light = 0.299 * red + 0.587 * green + 0.114 * blue > 0.5  # luma of ITU-R BT.601

@@ -11,6 +11,8 @@ from collections.abc import Sequence
 import threading
 import time
 
+from swarm_consensus.core.base.confidence import format_confidence
+
 RESULTS_AVERAGED = 10
 LABELS_SHOWN = 8
 
@@ -50,7 +52,9 @@ def summary(labels: Sequence[str], scores: Sequence[float]) -> str:
     for label, score in sorted(zip(labels, scores, strict=True), key=lambda pair: -pair[1]):
         by_label.setdefault(label, []).append(score)
     parts = [
-        f'{len(found)} {label} {found[0]:.2f}' if len(found) > 1 else f'{label} {found[0]:.2f}'
+        f'{len(found)} {label} {format_confidence(found[0])}'
+        if len(found) > 1
+        else f'{label} {format_confidence(found[0])}'
         for label, found in by_label.items()
     ]
     if len(parts) > LABELS_SHOWN:

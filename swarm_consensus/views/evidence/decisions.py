@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 
+from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.types import Gossip
 from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord, VoteRecord
@@ -23,7 +24,6 @@ from swarm_consensus.views.evidence.explanation import (
     Testimony,
     in_order,
     names_text,
-    percent,
     quoted,
     robots_text,
     tally,
@@ -139,7 +139,8 @@ def with_evidence(line: DecisionLine, found: FoundEvidence) -> Explanation:
 
 def _result(line: DecisionLine) -> str:
     who = line.proposer if line.level == 'fused' else 'The swarm'
-    choice, sure = quoted(line.choice), percent(line.confidence)
+    choice = quoted(line.choice)
+    sure = format_confidence_percent(line.confidence)
     if line.status == 'LOW_CONFIDENCE':
         return f'{who} took {choice} as the best guess for {line.subject}, only {sure} sure'
     if line.status == 'NOT_ROBUST':
@@ -168,8 +169,8 @@ def _doubts(
     if record.revision != line.revision:
         yield (
             f'These are the beliefs of revision {record.revision}, which was '
-            f'{percent(record.confidence)} sure. A fused answer is recorded only when its choice, '
-            'status or voters change.'
+            f'{format_confidence_percent(record.confidence)} sure. A fused answer is recorded '
+            'only when its choice, status or voters change.'
         )
     if record.summarized:
         yield (
@@ -189,10 +190,12 @@ def _testimony(vote: VoteRecord, choice: str) -> Testimony:
     stance = Stance.AGREES if label == choice else Stance.DISSENTS
     if label == choice and rest and rest[0][1] == best:
         stance = Stance.UNSURE
-    details = [f'{name} {percent(probability)}' for name, probability in rest]
+    details = [f'{name} {format_confidence_percent(probability)}' for name, probability in rest]
     if vote.weight != 1:
         details.append(f'weight {vote.weight:g}')
-    return Testimony(vote.robot, stance, label, best, percent(best), ', '.join(details))
+    return Testimony(
+        vote.robot, stance, label, best, format_confidence_percent(best), ', '.join(details)
+    )
 
 
 def _checks(line: DecisionLine, record: EvidenceRecord, count: int) -> tuple[PolicyCheck, ...]:
@@ -205,7 +208,12 @@ def _checks(line: DecisionLine, record: EvidenceRecord, count: int) -> tuple[Pol
     # A fused subject stays open, so its latency is not the time that an answer took.
     took = '' if line.level == 'fused' else f'{line.latency_s:.2f} s'
     return (
-        PolicyCheck('Confidence', f'{100 * policy.confidence:g} %', percent(confidence), sure),
+        PolicyCheck(
+            'Confidence',
+            f'{100 * policy.confidence:g} %',
+            format_confidence_percent(confidence),
+            sure,
+        ),
         PolicyCheck(
             'Quorum', robots_text(policy.quorum), robots_text(count), count >= policy.quorum
         ),

@@ -84,13 +84,6 @@ class Explanation:
     settled: bool = False
 
 
-def percent(share: float) -> str:
-    """Return a probability as text that never claims certainty."""
-    if share >= 0.9995:
-        return 'over 99.9 %'
-    return 'under 0.1 %' if share < 0.0005 else f'{round(100 * share, 1):g} %'
-
-
 def age_text(age_s: float | None) -> str:
     """Return the age of evidence, rounded up so that it never looks younger."""
     if age_s is None or not 0.0 <= age_s < math.inf:

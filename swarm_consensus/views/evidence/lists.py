@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any, TypeVar
 
-from swarm_consensus.views.evidence.explanation import names_text, percent, support_text
+from swarm_consensus.core.base.confidence import format_confidence_percent
+from swarm_consensus.views.evidence.explanation import names_text, support_text
 from swarm_consensus.views.evidence.ids import answer_id, decision_id
 from swarm_consensus.views.values import DecisionLine, ObjectLine, SubjectView, SwarmView
 
@@ -45,7 +46,7 @@ def current_beliefs(subject: SubjectView) -> Row:
             'robot': each.robot,
             'label': each.choice,
             'probability': round(each.confidence, 3),
-            'sure': percent(each.confidence),
+            'sure': format_confidence_percent(each.confidence),
             'apart': each.apart,
             'old_s': None if each.fresh else round(each.age_s),
         }
@@ -66,7 +67,7 @@ def _decision_texts(x: DecisionLine) -> tuple[str, ...]:
 
 def _sure(confidence: float, level: str, voters: Sequence[str]) -> str:
     """Return the confidence; that of a proposed value is a default and no measurement."""
-    return percent(confidence) if voters or level == 'fused' else 'proposed'
+    return format_confidence_percent(confidence) if voters or level == 'fused' else 'proposed'
 
 
 def _answer(subject: SubjectView, view: SwarmView, heard: set[str]) -> Row:
@@ -110,7 +111,7 @@ def _object(line: ObjectLine) -> Row:
     return {
         'id': line.id,
         'label': line.label,
-        'sure': percent(line.probability),
+        'sure': format_confidence_percent(line.probability),
         'place': [round(each, 1) for each in line.place_m[:2]],
         'robots': names_text(line.voters),
     }

@@ -8,6 +8,7 @@ import math
 
 import msgspec
 
+from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.values import replace, value
 from swarm_consensus.core.decisions.types import Level, Status
 from swarm_consensus.core.geometry.types import Point3
@@ -19,7 +20,6 @@ from swarm_consensus.views.evidence.explanation import (
     Testimony,
     in_order,
     names_text,
-    percent,
     quoted,
     tally,
 )
@@ -89,7 +89,7 @@ def _without_reports(name: str, now: ObjectLine | None, note: str) -> Explanatio
     if now is None:
         return Explanation(name, f'{name} is not on the map.', EvidenceQuality.UNAVAILABLE, note)
     sentence = (
-        f'{name} is on the map as {quoted(now.label)}, {percent(now.probability)} sure, '
+        f'{name} is on the map as {_label_text(now.label, now.probability)}, '
         f'from the reports of {names_text(now.voters)}.'
     )
     facts = (('Point3', _place(now.place_m)), ('Rule', RULE))
@@ -114,11 +114,11 @@ def _with_reports(
         quality = EvidenceQuality.APPROXIMATE
         note += ' The map has changed since.'
     if now is not None:
-        current = f'{quoted(now.label)}, {percent(now.probability)} sure, {_place(now.place_m)}'
+        current = f'{_label_text(now.label, now.probability)}, {_place(now.place_m)}'
         facts.insert(1, ('Now', current))
     sentence = (
         f'{name} {"is" if present and quality is EvidenceQuality.EXACT else "was"} on the map as '
-        f'{quoted(label)}, {percent(probability)} sure: {tally(testimonies, "reported")}.'
+        f'{_label_text(label, probability)}: {tally(testimonies, "reported")}.'
     )
     subject = _subject(view, name)
     if subject is not None:
@@ -136,6 +136,10 @@ def _with_reports(
     )
 
 
+def _label_text(label: str, probability: float) -> str:
+    return f'{quoted(label)}, {format_confidence_percent(probability)} sure'
+
+
 def _has_changed(now: ObjectLine, record: _Record, label: str, probability: float) -> bool:
     drifted = abs(now.probability - probability) >= PROBABILITY_STEP
     return drifted or (now.label, now.voters) != (label, record.voters)
@@ -151,7 +155,7 @@ def _testimony(report: _Report, label: str, fused: Point3) -> Testimony:
     where = (
         f'at {_place(report.position)}, {math.dist(report.position, fused):.2f} m from the result'
     )
-    sure = percent(report.probability)
+    sure = format_confidence_percent(report.probability)
     return Testimony(report.robot, stance, report.label, report.probability, sure, where)
 
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-import math
 from typing import Any
 
+from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.units import MS_PER_S
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.types import Level, Status
@@ -81,15 +81,11 @@ def _words(*parts: str) -> str:
     return text if len(text) <= TEXT_CHARACTERS_MAX else f'{text[:TEXT_CHARACTERS_MAX]}…'
 
 
-def _percent(probability: float) -> str:
-    # Rounded down, so that 0.996 does not read as certainty.
-    return f'{math.floor(100 * probability + 1e-4)} %' if math.isfinite(probability) else '? %'
-
-
 def _decision(record: TimedRecord[LoggedDecision], robot: str) -> EventSummary:
     each = record.fields
     level = record.fields.level.name.lower()
-    answer = f'{each.choice} ({_percent(each.confidence) if each.robots else "proposed"})'
+    sure = format_confidence_percent(each.confidence) if each.robots else 'proposed'
+    answer = f'{each.choice} ({sure})'
     name = DecisionId(int(record.time_s * MS_PER_S), robot, level, each.revision, each.subject)
     text = _words(answer if each.status.answered else '', level, each.reason)
     return EventSummary(each.subject, each.status.name, text, 'decision', str(name))
@@ -113,7 +109,8 @@ def _object(record: TimedRecord[LoggedObject], _robot: str) -> EventSummary:
     label, probability = each.likeliest
     x, y, _ = each.position
     doubt = '' if each.status == Status.DECIDED else 'not decided'
-    text = _words(f'{label} ({_percent(probability)}) at {x:.1f}, {y:.1f} m', doubt)
+    sure = format_confidence_percent(probability)
+    text = _words(f'{label} ({sure}) at {x:.1f}, {y:.1f} m', doubt)
     return EventSummary(each.id, each.event.upper(), text, 'object', each.id)
 
 

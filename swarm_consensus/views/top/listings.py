@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 from rich.text import Text
 
+from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.core.health.finding import Severity
 from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.views.activities import ActivityKind, RobotActivity, activities
@@ -164,7 +165,7 @@ def detectors(found: Iterable[DetectorRow]) -> Listing:
 
 def _answer(says: str, choice: Cell, share: float) -> dict[str, Cell]:
     bar = '\N{FULL BLOCK}' * round(max(0.0, min(1.0, share)) * _BAR)
-    return {'says': says, 'answer': choice, 'p': f'{share:.2f}', '': bar}
+    return {'says': says, 'answer': choice, 'p': format_confidence(share), '': bar}
 
 
 def subjects(found: Iterable[SubjectView], repeat: bool = True) -> Listing:
@@ -180,6 +181,8 @@ def subjects(found: Iterable[SubjectView], repeat: bool = True) -> Listing:
         if answer is not None:
             status = answer.status if each.at_one else f'{answer.status}, NOT ALL THE SAME'
             cells = _answer('the swarm', styled(answer.choice, 'bold'), answer.confidence)
+            if answer.proposed:
+                cells['p'] = ''
             if answer.expired:
                 cells = {'says': 'the swarm', 'answer': styled('expired', 'yellow')}
             color = 'green' if answer.status == 'DECIDED' else 'yellow'
@@ -208,12 +211,13 @@ def decisions(found: Sequence[DecisionLine]) -> Listing:
     rows = []
     for line in reversed(found):
         good = line.status == 'DECIDED'
+        has_beliefs = bool(line.voters) or line.level == 'fused'
         reason = f'{line.status}: {line.reason}' if line.reason and not good else line.status
         cells: dict[str, Cell] = {
             'time': f'{datetime.fromtimestamp(line.time_ns / 1e9):%H:%M:%S}',
             'subject': line.subject,
             'choice': styled(line.choice, 'bold'),
-            'p': f'{line.confidence:.2f}' if line.choice else '',
+            'p': format_confidence(line.confidence) if line.choice and has_beliefs else '',
             'status': styled(reason, 'green' if good else 'yellow'),
             'voters': '' if line.expired else ', '.join(line.voters) or line.proposer,
             'known': f'by {len(line.known_by)}',
@@ -283,7 +287,7 @@ def objects(found: Iterable[ObjectLine]) -> Listing:
         cells: dict[str, Cell] = {
             'object': each.id,
             'label': styled(each.label or '?', 'bold'),
-            'p': f'{each.probability:.2f}',
+            'p': format_confidence(each.probability),
             'x, y, z': ', '.join(f'{x:.2f}' for x in each.place_m),
             'm/s': f'{speed:.2f}' if speed else '',
             'seen by': ', '.join(each.voters),

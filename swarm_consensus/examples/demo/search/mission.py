@@ -18,6 +18,7 @@ import time
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policies
@@ -391,7 +392,7 @@ class Search:
         if self._decisions.add(decision):
             self._say(
                 f'{self.swarm.now_s:6.1f} s  {decision.subject} is a {decision.choice} '
-                f'({decision.confidence:.2f}, {len(decision.voters)} robots)'
+                f'({format_confidence(decision.confidence)}, {len(decision.voters)} robots)'
             )
 
     def _is_quiet(self) -> bool:

@@ -11,6 +11,7 @@ import numpy as np
 from PIL import Image, ImageDraw, ImageFont
 from rich.table import Table
 
+from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.core.base.quantities import floor_percent
 from swarm_consensus.core.geometry.types import Point
 from swarm_consensus.examples.demo.search.mission import (
@@ -124,7 +125,7 @@ def draw(outcome: SearchOutcome, path: Path) -> None:
 def _caption(found: FoundObject) -> str:
     if not found.choice:
         return 'undecided'
-    return f'{found.choice} {found.confidence:.2f} ({len(found.voters)})'
+    return f'{found.choice} {format_confidence(found.confidence)} ({len(found.voters)})'
 
 
 def _label(

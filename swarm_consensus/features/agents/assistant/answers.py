@@ -41,6 +41,9 @@ MEANINGS = {
 EMPTY = ('', b'', (), None)
 # The MCP SDK cannot serialize deeply nested data.
 DEPTH_MAX = 50
+# Rounding must not turn these fields into 1.0, which a model would report as certain.
+CONFIDENCE_FIELDS = {'confidence', 'probability', 'probabilities'}
+CONFIDENCE_MAX = 0.9999
 
 Result = dict[str, Any]
 # Keep line breaks and tabs, and the two joiners that some languages require.
@@ -84,8 +87,16 @@ def plain(value: Any, *, digits: int | None = 4, depth: int = 0) -> Any:
         return {name: inner(getattr(value, name)) for name in value.get_fields_and_field_types()}
     if is_dataclass(value) and not isinstance(value, type):
         named = {field.name: getattr(value, field.name) for field in fields(value)}
+        for name in named.keys() & CONFIDENCE_FIELDS:
+            named[name] = _below_certainty(named[name])
         return {name: inner(each) for name, each in named.items() if each not in EMPTY}
     return value
+
+
+def _below_certainty(confidence: float | tuple[float, ...]) -> float | tuple[float, ...]:
+    if isinstance(confidence, tuple):
+        return tuple(min(each, CONFIDENCE_MAX) for each in confidence)
+    return min(confidence, CONFIDENCE_MAX)
 
 
 async def received(asked: Awaitable[Any]) -> Any:

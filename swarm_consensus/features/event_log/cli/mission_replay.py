@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 import msgspec
 from rclpy.serialization import deserialize_message
 
+from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.ros.convert import decision_from_message
 from swarm_consensus.core.ros.definitions import type_name
@@ -200,15 +201,20 @@ def _verdict(decision: EvidenceRecord) -> str:
         Level.AGREED: f'proposed by {decision.proposer}, agreed' if decision.proposer else 'agreed',
         Level.FUSED: f'fused by {decision.proposer} from {decision.robots} robots',
     }[decision.level]
+    # The confidence of a proposed value is not measured.
+    has_beliefs = bool(decision.voters) or decision.level is Level.FUSED
+    sure = f' with {format_confidence(decision.confidence)}' if has_beliefs else ''
     return (
-        f'{decision.subject} = {decision.choice!r}, {decision.status.name} with '
-        f'{decision.confidence:.2f}, {how}{f": {decision.reason}" if decision.reason else ""}'
+        f'{decision.subject} = {decision.choice!r}, {decision.status.name}{sure}, '
+        f'{how}{f": {decision.reason}" if decision.reason else ""}'
     )
 
 
 def _evidence(decision: EvidenceRecord) -> Iterator[str]:
     for vote in decision.votes:
-        believed = ', '.join([f'{label} {p:.2f}' for label, p in vote.probabilities.items()])
+        believed = ', '.join(
+            [f'{label} {format_confidence(p)}' for label, p in vote.probabilities.items()]
+        )
         weight = '' if vote.weight == 1 else f', with weight {vote.weight:g}'
         source = '' if decision.exact else f' (as {decision.robot} had heard it)'
         yield f'{_INDENT}  {vote.robot} believed {believed}{weight}{source}'

@@ -7,6 +7,7 @@ import math
 import sys
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.core.cli.arguments import metres
 from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped
@@ -42,7 +43,7 @@ def cells(each: MapObject) -> tuple[str, ...]:
     return (
         each.id,
         each.label or '?',
-        f'{each.probabilities[0]:.2f}' if each.probabilities else '',
+        format_confidence(each.probabilities[0]) if each.probabilities else '',
         *(f'{coordinate:.3f}' for coordinate in each.position),
         f'{speed:.2f}' if speed else '-',
         ', '.join(each.voters),

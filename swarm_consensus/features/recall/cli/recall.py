@@ -5,12 +5,12 @@ from __future__ import annotations
 import argparse
 from datetime import datetime
 from hashlib import blake2b
-import math
 from pathlib import Path
 import sys
 import time
 from typing import TYPE_CHECKING
 
+from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.quantities import read_time
 from swarm_consensus.core.cli.arguments import metres, place_or_name
 from swarm_consensus.core.cli.asking import add_robot_arguments, ask
@@ -82,7 +82,7 @@ def line(found: RecalledMemory) -> str:
     place = f'  at {found.place[0]:.1f}, {found.place[1]:.1f}' if found.place else ''
     details = [f'{name.replace("_", " ")} {target}' for name, target in found.relations]
     if found.confidence < 1.0:
-        details.append(f'{math.floor(100 * found.confidence + 1e-9)} % sure')
+        details.append(f'{format_confidence_percent(found.confidence)} sure')
     details.append(f'{_age(time.time() - found.time)} ago')
     robots = ', '.join(found.robots)
     return f'{at}  {found.kind:<8}  {found.text}{place}  ({robots})  {", ".join(details)}'

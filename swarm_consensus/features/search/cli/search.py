@@ -7,8 +7,8 @@ from dataclasses import asdict
 import sys
 from typing import Any
 
+from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.json_text import json_text
-from swarm_consensus.core.base.quantities import floor_percent
 from swarm_consensus.core.cli.arguments import metres, seconds
 from swarm_consensus.core.cli.asking import add_robot_arguments, ask
 from swarm_consensus.core.cli.printing import escaped, print_json
@@ -51,7 +51,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def object_text(seen: SeenObject) -> str:
     """Describe an object with its place and probability."""
-    return f'{seen.label} at {seen.x:.1f}, {seen.y:.1f}, {floor_percent(seen.probability)} % sure'
+    sure = format_confidence_percent(seen.probability)
+    return f'{seen.label} at {seen.x:.1f}, {seen.y:.1f}, {sure} sure'
 
 
 def _progress(search: SearchState) -> str:

@@ -2,7 +2,7 @@
 
 import { ApiError, access, mayChange, post, watchAccess, whyReadOnly } from './api.js';
 import { chip, folding, make, options, row, table, update } from './elements.js';
-import { clock, grouped, percent, rate } from './format.js';
+import { clock, confidenceText, grouped, percent, rate } from './format.js';
 import { createGraph } from './graph.js';
 import { createPlots } from './plots.js';
 import { link, page } from './router.js';
@@ -112,7 +112,7 @@ function bar(name, share, text, className = '') {
 
 function beliefBar({ robot, choice, confidence, apart, fresh }) {
   const [remark, className] = apart ? [', disagrees', 'warn'] : fresh ? ['', ''] : [', old', 'stale'];
-  return [robot, confidence, `${choice} ${percent(confidence)}${remark}`, className];
+  return [robot, confidence, `${choice} ${confidenceText(confidence)}${remark}`, className];
 }
 
 const choiceText = (answer) => (answer.expired ? 'expired' : answer.choice);
@@ -130,8 +130,8 @@ function subjectBlock({ subject, labels, answer, answers, beliefs, together, at_
   return make('div', [
     make('h3', [`${subject}: ${answer ? choiceText(answer) : 'no answer'} `, !agreed && chip('not all the same', 'bad')]),
     answer && note(`${answer.status}, ${answer.level}, revision ${answer.revision}${supportText(answer)}`),
-    answer && !answer.expired && bar('the swarm', answer.confidence, percent(answer.confidence)),
-    best >= 0 && bar('together', together[best], `${labels[best]} ${percent(together[best])}`),
+    answer && !answer.expired && bar('the swarm', answer.confidence, answer.proposed ? 'proposed' : confidenceText(answer.confidence)),
+    best >= 0 && bar('together', together[best], `${labels[best]} ${confidenceText(together[best])}`),
     shown.map((each) => bar(...each)),
     more,
   ], 'subject', { 'data-key': subject });

@@ -8,6 +8,11 @@ export function percent(share) {
   return whole === 0 && share > 0 ? '<1 %' : `${whole} %`;
 }
 
+// No evidence gives certainty: fusion reaches exactly 1 only by floating-point rounding.
+export function confidenceText(probability) {
+  return probability >= 0.995 ? '> 99 %' : percent(probability);
+}
+
 export function rate(bytesPerSecond) {
   if (bytesPerSecond >= 1e6) return `${(bytesPerSecond / 1e6).toFixed(1)} MB/s`;
   if (bytesPerSecond >= 1e3) return `${(bytesPerSecond / 1e3).toFixed(1)} kB/s`;

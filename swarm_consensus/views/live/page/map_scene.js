@@ -1,6 +1,6 @@
 // Turns collections into the marks and lines of the map. A mark is a robot, a task, an object, a location or an area.
 
-import { percent } from './format.js';
+import { confidenceText } from './format.js';
 
 const asMap = (items) => (items instanceof Map ? items : new Map(Object.entries(items ?? {})));
 const placed = (items) => [...asMap(items)].filter(([, { x, y }]) => Number.isFinite(x) && Number.isFinite(y));
@@ -20,7 +20,7 @@ function robotState(pose, row, task, activity, way) {
 
 function objectMark([id, item]) {
   const label = `${item.label || 'unknown'}${item.decided || !item.label ? '' : '?'}`;
-  const text = `${label} ${percent(item.probability)}`;
+  const text = `${label} ${confidenceText(item.probability)}`;
   return { ...item, kind: 'object', id, style: item.decided ? 'decided' : 'undecided', text, note: id };
 }
 

@@ -3,7 +3,7 @@
 import { ApiError, mayChange, post, watchAccess } from './api.js';
 import { button, byId, chip, folding, make, update } from './elements.js';
 import { findingButtons } from './finding_actions.js';
-import { byName, clock, counted, duration, percent } from './format.js';
+import { byName, clock, confidenceText, counted, duration, percent } from './format.js';
 import { badge, link } from './router.js';
 import { collection, connected, failed, updatedAt, watch } from './store.js';
 import { STEP_NAMES, confirmButton, signalButtons } from './work_actions.js';
@@ -166,7 +166,7 @@ function decisionItem([id, { subject, choice, confidence, status, voters, time_s
       choice && [': ', make('b', choice)],
     ], 'summary', { title: `${subject}: ${choice}` }),
     // The confidence of a proposed value is not measured.
-    choice && voters.length > 0 && make('span', percent(confidence), 'aside'),
+    choice && voters.length > 0 && make('span', confidenceText(confidence), 'aside'),
     why,
   ], '', { 'data-key': subject });
 }

@@ -3,6 +3,7 @@
 
 import { access } from './api.js';
 import { button, byId, make, options } from './elements.js';
+import { confidenceText } from './format.js';
 
 const SAMPLES_MAX = 600;
 const DRAW_MS = 1000;
@@ -144,6 +145,8 @@ function drawBeliefs(robots) {
   const decided = of.map((each) => (each?.answer?.choice === label ? each.answer.confidence : null));
   lines.push(line('the swarm', decided, { mode: 'lines+markers', marker: { size: 4 },
     line: { color: 'gray', dash: 'dot' } }));
+  // Plotly's own label would round up to 1.
+  for (const each of lines) Object.assign(each, { hovertext: each.y.map(confidenceText), hoverinfo: 'x+text+name' });
   return react(byId('plot_beliefs'), lines.filter(({ y }) => y.some((each) => each !== null)),
     'probability', { range: [0, 1.02] });
 }

@@ -2,7 +2,7 @@
 
 import { get, poll, watchAccess } from './api.js';
 import { chip, facts, make, row, table, update } from './elements.js';
-import { clock, counted, duration, percent, rate } from './format.js';
+import { clock, confidenceText, counted, duration, percent, rate } from './format.js';
 import { robotButtons } from './robot_actions.js';
 import { createCamera } from './robot_camera.js';
 import { detail, link } from './router.js';
@@ -68,15 +68,13 @@ function detectors(robot) {
 function beliefs(robot) {
   const { status } = robot;
   if (!robot.beliefs.length && !status.blind) return null;
-  // Rounding must not turn a doubt into certainty.
-  const confidence = (share) => (share > 0.99 ? '> 99 %' : percent(share));
   return section('Beliefs', [
     status.blind && make('p', `Its beliefs do not count: ${status.sees}`, 'notice warn'),
     robot.beliefs.length > 0 && table('Beliefs', ['Subject', 'Label', 'Confidence', 'Age'],
       robot.beliefs.map((each) => row(each.subject, [
         each.subject,
         [each.choice, each.apart && [' ', chip('disagrees', 'warn')]],
-        confidence(each.confidence),
+        confidenceText(each.confidence),
         `${duration(each.age_s)}${each.fresh ? '' : ', old'}`,
       ], each.fresh ? '' : 'stale'))),
     leftOut(robot.beliefs_left_out, 'more subject'),

@@ -2,7 +2,7 @@
 
 import { get, mayChange, poll } from './api.js';
 import { button, chip, facts, folding, make, row, table, update } from './elements.js';
-import { duration, percent } from './format.js';
+import { confidenceText, duration } from './format.js';
 import { coordinates } from './map_legend.js';
 import { detail, link, page } from './router.js';
 import { actionForm, field } from './work_forms.js';
@@ -26,7 +26,7 @@ export function followSearches(show, wanted = () => true) {
 
 const title = ({ name, label }) => `${name} for ${label || 'all objects'}`;
 const seen = ({ share, area }) => `${Math.floor(100 * share + 1e-9)} % of ${area.toFixed(0)} m² seen`;
-const guess = ({ about }) => `${about.label}, ${percent(about.probability)}`;
+const guess = ({ about }) => `${about.label}, ${confidenceText(about.probability)}`;
 const outcome = (each) => (each.phase === ANSWERED ? `${each.operator}: ${each.answer || 'nothing there'}` : each.reason);
 const warning = (text) => text && make('p', text, 'notice warn');
 
@@ -48,7 +48,7 @@ const searchCard = (each) => make('section', [
   ]),
   each.notes.map(warning),
   each.found.length > 0 && table(`Found by ${each.name}`, ['Found', 'Probability', 'Position', 'Name'], each.found.map((one) => (
-    row(one.id, [one.label, percent(one.probability), coordinates(one), link(one.id.startsWith('question_') ? 'question' : 'object', one.id)])))),
+    row(one.id, [one.label, confidenceText(one.probability), coordinates(one), link(one.id.startsWith('question_') ? 'question' : 'object', one.id)])))),
 ], 'card stack', { 'data-key': each.name });
 
 page('searches', 'Searches', (element) => {

@@ -75,7 +75,7 @@ def test_mission_replay_shows_decisions_and_evidence_from_the_streams(processes,
         (at,) = [n for n, line in enumerate(lines) if line.startswith(f'uses {subject} ')]
         assert re.fullmatch(rf"uses \w+ = 'cat', DECIDED with [.\d]+, {how}", lines[at]), out
         assert lines[at + 1 : at + 3] == BELIEFS, out
-    assert out.count("meanwhile route = 'north', DECIDED with 1.00, proposed by robot_1") == 1
+    assert out.count("meanwhile route = 'north', DECIDED, proposed by robot_1") == 1
     assert not re.search('before|after|missing', out), out
     assert out.count('a new run with') == 3 and lines[-1] == 'the end with null'
 

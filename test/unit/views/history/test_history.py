@@ -221,7 +221,7 @@ def test_a_fused_answer_is_listed_when_it_changes(logs):
         logs.add('decisions', second, subject='animal', choice=choice, robots=2, **fields)
     (page,) = logs.pages()
     assert [(each.time_s, each.summary.text) for each in page.events] == [
-        *((2, 'dog (99 %); fused'), (0, 'cat (99 %); fused'))
+        *((2, 'dog (99.6 %); fused'), (0, 'cat (99.6 %); fused'))
     ]
 
 
