@@ -35,18 +35,14 @@ def rows(rounds: int = 3) -> list[dict[str, Any]]:
 
 
 def _round(seed: int) -> tuple[int, int, float]:
-    from swarm_consensus.examples.demo.show import CONFIDENCE, SLOW_S, DemoOptions, Moment, perform
+    from swarm_consensus.examples.demo.show import SLOW_S, DemoOptions, perform
 
-    moments: list[Moment] = []
     with tempfile.TemporaryDirectory(prefix='swarm_bench_') as folder:
         options = DemoOptions(robots=5, signs=SIGNS, pace=0.1, seed=seed, output=Path(folder))
-        outcome = perform(options, lambda _line: None, moments.append)
+        outcome = perform(options, lambda _line: None, lambda _moment: None)
     if outcome.faults:
         raise RuntimeError(f'the demo failed: {"; ".join(outcome.faults)}')
     assert outcome.killed is not None
-    after_kill = list(zip(outcome.score.signs, moments, strict=True))[outcome.killed[0] :]
-    unclear = sum(
-        sign.latency > SLOW_S and x.decision is not None and x.decision.confidence < CONFIDENCE
-        for sign, x in after_kill
-    )
+    after_kill = outcome.score.signs[outcome.killed[0] :]
+    unclear = sum(sign.latency > SLOW_S and sign.confidence is None for sign in after_kill)
     return outcome.slow_after_kill, outcome.slow_after_kill - unclear, outcome.failover

@@ -29,6 +29,7 @@ subjects:
     level: committed
     quorum: 1
     confidence: 0.95
+    correlation: 0.9
     settle: 3 s
     deadline: 40 s
     evidence_age_max: 0

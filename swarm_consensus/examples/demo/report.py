@@ -3,13 +3,20 @@
 from __future__ import annotations
 
 from pathlib import Path
+from statistics import fmean
 
 import numpy as np
 from rich.table import Table
 
+from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.examples.demo.score import share, wilson
 from swarm_consensus.examples.demo.show import SLOW_S, DemoOutcome
 from swarm_consensus.examples.demo.views import view_of
+
+CAVEAT = (
+    'Here each camera has its own noise, which fusion removes. Robots that share their '
+    'mistakes gain only a few points: see docs/performance.md.'
+)
 
 
 def rows(outcome: DemoOutcome) -> list[tuple[str, str, str]]:
@@ -25,6 +32,11 @@ def rows(outcome: DemoOutcome) -> list[tuple[str, str, str]]:
     result.append(
         ('the swarm', f'{share(score.swarm):.1%}', f'{right} of {shown}; {gap:+.1%} to central')
     )
+    if score.confidences:
+        correct, decided = score.confident
+        stated = format_confidence_percent(fmean(score.confidences))
+        remark = f'{correct} of {decided}; mean confidence {stated}'
+        result.append(('DECIDED is right', f'{share(score.confident):.1%}', remark))
     latencies = np.asarray(score.latencies) * 1e3
     if len(latencies):
         result.append(
@@ -57,7 +69,7 @@ def rows(outcome: DemoOutcome) -> list[tuple[str, str, str]]:
 
 def table(outcome: DemoOutcome) -> Table:
     """Return the summary table."""
-    result = Table(title='Results', title_justify='left')
+    result = Table(title='Results', title_justify='left', caption=CAVEAT, caption_justify='left')
     for name, justify in (('', 'left'), ('', 'right'), ('', 'left')):
         result.add_column(name, justify=justify)  # type: ignore[arg-type]
     result.show_header = False

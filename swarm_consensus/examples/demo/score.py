@@ -21,6 +21,7 @@ class Sign:
     :param decided: the swarm's decision; '' if there is none.
     :param latency: seconds from showing the sign until all live robots know the decision; NaN if
         undecided.
+    :param confidence: confidence of the decision; None unless its status is DECIDED.
     """
 
     number: int
@@ -29,6 +30,7 @@ class Sign:
     central: str
     decided: str
     latency: float
+    confidence: float | None = None
 
 
 @dataclass(slots=True)
@@ -47,6 +49,17 @@ class SignScore:
     def swarm(self) -> tuple[int, int]:
         """Return (correct, shown) for the swarm; an undecided sign counts as wrong."""
         return sum(sign.decided == sign.truth for sign in self.signs), len(self.signs)
+
+    @property
+    def confident(self) -> tuple[int, int]:
+        """Return (correct, count) for the signs with the status DECIDED."""
+        signs = [sign for sign in self.signs if sign.confidence is not None]
+        return sum(sign.decided == sign.truth for sign in signs), len(signs)
+
+    @property
+    def confidences(self) -> list[float]:
+        """Return the confidences of the signs with the status DECIDED."""
+        return [sign.confidence for sign in self.signs if sign.confidence is not None]
 
     @property
     def central(self) -> tuple[int, int]:

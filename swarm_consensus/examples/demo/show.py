@@ -20,7 +20,7 @@ import numpy as np
 import yaml
 
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.decisions.types import Decision
+from swarm_consensus.core.decisions.types import Decision, Status
 from swarm_consensus.core.graph.name import CONSENSUS_NODE
 from swarm_consensus.core.processes.child_process import ProcessCommand
 from swarm_consensus.core.processes.domains import reserve_domain_id
@@ -51,6 +51,8 @@ AGAIN_S = 1.0
 SLOW_S = 0.1
 # A sign with less confidence waits for more evidence until the deadline.
 CONFIDENCE = 0.5
+# Most mistakes come from each camera's own noise. For five robots, this has the lowest log loss.
+CORRELATION = 0.2
 # Runs only during the live part, because a node without images reports a finding.
 LIVE_NODE = 'live_inference_node'
 
@@ -149,6 +151,7 @@ def swarm_yaml(options: DemoOptions, model: TrainedModel, domain_id: int) -> str
                 'labels': list(LABELS),
                 'level': 'committed',
                 'confidence': CONFIDENCE,
+                'correlation': CORRELATION,
                 'quorum': 'majority',
                 'settle': 0.3,
                 'deadline': 0.5,
@@ -163,6 +166,8 @@ def swarm_yaml(options: DemoOptions, model: TrainedModel, domain_id: int) -> str
         content['subjects'][SUBJECT] = {
             'labels': list(LABELS),
             'confidence': 0.9,
+            # These cameras are clear, so the robots see nearly the same image.
+            'correlation': 0.9,
             'quorum': 'majority',
             'revise': 'on_change',
             'expires_after': EXPIRES_AFTER_S,
@@ -256,6 +261,12 @@ def keep_showing(
         if known(min(left, again)):
             return True
     return False
+
+
+def _decided_confidence(decision: Decision | None) -> float | None:
+    if decision is None or decision.status is not Status.DECIDED:
+        return None
+    return decision.confidence
 
 
 def _quiet(folder: Path) -> Mapping[str, str]:
@@ -406,6 +417,7 @@ class _Course:
                 central=fuse_centrally(beliefs, LABELS),
                 decided='' if decision is None else decision.choice,
                 latency=latency if known else math.nan,
+                confidence=_decided_confidence(decision),
             )
         )
         return decision

@@ -123,7 +123,7 @@ def _model(new: NewSwarm) -> list[str]:
             '#inference:',
             f'#  - {{subject: sign, model: sign.onnx, topic: {DEFAULT_TOPIC}, blind_camera: drop}}',
             '#subjects:',
-            '#  sign: {labels: [stop, go]}',
+            '#  sign: {labels: [stop, go], correlation: 0.9}',
         ]
     inference = [
         'inference:',
@@ -144,6 +144,7 @@ def _model(new: NewSwarm) -> list[str]:
         f'  {_scalar(new.subject)}:',
         *([labels] if new.labels else []),
         _line('    confidence: 0.9', 'required confidence of the fused result'),
+        _line('    correlation: 0.9', 'robots with the same model share their mistakes'),
         _line('    quorum: majority', 'number of robots that must contribute evidence'),
         _line('    revise: on_change', 'decide again when they see something else'),
         _line('    evidence_age_max: 3.0', 's; enough for a model that takes up to 1.3 s'),

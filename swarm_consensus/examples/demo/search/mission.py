@@ -83,6 +83,7 @@ subjects:
     # One robot that is sure is enough; else others are to look, too.
     quorum: 1
     confidence: 0.95
+    correlation: 0.9
     settle: 3.0
     deadline: 40.0
     evidence_age_max: 0

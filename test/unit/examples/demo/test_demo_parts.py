@@ -36,7 +36,7 @@ def signs() -> SignScore:
     """Return the score of three signs and two robots; the second sees only two signs."""
     score = SignScore(('robot_1', 'robot_2'))
     score.signs += [
-        Sign(0, '7', {'robot_1': '7', 'robot_2': '1'}, '7', '7', 0.02),
+        Sign(0, '7', {'robot_1': '7', 'robot_2': '1'}, '7', '7', 0.02, confidence=0.9),
         Sign(1, '3', {'robot_1': '8', 'robot_2': '3'}, '3', '8', 0.04),
         Sign(2, '4', {'robot_1': '4'}, '4', '', math.nan),
     ]
@@ -134,6 +134,7 @@ def test_display_and_report_show_the_same_score(tmp_path: Path) -> None:
     assert 'no decision' in text
     said = {name: (value, remark) for name, value, remark in rows(result)}
     assert said['the swarm'][0] == '33.3%'
+    assert said['DECIDED is right'] == ('100.0%', '1 of 1; mean confidence 90 %')
     assert said['central fusion'][0] == '100.0%'
     assert 'robot_2 at sign 1, back at sign 2' in said['leader killed'][1]
     plot(result, tmp_path / 'demo.png')
