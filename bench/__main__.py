@@ -24,6 +24,7 @@ MODULES = {
     'tracking': 'bench.features.objects.tracking',
     'objects': 'bench.features.objects.objects',
     'calibration': 'bench.features.objects.calibration',
+    'shared_mistakes': 'bench.shared_mistakes',
     'decision': 'bench.decision',
     'live_decision': 'bench.live_decision',
     'robot_cost': 'bench.robot_cost',
@@ -184,7 +185,8 @@ def main() -> int:
         print(f'measuring {name} ...', file=sys.stderr, flush=True)
         where, begun = {'commit': commit(), **machine()}, time.monotonic()
         measured = importlib.import_module(MODULES[name]).rows()
-        keep(OUTPUT, name, {**where, 'seconds': time.monotonic() - begun, 'rows': measured})
+        if measured:
+            keep(OUTPUT, name, {**where, 'seconds': time.monotonic() - begun, 'rows': measured})
         rows += measured
     print(table(rows))
     print(f'\nwritten to {OUTPUT}, beside what earlier runs have measured')
