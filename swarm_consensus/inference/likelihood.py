@@ -130,8 +130,17 @@ class LikelihoodRule:
         :raises NonFiniteOutputError: the output contains NaN or infinity.
         :raises InvalidOutputError: the output is not of the declared kind.
         """
-        logits = as_logits(output, self.kind)
+        return self.from_logits(as_logits(output, self.kind))
+
+    def from_logits(self, logits: NDArray[np.float64]) -> NDArray[np.float32]:
+        """Like `apply`, for results of `as_logits` with the shape (..., labels)."""
         likelihood = log_softmax(logits / self.temperature)
         if self._log_prior is not None:
             likelihood = log_softmax(likelihood - self._log_prior)
         return np.maximum(likelihood, self.floor).astype(np.float32)
+
+    def to_logits(self, log_likelihood: NDArray[np.float64]) -> NDArray[np.float64]:
+        """Invert `from_logits`, up to a constant and except for values at the floor."""
+        if self._log_prior is not None:
+            log_likelihood = log_likelihood + self._log_prior
+        return log_likelihood * self.temperature
