@@ -16,6 +16,7 @@ COMMANDS: dict[str, dict[str, str]] = {
     'acknowledge': {'code': 'tasks-failed'},
     'approve': {},
     'backup': {'archive': NEW, 'robot': ROBOT},
+    'calibrate': {'file': 'swarm.yaml', 'data': 'missing.npz'},
     'check': {'file': 'swarm.yaml'},
     'completion': {'shell': 'bash'},
     'dashboard': {'certificate': 'missing.pem', 'key': 'missing.pem'},

@@ -1,0 +1,7 @@
+"""
+The logic of `swarm calibrate`.
+
+`target.py` reads a subject from swarm.yaml. `photographs.py` and `recorded.py` turn the user's data
+into `Examples`. `study.py` fits the settings on one part of them, and chooses the confidence on the
+other. `report.py`, `plot.py` and `settings_file.py` present the result.
+"""

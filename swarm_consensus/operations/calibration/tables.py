@@ -1,0 +1,140 @@
+"""Reads CSV files as spreadsheets save them: any usual encoding and delimiter, and title rows."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+import csv
+import io
+import math
+from pathlib import Path
+
+from swarm_consensus.core.base.typed_text import decoded, plain
+from swarm_consensus.core.base.values import value
+from swarm_consensus.inference.labels import abridged
+from swarm_consensus.operations.calibration.examples import CalibrationError, Note
+from swarm_consensus.operations.calibration.label_names import loose
+
+# The headings that each column may have, in order of preference.
+HEADINGS = {
+    'file': ('file', 'filename', 'file name', 'path', 'image', 'photo'),
+    'label': ('true label', 'truth', 'label', 'class'),
+    'thing': ('thing', 'instance', 'subject'),
+    'robot': ('robot',),
+    'start': ('start',),
+    'end': ('end',),
+}
+_DELIMITERS = ',;\t|'
+_WORKBOOK_MAGICS = (b'PK\x03\x04', b'\xd0\xcf\x11\xe0')
+
+
+@value
+class CsvRow:
+    """One row, with a cell for each heading; `place` names its file and line."""
+
+    place: str
+    cells: tuple[str, ...]
+
+    def required(self, column: int) -> str:
+        """Return a cell; raise CalibrationError if it is empty."""
+        if not self.cells[column]:
+            raise CalibrationError(f'{self.place}: column {column + 1} is empty')
+        return self.cells[column]
+
+    def number(self, column: int) -> float:
+        """Return a number, which may have a decimal comma or a percent sign."""
+        text = self.required(column)
+        problem = f'{self.place}: "{text}" in column {column + 1} is not a number'
+        try:
+            number = float(text.removesuffix('%').replace(',', '.'))
+        except ValueError:
+            raise CalibrationError(problem) from None
+        if not math.isfinite(number):
+            raise CalibrationError(problem)
+        return number / 100 if text.endswith('%') else number
+
+
+@value
+class CsvTable:
+    """A table; `columns` has the index of each key of HEADINGS that is present."""
+
+    headings: tuple[str, ...]
+    columns: dict[str, int]
+    rows: tuple[CsvRow, ...]
+
+    def labelled_rows(self, note: Note) -> list[CsvRow]:
+        """Return the rows with a label, and report the others."""
+        column = self.columns['label']
+        if empty := [row.place for row in self.rows if not row.cells[column]]:
+            note(f'Skipped, as the label is empty: {abridged(empty)}')
+        return [row for row in self.rows if row.cells[column]]
+
+    def labels_by_thing(self, note: Note) -> dict[str, str]:
+        """Return the label of each thing; raise CalibrationError if one has two."""
+        labels: dict[str, str] = {}
+        for row in self.labelled_rows(note):
+            thing = row.required(self.columns['thing'])
+            label = row.cells[self.columns['label']]
+            if loose(labels.setdefault(thing, label)) != loose(label):
+                raise CalibrationError(
+                    f'{row.place}: "{thing}" is "{label}" here, and "{labels[thing]}" above'
+                )
+        return labels
+
+
+def read_table(path: Path, *layouts: Sequence[str]) -> CsvTable:
+    """
+    Read the rows below the first one that has all columns of one of the layouts.
+
+    :raises CalibrationError: there is no such row, or the file is malformed.
+    :raises OSError: the file cannot be read.
+    """
+    lines = io.StringIO(_text(path), newline=None).readlines()
+    try:
+        for number, line in enumerate(lines, 1):
+            for delimiter in _DELIMITERS:
+                cells = next(csv.reader([line], delimiter=delimiter, skipinitialspace=True))
+                headings = tuple(cell.strip() for cell in cells)
+                columns = _columns(headings)
+                if len(headings) > 1 and any(columns.keys() >= set(keys) for keys in layouts):
+                    rows = _rows(path, lines, number, delimiter, headings)
+                    return CsvTable(headings, columns, tuple(rows))
+    except csv.Error as error:
+        raise CalibrationError(f'{path} is not a valid CSV file: {error}') from error
+    wanted = ' or '.join(f'`{",".join(keys)}`' for keys in layouts)
+    raise CalibrationError(f'{path} must be a CSV file whose header has the columns {wanted}')
+
+
+def _text(path: Path) -> str:
+    data = path.read_bytes()
+    if data.startswith(_WORKBOOK_MAGICS):
+        raise CalibrationError(f'{path} is a workbook or an archive; save the table as CSV')
+    try:
+        return plain(decoded(data))
+    except UnicodeDecodeError:
+        # Excel's default in western locales. A misread name matches nothing, and is reported.
+        return plain(data.decode('cp1252', errors='replace'))
+
+
+def _columns(headings: Sequence[str]) -> dict[str, int]:
+    given = [loose(heading) for heading in headings]
+    columns = {}
+    for key, names in HEADINGS.items():
+        if present := [name for name in names if name in given]:
+            columns[key] = given.index(present[0])
+    return columns
+
+
+def _rows(
+    path: Path, lines: list[str], header_line: int, delimiter: str, headings: tuple[str, ...]
+) -> Iterator[CsvRow]:
+    width = len(headings)
+    reader = csv.reader(lines[header_line:], delimiter=delimiter, skipinitialspace=True)
+    for raw in reader:
+        place = f'{path.name}:{header_line + reader.line_num}'
+        cells = tuple(cell.strip() for cell in raw)
+        if any(cells[width:]):
+            raise CalibrationError(
+                f'{place}: {len(cells)} cells for {width} columns; quote cells with {delimiter!r}'
+            )
+        if any(cells) and cells != headings:
+            yield CsvRow(place, (cells + ('',) * width)[:width])

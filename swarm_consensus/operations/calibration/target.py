@@ -1,0 +1,157 @@
+"""The subject that is calibrated: its policy, its robots and their classifiers."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import fields, replace
+from pathlib import Path
+import re
+from typing import Any
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.settings import SubjectSettings, serving
+from swarm_consensus.core.decisions.types import Level
+from swarm_consensus.core.node.consensus_settings import policy_from
+from swarm_consensus.core.settings.draft import EntryDraft
+from swarm_consensus.core.settings.problems import listed
+from swarm_consensus.core.settings.swarm import Robot, Swarm
+from swarm_consensus.features.agreed.protocol.rules import Court
+from swarm_consensus.features.agreed.settings import AgreedSettings
+from swarm_consensus.inference.likelihood import LikelihoodRule
+from swarm_consensus.inference.settings import INFERENCE_PARAMETERS
+from swarm_consensus.inference.spec import Spec, spec_from
+from swarm_consensus.operations.calibration.examples import CalibrationError
+
+# The keys and list indices that lead to a mapping in swarm.yaml.
+KeyPath = tuple[str | int, ...]
+# Values for keys of one mapping in swarm.yaml.
+KeyValues = Mapping[str, Any]
+
+_SPEED_KEYS = {'providers', 'provider_options', 'threads_intra', 'threads_inter', 'spin'}
+_SPEC_KEYS = {field.name for field in fields(Spec)}
+# A robot that overrides one of these gets a temperature of its own.
+_BELIEF_KEYS = _SPEC_KEYS - _SPEED_KEYS | {'temperature', 'log_likelihood_min'}
+
+
+@value
+class ClassifierEntry:
+    """
+    A classifier that some robots run with the same settings.
+
+    :param values: the parameters of its node, with defaults.
+    :param robots: indices into `CalibrationTarget.robots`.
+    """
+
+    path: KeyPath
+    node: str
+    values: Mapping[str, Any]
+    robots: tuple[int, ...]
+
+    @property
+    def name(self) -> str:
+        """Return the name of the model's file."""
+        return Path(self.values['model']).name
+
+    @property
+    def temperature(self) -> float:
+        """Return the temperature in swarm.yaml."""
+        return float(self.values['temperature'])
+
+    def rule(self, temperature: float) -> LikelihoodRule:
+        """Return the rule by which the node would turn logits into a belief."""
+        spec = spec_from(self.values)
+        floor = self.values['log_likelihood_min']
+        return LikelihoodRule(
+            spec.output_kind, temperature=temperature, prior=spec.prior, floor=floor
+        )
+
+
+@value
+class CalibrationTarget:
+    """
+    A subject of a swarm.
+
+    :param policy: its quorum includes what the level `agreed` adds.
+    :param court: the robots' weights, and the fault model.
+    :param classifiers: empty if only other nodes publish the beliefs.
+    """
+
+    policy: Policy
+    robots: tuple[str, ...]
+    court: Court
+    classifiers: tuple[ClassifierEntry, ...]
+
+    @property
+    def observers(self) -> list[int]:
+        """Return the indices of the robots with a classifier, or of all if none has one."""
+        with_model = sorted(robot for entry in self.classifiers for robot in entry.robots)
+        return with_model or list(range(len(self.robots)))
+
+
+def target_of(swarm: Swarm, subject: str | None) -> CalibrationTarget:
+    """
+    Return a subject; None means the only one with labels.
+
+    :raises CalibrationError: there is no such subject.
+    """
+    names = [name for name, values in swarm.subjects.items() if values.get('labels')]
+    if not names:
+        raise CalibrationError(f'{swarm.file.name} has no subject with labels')
+    if subject is None and len(names) == 1:
+        subject = names[0]
+    if subject is None or subject not in names:
+        raise CalibrationError(f'--subject must be one of: {listed(names)}')
+    robots = tuple(robot.name for robot in swarm.robots)
+    consensus = {**swarm.robots[0].consensus, 'robots': robots}
+    try:
+        settings = SubjectSettings.from_values(swarm.subjects[subject])
+        policy = policy_from(subject, settings, len(robots))
+        agreed = AgreedSettings.for_robot(consensus, (policy,), bool(swarm.keys_folder))
+    except ValueError as error:
+        raise CalibrationError(f'{swarm.file.name}: {error}') from error
+    weights = {robot.name: _weight(robot) for robot in swarm.robots}
+    court = Court(weights, agreed.faults, agreed.lies)
+    if policy.level is Level.AGREED:
+        policy = replace(policy, quorum=court.quorum(policy))
+    return CalibrationTarget(policy, robots, court, _classifiers(swarm, policy))
+
+
+def _weight(robot: Robot) -> float:
+    weight = robot.consensus.get('weight', 1.0)
+    assert isinstance(weight, int | float)
+    return weight
+
+
+def _classifiers(swarm: Swarm, policy: Policy) -> tuple[ClassifierEntry, ...]:
+    defaults = {parameter.name: parameter.default for parameter in INFERENCE_PARAMETERS}
+    entries: dict[KeyPath, ClassifierEntry] = {}
+    for index, robot in enumerate(swarm.robots):
+        drafts = swarm.source.robots[index].nodes['inference']
+        nodes = [
+            (node, draft)
+            for node, draft in zip(robot.inference, drafts, strict=True)
+            if serving(swarm.subjects, node.parameters.get('subject', '')) == policy.name
+        ]
+        if len(nodes) > 1:
+            raise CalibrationError(
+                f'{robot.name} has {len(nodes)} classifiers for "{policy.name}"; calibrate a copy '
+                f'of {swarm.file.name} with one of them'
+            )
+        for node, draft in nodes:
+            path = _key_path(draft)
+            values = {**defaults, **node.parameters, 'labels': policy.labels}
+            entry = entries.get(path, ClassifierEntry(path, node.name, values, robots=()))
+            entries[path] = replace(entry, robots=(*entry.robots, index))
+    return tuple(entries.values())
+
+
+def _key_path(node: EntryDraft) -> KeyPath:
+    """Return the path of a robot's overrides if they change its beliefs, or else of the entry."""
+    overrides = (
+        setting.path.rpartition('.')[0]
+        for key, setting in node.settings.items()
+        if key in _BELIEF_KEYS and setting.path.startswith('robots')
+    )
+    steps = re.findall(r'\w+', next(overrides, node.path))
+    return tuple(int(step) if step.isdigit() else step for step in steps)
