@@ -121,6 +121,10 @@ class Policies:
         self._by_name[policy.name] = policy
         self._found.clear()
 
+    def correlations(self) -> dict[str, float]:
+        """Return the `correlation` of each policy, by its name."""
+        return {name: policy.correlation for name, policy in self._by_name.items()}
+
     def _search(self, subject: str) -> Policy | None:
         name = subject
         while name:

@@ -377,6 +377,11 @@ class RobotRuntime:
         return self._state.format
 
     @property
+    def correlations(self) -> dict[str, float]:
+        """Return the `correlation` in force, by the name of the policy."""
+        return self._deciding.policies.correlations()
+
+    @property
     def fenced(self) -> str:
         """Return why this robot serves nothing in this boot, or '' if it is not fenced."""
         fence = self._message_dispatcher.fence

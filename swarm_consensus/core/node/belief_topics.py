@@ -38,6 +38,7 @@ class BeliefTopics(NodePart):
         super().__init__(context)
         self._robot = context.config.robot
         self._name_conflicts = context.name_conflicts
+        self._on_model = context.on_model
         self._refused = 0
         self._flow = self._advertise(FlowControl, 'flow', latched_qos(1))
         one_by_one = MutuallyExclusiveCallbackGroup()
@@ -85,5 +86,6 @@ class BeliefTopics(NodePart):
         driver.put(belief_from_serialized(data, self._node.get_clock().now().nanoseconds))
 
     def _on_inference(self, status: DiagnosticStatus) -> None:
+        self._on_model(status.name)
         if self._driver is not None:
             self._driver.put(update_from_message(status))

@@ -32,6 +32,7 @@ from swarm_consensus.core.node.belief_topics import BeliefTopics
 from swarm_consensus.core.node.consensus_settings import folder_from, on_damage_from, tuned_from
 from swarm_consensus.core.node.consensus_validation import enabled_parts, validate_consensus
 from swarm_consensus.core.node.frame_topics import FrameTopics
+from swarm_consensus.core.node.independence_log import IndependenceLog
 from swarm_consensus.core.node.local_channel import LocalChannel
 from swarm_consensus.core.node.membership_services import MembershipServices
 from swarm_consensus.core.node.name_conflicts import NameConflicts, is_own
@@ -149,6 +150,7 @@ class ConsensusNode(ManagedNode):
         self._name_conflicts = NameConflicts(self, config.swarm, config.robot)
         self._simulation = SimulationLink(self, str(values['radio']), config.robot)
         self._frames = self._open_link(config, self._simulation.reaches)
+        independence = IndependenceLog(config, self._settings.is_given, self.get_logger().warning)
         context = PartContext(
             node=self,
             config=config,
@@ -159,6 +161,8 @@ class ConsensusNode(ManagedNode):
             failed=self._failed,
             taps=self._taps,
             format_in_force=self._format_in_force,
+            correlations=self._correlations,
+            on_model=independence.on_model,
             link_problems=self._link_problems,
             keyring=self._keyring,
             watch=self._frames.watch if isinstance(self._frames, FrameTopics) else None,
@@ -341,6 +345,10 @@ class ConsensusNode(ManagedNode):
     def _format_in_force(self) -> int:
         runtime = self._runtime
         return 1 if runtime is None else runtime.format_in_force
+
+    def _correlations(self) -> dict[str, float]:
+        runtime = self._runtime
+        return {} if runtime is None else runtime.correlations
 
     def storage_place(self, folder: Path) -> StorageLocation:
         """Return the location of this robot's log; called in the runtime thread."""

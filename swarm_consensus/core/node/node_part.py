@@ -57,6 +57,8 @@ class PartContext:
     :param pushed_models: the hashes of the pushed files that this robot runs; replaced likewise.
     :param activity_observers: called in the runtime thread with each `OwnActivity`.
     :param format_in_force: returns the format that the swarm currently uses; thread-safe.
+    :param correlations: returns each subject's `correlation` in force; for the runtime thread.
+    :param on_model: takes the name of a subject that a model of this robot feeds.
     :param link_problems: returns what impairs the link, given the robots that are reachable; for
         the runtime thread.
     :param keyring: the valid keys and their roles; None if the swarm has no keys.
@@ -84,6 +86,8 @@ class PartContext:
     pushed_models: list[str] = field(default_factory=list)
     activity_observers: list[Callable[[Any], None]] = field(default_factory=list)
     format_in_force: Callable[[], int] = lambda: 1
+    correlations: Callable[[], Mapping[str, float]] = dict
+    on_model: Callable[[str], None] = lambda _subject: None
     link_problems: Callable[[Sequence[str]], tuple[str, ...]] = lambda _heard: ()
     keyring: Keyring | None = None
     findings: list[Callable[[], Iterable[Finding]]] = field(default_factory=list)

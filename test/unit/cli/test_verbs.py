@@ -131,7 +131,8 @@ def test_check_lists_and_counts_all_errors_of_an_invalid_file(
 
 @pytest.fixture
 def seeing(good: Path) -> Path:
-    good.write_text(GOOD + 'inference:\n- {subject: sign, model: signs.onnx, input: tensor}\n')
+    text = GOOD.replace('go]}', 'go], correlation: 0.9}')
+    good.write_text(text + 'inference:\n- {subject: sign, model: signs.onnx, input: tensor}\n')
     weights = np.eye(2, dtype=np.float32)
     linear_model(good.parent / 'signs.onnx', [1, 2], 9 * weights - 3)
     return good
