@@ -19,11 +19,13 @@ from __future__ import annotations
 
 from collections.abc import Callable
 import math
+from typing import TypeVar
 
 import numpy as np
 from numpy.typing import NDArray
 
 Floats = NDArray[np.float64]
+_Count = TypeVar('_Count', float, Floats)
 
 # Lower bound of a label's log-likelihood relative to the best label. exp(-80) is far below any
 # sensor's precision, and the bound prevents a permanent veto by one robot.
@@ -87,7 +89,7 @@ RULES: dict[str, Callable[[Floats, Floats], Floats]] = {
 }
 
 
-def design_effect(beliefs: float, correlation: float) -> float:
+def design_effect(beliefs: _Count, correlation: float) -> _Count:
     """Return how many of these correlated beliefs are worth one independent belief."""
     return 1.0 + (beliefs - 1) * correlation
 

@@ -35,7 +35,7 @@ RULE = (
 )
 LIKELIEST = (
     'The likeliest one; it counts as decided from 80 %. The best report counts in full, the next '
-    'half, the next a quarter.'
+    'half, the next a quarter, unless `objects_subject` has a correlation.'
 )
 EVENTS = {'appeared': 'appeared', 'changed': 'last changed', 'moved': 'last moved by 0.5 m'}
 

@@ -15,6 +15,7 @@ from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.map.association import AssociationSettings, fused, totals
 from swarm_consensus.features.objects.map.estimates import US, Estimates, Flags, Integers
 from swarm_consensus.features.objects.map.identities import Identity, identities
+from swarm_consensus.features.objects.map.label_fusion import fused_odds
 from swarm_consensus.features.objects.map.pages import ODDS_STEP, Denial
 from swarm_consensus.features.objects.map.reliability import Doubt, agreeing, inventors
 from swarm_consensus.features.objects.perception import evidence
@@ -43,6 +44,7 @@ class LikelyObjects:
     :param beliefs: label probabilities, with all other labels in the last column.
     :param voters: robots whose tracks contribute to each object.
     :param duplicates: IDs of the objects that may be copies of others, left by odometry drift.
+    :param correlation: with which the robots' labels were fused.
     """
 
     stamp_us: int
@@ -56,6 +58,7 @@ class LikelyObjects:
     beliefs: Floats
     voters: tuple[tuple[str, ...], ...]
     duplicates: frozenset[int] = frozenset()
+    correlation: float = 0.0
 
     def __len__(self) -> int:
         return len(self.identities)
@@ -128,6 +131,7 @@ def match(
     stays_s: float,
     lately: Association | None = None,
     drifting: Collection[str] = (),
+    correlation: float = 0.0,
 ) -> Matched:
     """
     Fuse the tracks of all robots into objects.
@@ -136,6 +140,7 @@ def match(
     :param stays_s: mean time that an unobserved object stays in place.
     :param lately: recent association, reused if the tracks are the same.
     :param drifting: the robots that have no localization of their own.
+    :param correlation: of the errors in the robots' labels; see `fused_odds`.
     """
     stamp_us = int(tracks.stamps_us.max(initial=0))
     if lately is None or not lately.holds(tracks):
@@ -151,7 +156,7 @@ def match(
         for each, denials in denied.items()
     }
     presence, deniers = _presence(tracks, groups, found, believed, stays_s)
-    odds = evidence.combined(np.exp(tracks.log_odds)[:, None] * tracks.beliefs, groups, count)
+    odds = fused_odds(np.exp(tracks.log_odds)[:, None] * tracks.beliefs, groups, count, correlation)
     existence = np.minimum(evidence.existence(odds), presence)
     voters = lately.voters
     wrong = inventors(voters, deniers, presence)
@@ -174,6 +179,7 @@ def match(
         tracks.labels,
         evidence.label_shares(odds[which]),
         tuple([voters[place] for place in which.tolist()]),
+        correlation=correlation,
     )
     if drifting:
         objects = with_duplicates(objects, drifting)

@@ -133,6 +133,7 @@ class ObjectMap:
         self._problems = Problems() if problems is None else problems
         self._settings = settings
         self._boot = boot
+        self.correlation = 0.0
         self._team = TeamTracks()
         self._mates = TeamMates(settings.robot_radius)
         self._absences = Absences(settings.sight)
@@ -365,6 +366,12 @@ class ObjectMap:
             self._team.put(self._settings.robot, self._boot, number, page)
         return pages
 
+    def set_correlation(self, correlation: float) -> None:
+        """Fuse the robots' labels with this correlation of their errors."""
+        if correlation != self.correlation:
+            self.correlation = correlation
+            self._version = -1
+
     def revise_with(self, revise: Callable[[LikelyObjects], LikelyObjects]) -> None:
         """Pass the fused objects through a function; call this again when its result changes."""
         self._revise = revise
@@ -501,6 +508,7 @@ class ObjectMap:
                     self._settings.stays_s,
                     lately,
                     drifting,
+                    correlation=self.correlation,
                 )
                 self._matched = replace(self._matched, objects=self._revise(self._matched.objects))
                 self._is_moved = self._matched.association is lately

@@ -169,11 +169,16 @@ class ObjectPart(NodePart):
 
     def _configure_map(self, context: PartContext) -> None:
         config, values = context.config, context.values
+        policy = Policies(config.policies).find(values['objects_subject'])
+        self._correlation = 0.0 if policy is None else policy.correlation
+        if policy is not None:
+            context.on_model(policy.name)
+            context.status_observers.append(lambda *_: self._read_correlation(context, policy.name))
         self._mapper = ObjectMapper(
             MapSettings(config.robot, config.robots, sight=Visibility(values['tracks_detected'])),
             self.tracking,
             self.problems,
-            Policies(config.policies).find(values['objects_subject']),
+            policy,
             SlamSettings(range_m=values['tracks_range']) if values['map_from_objects'] else None,
             self._tf_topic,
         )
@@ -187,6 +192,10 @@ class ObjectPart(NodePart):
             topics = self._transform_feed.topics
             self._tf = {topic: self._advertise(TFMessage, topic, BROADCAST) for topic in topics}
             self._poses = self._advertise(PoseWithCovarianceStamped, 'localization_pose', RELIABLE)
+
+    def _read_correlation(self, context: PartContext, subject: str) -> None:
+        """Follow `swarm tune`. This runs in the runtime thread, so it leaves the map alone."""
+        self._correlation = context.correlations().get(subject, self._correlation)
 
     def cropper(self, topic: str, setting: str) -> Callable[[ObjectSighting], bytes]:
         """Subscribe to a camera, and return a function that crops a JPEG of an object."""
@@ -341,6 +350,7 @@ class ObjectPart(NodePart):
         if mapper is None or not self._start(mapper):
             return
         now_ns = self._now_ns()
+        mapper.sharing.map.set_correlation(self._correlation)
         effects = mapper.step(now_ns, time.monotonic())
         self._put(effects.inputs)
         for follower in self.followers:

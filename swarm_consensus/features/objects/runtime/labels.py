@@ -54,10 +54,12 @@ def label_scores(objects: LikelyObjects, decided: Decided) -> list[dict[str, flo
     ):
         decision = decided(identity)
         if decision is not None and not decision.expired:
-            # The subject's fusion may treat robots as independent, so cap its confidence by the
-            # map's evidence.
             share = dict(zip(objects.labels, row.tolist(), strict=True)).get(decision.choice, 0.0)
-            scores.append({decision.choice: existence * min(decision.confidence, share)})
+            # The beliefs include the doubt that the object exists, and a correlation preserves it.
+            # The plain product removes that doubt, so it is applied again.
+            confidence = decision.confidence * (1.0 if objects.correlation else existence)
+            # A decision may be older than the map's evidence, which therefore caps it.
+            scores.append({decision.choice: min(confidence, existence * share)})
             continue
         likely = [each for each in np.argsort(-row).tolist() if row[each] >= LABEL_MIN]
         scores.append({objects.labels[each]: existence * float(row[each]) for each in likely})

@@ -64,6 +64,8 @@ class MapSharing:
     ) -> None:
         self.problems = Problems() if problems is None else problems
         self.map = ObjectMap(settings, boot, remembered, frame, self.problems)
+        if policy is not None:
+            self.map.set_correlation(policy.correlation)
         self.labels = ObjectLabels(policy, restored=[saved.id for saved in remembered])
         self.pose: Sequence[float] = ()
         self.latest: tuple[Tracks, int] | None = None

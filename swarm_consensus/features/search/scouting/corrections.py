@@ -56,6 +56,7 @@ class MapCorrections:
         # The questions in force, by number; None until the first update.
         self._questions: dict[int, QuestionRow] | None = None
         self._pages: Sequence[ScorePage] = ()
+        self._correlation = 0.0
         self._pooled: dict[int, PooledLabel] = {}
         # The answered question of each track that was at its place when the answer came.
         self._answer_by_track: dict[int, QuestionRow] = {}
@@ -66,10 +67,12 @@ class MapCorrections:
         """Store the current questions and all robots' scores, and bind new answers to tracks."""
         earlier = self._questions
         self._questions = {question.number: question for question in questions}
-        if self._questions == earlier and pages == self._pages:
+        correlation = self._sharing.map.correlation
+        if self._questions == earlier and pages == self._pages and correlation == self._correlation:
             return
+        self._correlation = correlation
         self._pages = pages
-        self._pooled = pooled_labels(pages, self._questions.keys())
+        self._pooled = pooled_labels(pages, self._questions.keys(), correlation)
         self._sharing.amend = self._corrected_tracks
         self._sharing.map.revise_with(self._revised_objects)
         # The answers in the first update are older than this boot, and so than its tracks.

@@ -5,8 +5,10 @@ The mean score over the sides is the evidence of one typical view. With a correl
 their errors, n sides are worth n / (1 + (n - 1) r) independent views (Kish, "Survey sampling",
 1965). Each of them moves the log-odds away from the label's base rate by that evidence.
 
-The base rates and the correlation are estimated from all questions, without ground truth. With few
-questions, or with the same score from every side, the result stays near the mean score.
+As for a subject, a label that the sides reject gains nothing. The correlation is that of
+`objects_subject`. If that is 0, it is estimated like the base rates: from all questions, without
+ground truth. With few questions, or with the same score from every side, the result stays near the
+mean score.
 """
 
 from __future__ import annotations
@@ -17,6 +19,8 @@ from typing import NamedTuple
 
 import numpy as np
 
+from swarm_consensus.core.decisions.contradiction import is_rejected
+from swarm_consensus.core.decisions.fusion import design_effect
 from swarm_consensus.core.geometry.rigid import Floats
 from swarm_consensus.features.objects.perception.labels import SCORE_MAX
 from swarm_consensus.features.search.protocol.scores import (
@@ -49,7 +53,9 @@ class PooledLabel(NamedTuple):
     probability: float
 
 
-def pooled_labels(pages: Iterable[ScorePage], numbers: Collection[int]) -> dict[int, PooledLabel]:
+def pooled_labels(
+    pages: Iterable[ScorePage], numbers: Collection[int], correlation: float = 0.0
+) -> dict[int, PooledLabel]:
     """Return the result for each of these questions whose place was seen from enough sides."""
     by_question: dict[int, list[QuestionScores]] = defaultdict(list)
     for page in pages:
@@ -67,7 +73,7 @@ def pooled_labels(pages: Iterable[ScorePage], numbers: Collection[int]) -> dict[
     scores = np.array([_side_scores(by_question[number], labels) for number in pooled])
     return {
         number: PooledLabel(labels[row.argmax()], float(row.max()))
-        for number, row in zip(pooled, pooled_probabilities(scores), strict=True)
+        for number, row in zip(pooled, pooled_probabilities(scores, correlation), strict=True)
     }
 
 
@@ -82,23 +88,28 @@ def _side_scores(reports: Iterable[QuestionScores], labels: list[str]) -> Floats
     return totals / np.where(robots > 0.0, robots, np.nan)
 
 
-def pooled_probabilities(scores: Floats) -> Floats:
+def pooled_probabilities(scores: Floats, correlation: float = 0.0) -> Floats:
     """
     Return the probability that each object is real and has each label, [objects, labels].
 
     :param scores: [objects, sides, labels]; 0 for a miss, and NaN for a side that was not seen.
         The sides form a circle, and each object needs SIDES_MIN of them.
+    :param correlation: of the errors of two sides; 0 estimates it.
     """
     sides = np.isfinite(scores).sum(axis=1)
     means = np.nanmean(scores, axis=1)
     base = _log_odds(np.maximum(means.mean(axis=0), BASE_RATE_MIN))
     evidence = _log_odds(means) - base
     probabilities = means
-    for _ in range(ROUNDS):
-        correlation = _correlation(scores, means, probabilities)
-        views = sides / (1.0 + (sides - 1.0) * correlation)
+    for _ in range(1 if correlation else ROUNDS):
+        assumed = correlation or _correlation(scores, means, probabilities)
+        views = sides / design_effect(sides, assumed)
         odds = np.exp(base + views * evidence)
         probabilities = odds / (1.0 + odds.sum(axis=1, keepdims=True))
+    for index, best in enumerate(probabilities.argmax(axis=1).tolist()):
+        by_side = np.nan_to_num(scores[index])
+        if is_rejected(by_side[:, best], by_side.max(axis=1), np.ones(len(by_side))):
+            probabilities[index] = means[index]
     return np.asarray(np.minimum(probabilities, SCORE_MAX))
 
 

@@ -65,3 +65,16 @@ def test_page_with_an_invalid_score_is_malformed():
     assert CODEC.decode(body) == page(range(4), 100)
     with pytest.raises(MalformedError):
         CODEC.decode(body[:-1] + bytes([101]))
+
+
+def test_given_correlation_replaces_the_estimate():
+    scores = np.zeros((10, 8, 1))
+    scores[0] = 0.6
+    assert pooled_probabilities(scores, 1.0)[0] == pytest.approx(0.6)
+    assert pooled_probabilities(scores, 0.2)[0] > 0.9
+
+
+def test_label_that_most_sides_contradict_gains_nothing():
+    scores = np.zeros((10, 8, 4))
+    scores[0] = 0.96 * np.eye(4)[[0, 0, 0, 1, 1, 2, 2, 3]]
+    assert pooled_probabilities(scores, 0.1)[0] == pytest.approx([0.36, 0.24, 0.24, 0.12])

@@ -18,7 +18,7 @@ from swarm_consensus.features.objects.map.identities import Identity
 from swarm_consensus.features.objects.map.matching import LikelyObjects
 from swarm_consensus.features.objects.node.convert import map_to_serialized
 from swarm_consensus.features.objects.perception.tracker import Tracks
-from swarm_consensus.features.objects.runtime.labels import PERIOD_NS, ObjectLabels
+from swarm_consensus.features.objects.runtime.labels import PERIOD_NS, ObjectLabels, label_scores
 from swarm_consensus.msg import ObjectMap
 
 THING = policy(3, name='thing', labels=('cup', 'jug'))
@@ -186,3 +186,8 @@ def test_subjects_are_in_use_until_their_objects_leave_the_map() -> None:
     assert labels.in_use(MAP) is None
     assert labels.in_use(None).subjects == ('thing/object_9',)
     assert ObjectLabels(THING).in_use(MAP) is None
+
+
+def test_correlated_decision_is_not_discounted_again_by_the_existence() -> None:
+    decision = replace(decided('cup'), confidence=0.8)
+    assert label_scores(replace(MAP, correlation=0.9), lambda _: decision)[1] == {'cup': 0.8}
