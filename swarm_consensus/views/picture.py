@@ -111,6 +111,11 @@ class Picture:
         if (robot := self._robots.get(name)) is not None:
             robot.findings, robot.findings_ns = findings, now_ns
 
+    def tell_correlations(self, name: str, correlations: Mapping[str, float]) -> None:
+        """Store the `correlation` of each policy of a robot whose status is known."""
+        if name in self._robots:
+            self._subjects.correlations[name] = correlations
+
     def tell_decision(self, robot: str, decision: Decision, time_ns: int) -> None:
         """
         Add a decision.

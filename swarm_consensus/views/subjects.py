@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 from collections import Counter, OrderedDict
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 import math
 
 import numpy as np
 
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.decisions.fusion import LOG_RATIO_MIN, fuse, normalise
+from swarm_consensus.core.decisions.contradiction import is_rejected
+from swarm_consensus.core.decisions.fusion import LOG_RATIO_MIN, Floats, fuse, normalise
+from swarm_consensus.core.decisions.settings import serving
 from swarm_consensus.core.decisions.types import Decision
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.views.answers import AnswerRead, SubjectAnswers
@@ -39,10 +41,12 @@ class SubjectViews:
     The collected beliefs and decisions of all robots.
 
     :param belief_age_max_ns: age above which a belief is still shown but no longer counted.
+    :ivar correlations: by robot, the `correlation` of each of its policies.
     """
 
     def __init__(self, belief_age_max_ns: int) -> None:
         self._belief_age_max_ns = belief_age_max_ns
+        self.correlations: dict[str, Mapping[str, float]] = {}
         self._told: OrderedDict[str, _Told] = OrderedDict()
         self._labels: OrderedDict[int, tuple[str, ...]] = OrderedDict()
 
@@ -174,7 +178,7 @@ class SubjectViews:
         rows = [replace(row, apart=row.fresh and common not in ('', row.choice)) for row in rows]
         together: tuple[float, ...] = ()
         if counted:
-            pooled = fuse('log_linear', np.array(counted), np.ones(len(counted)))
+            pooled = _together(np.array(counted), self._correlation(subject, heard))
             together = tuple(pooled.tolist())
         answers = told.answers.look(now_ns)
         choices = {answers[robot].choice for robot in answers if robot in heard}
@@ -187,6 +191,21 @@ class SubjectViews:
             answers.get(told.answers.foremost(heard)),
             len(choices) <= 1,
         )
+
+    def _correlation(self, subject: str, heard: Collection[str]) -> float:
+        """Return the highest correlation that a robot reports for a subject."""
+        reports = [self.correlations[robot] for robot in heard if robot in self.correlations]
+        return max((report.get(serving(report, subject), 0.0) for report in reports), default=0.0)
+
+
+def _together(log_likelihood: Floats, correlation: float) -> Floats:
+    """Return the product of the beliefs, or their mean if the robots reject its best label."""
+    weights = np.ones(len(log_likelihood))
+    product = fuse('log_linear', log_likelihood, weights, correlation)
+    probabilities = normalise(log_likelihood)
+    if is_rejected(probabilities[:, product.argmax()], probabilities.max(axis=1), weights):
+        return fuse('linear', log_likelihood, weights)
+    return product
 
 
 def _common(choices: Sequence[str]) -> str:

@@ -2,7 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from typing import Annotated
+
 from diagnostic_msgs.msg import DiagnosticStatus, KeyValue
+import msgspec
 
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.health.finding import Finding, findings_from_text, findings_to_text
@@ -18,6 +22,8 @@ EVIDENCE = 'evidence'
 ADMISSION = 'swarm.yaml'
 FINDINGS = 'findings'
 _WHOLE_MESSAGES = ('name-conflict', 'members-differ')
+CORRELATIONS = 'correlations'
+_Correlations = dict[str, Annotated[float, msgspec.Meta(ge=0.0, le=1.0)]]
 _OF_SWARM = ': swarm '
 _OF_FEATURES = tuple(each for manifest in manifests() for each in manifest.diagnostics)
 
@@ -151,6 +157,13 @@ def diagnosis(
     )
 
 
+def correlation_values(correlations: Mapping[str, float]) -> list[KeyValue]:
+    """Return the value from which views learn the subjects' correlations; none if all are 0."""
+    if not any(correlations.values()):
+        return []
+    return [KeyValue(key=CORRELATIONS, value=msgspec.json.encode(correlations).decode())]
+
+
 @value
 class Sighted:
     """
@@ -158,6 +171,7 @@ class Sighted:
 
     :param sees: see `RobotStatus`, as for `admission`; `problems` corresponds to `sight_problems`.
     :param findings: None if the robot reports none, as earlier releases do, or invalid ones.
+    :param correlations: by the name of the policy; None if they are invalid.
     """
 
     swarm: str
@@ -166,6 +180,7 @@ class Sighted:
     problems: tuple[str, ...]
     admission: str = ''
     findings: tuple[Finding, ...] | None = None
+    correlations: Mapping[str, float] | None = None
 
 
 def sighted(diagnostic: DiagnosticStatus) -> Sighted | None:
@@ -173,7 +188,7 @@ def sighted(diagnostic: DiagnosticStatus) -> Sighted | None:
     _, of_swarm, swarm = diagnostic.name.partition(_OF_SWARM)
     if not of_swarm:
         return None
-    wanted = (SEES, EVIDENCE, ADMISSION, FINDINGS)
+    wanted = (SEES, EVIDENCE, ADMISSION, FINDINGS, CORRELATIONS)
     values = {pair.key: pair.value for pair in diagnostic.values if pair.key in wanted}
     if SEES not in values or EVIDENCE not in values:
         return None
@@ -184,4 +199,16 @@ def sighted(diagnostic: DiagnosticStatus) -> Sighted | None:
         findings = findings_from_text(values.get(FINDINGS, ''))
     except ValueError:
         findings = None
-    return Sighted(swarm, diagnostic.hardware_id, values[SEES], problems, admission, findings)
+    try:
+        correlations = msgspec.json.decode(values.get(CORRELATIONS, '{}'), type=_Correlations)
+    except msgspec.DecodeError:
+        correlations = None
+    return Sighted(
+        swarm=swarm,
+        robot=diagnostic.hardware_id,
+        sees=values[SEES],
+        problems=problems,
+        admission=admission,
+        findings=findings,
+        correlations=correlations,
+    )

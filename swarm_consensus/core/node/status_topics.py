@@ -16,7 +16,7 @@ from diagnostic_msgs.msg import DiagnosticArray, KeyValue
 from swarm_consensus.core.health.finding import Finding, Severity
 from swarm_consensus.core.health.machine import MACHINE, MachineWatch
 from swarm_consensus.core.loop.driver import Driver
-from swarm_consensus.core.node.consensus_diagnostics import diagnosis
+from swarm_consensus.core.node.consensus_diagnostics import correlation_values, diagnosis
 from swarm_consensus.core.node.consensus_settings import folder_from
 from swarm_consensus.core.node.node_part import NodePart, PartContext
 from swarm_consensus.core.ros import convert
@@ -46,6 +46,7 @@ class StatusTopics(NodePart):
         self._link_problems = context.link_problems
         self._findings_of_parts = context.findings
         self._observers = context.status_observers
+        self._correlations = context.correlations
         self._values = context.values
         self._writes = context.disk_writes.recent
         self._version = f'{config.profile.version} {config.profile.commit}'.strip()
@@ -129,6 +130,7 @@ class StatusTopics(NodePart):
             status = diagnosis(output.status, name, name_conflicts.conflict, problems)
             status.values.append(KeyValue(key=MACHINE, value=self._machine.report().to_text()))
             status.values.append(KeyValue(key='version', value=self._version))
+            status.values.extend(correlation_values(self._correlations()))
             array = DiagnosticArray(status=[status])
             array.header.stamp = stamp
             self._diagnostics.publish(array)

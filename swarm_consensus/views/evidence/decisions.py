@@ -7,6 +7,7 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from swarm_consensus.core.base.confidence import format_confidence_percent
 from swarm_consensus.core.base.values import replace
+from swarm_consensus.core.decisions.fusion import design_effect
 from swarm_consensus.core.decisions.types import Gossip
 from swarm_consensus.features.event_log.protocol.evidence import EvidenceRecord, VoteRecord
 from swarm_consensus.views.evidence.decision_lookup import (
@@ -231,6 +232,11 @@ def _policy_facts(record: EvidenceRecord) -> Iterator[tuple[str, str]]:
         return
     yield 'Policy', f'that of {record.robot} at the time'
     yield 'Fusion', FUSIONS.get(policy.fusion, policy.fusion)
+    count = record.robots or len(record.voters)
+    is_product = policy.fusion == 'log_linear' and policy.gossip is not Gossip.ROBUST
+    if policy.correlation and is_product and count > 1:
+        worth = count / design_effect(count, policy.correlation)
+        yield 'Correlation', f'{policy.correlation:g}: {count} beliefs counted as {worth:.3g}'
     if policy.gossip is not Gossip.EXACT:
         yield 'Gossip', policy.gossip.value
     if policy.half_life:

@@ -384,6 +384,9 @@ class SwarmObserver:
                 if seen.swarm == self._swarm and seen.findings is not None:
                     with self._lock:
                         self._picture.tell_findings(seen.robot, seen.findings, self._clock.now_ns())
+                if seen.swarm == self._swarm and seen.correlations is not None:
+                    with self._lock:
+                        self._picture.tell_correlations(seen.robot, seen.correlations)
             elif each.name.endswith(': station'):
                 self._work.routes.on_station({pair.key: pair.value for pair in each.values})
             elif (stage := stage_status(each)) is not None:

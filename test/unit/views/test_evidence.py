@@ -220,3 +220,9 @@ def test_a_summarized_belief_claims_nothing_about_its_unlikely_labels(count, is_
     found = explained(logs, line_of(decision, NOW_S * 10**9, {'a'}))
     assert (found.quality is EvidenceQuality.EXACT) == is_whole
     assert ('open' in found.testimonies[0].detail) == is_whole
+
+
+def test_explanation_says_what_correlated_beliefs_are_worth():
+    policy = record()['policy'] | {'fusion': 'log_linear', 'correlation': 0.9}
+    found = explained({('a', 'evidence'): [(NOW_S, record(policy=policy))]})
+    assert ('Correlation', '0.9: 3 beliefs counted as 1.07') in found.facts

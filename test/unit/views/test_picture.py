@@ -10,6 +10,7 @@ from swarm_testing.virtual_swarm import LABELS, VirtualSwarm, policy
 
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.types import Decision, Level, Status
+from swarm_consensus.core.node.consensus_diagnostics import correlation_values, diagnosis, sighted
 from swarm_consensus.core.runtime_types.events import RobotStatus, StatusReport
 from swarm_consensus.core.subjects.messages import DecisionMade
 from swarm_consensus.core.transport.frame import TrafficClass
@@ -367,3 +368,25 @@ def test_request_target_is_the_leader_or_else_a_robot_with_quorum(swarm: Virtual
     stale = Picture()
     stale.tell_status(leader, 0)
     assert stale.look(60 * SECOND).to_ask == ''
+
+
+@pytest.mark.parametrize(('correlation', 'expected'), [(1.0, 0.8), (0.0, 64 / 66), (-1.0, 64 / 66)])
+def test_beliefs_together_use_a_valid_correlation_from_the_diagnostics(correlation, expected):
+    swarm = VirtualSwarm(1)
+    swarm.run(1.0)
+    status = status_of(swarm)
+    diagnostic = diagnosis(status, '/r1/consensus_node')
+    diagnostic.values.extend(correlation_values({'sign': correlation}))
+    picture = Picture()
+    picture.tell_status(status, 0)
+    picture.tell_correlations('r1', sighted(diagnostic).correlations or {})
+    for robot in 'ab':
+        picture.tell_belief(robot, 'sign/7', LABELS, 0, logs(0.8, 0.1, 0.1), 0)
+    assert picture.look(0).subjects[0].together[0] == pytest.approx(expected)
+
+
+def test_beliefs_together_are_not_sure_of_a_rejected_label():
+    picture = Picture()
+    picture.tell_belief('a', 'sign', LABELS, 0, logs(0.9, 0.1, 1e-9), 0)
+    picture.tell_belief('b', 'sign', LABELS, 0, logs(1e-9, 0.1, 0.9), 0)
+    assert picture.look(0).subjects[0].together == pytest.approx((0.45, 0.1, 0.45))

@@ -80,6 +80,7 @@ def evidence_append(
         policy=PolicyRecord(
             *(policy.fusion, policy.confidence, policy.quorum, policy.deadline_ns / 1e9),
             *(policy.gossip, policy.half_life_ns / 1e9),
+            correlation=policy.correlation,
         ),
         missing=tuple(missing[:MISSING_MAX]),
         missing_count=len(missing)

@@ -28,6 +28,7 @@ class PolicyRecord:
     deadline: float
     gossip: Gossip
     half_life: float
+    correlation: float = 0.0
 
 
 @value
