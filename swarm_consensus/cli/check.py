@@ -8,6 +8,7 @@ from pathlib import Path
 import sys
 
 from swarm_consensus.cli._support.models import try_models
+from swarm_consensus.cli._support.running_policies import compare_with_running, robot_running_here
 from swarm_consensus.cli._support.validation import validate_nodes
 from swarm_consensus.core.base.node_spec import NodeSpec
 from swarm_consensus.core.cli.arguments import file_name
@@ -41,6 +42,19 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help='run the models on this JPEG or PNG and print the results',
     )
     parser.add_argument('--nodes', action='store_true', help='print all settings of each node')
+    parser.add_argument(
+        '--running',
+        action='store_true',
+        help='compare the policies with those in force, even if no robot runs on this machine; '
+        'exit with 1 unless they are the same',
+    )
+    parser.add_argument(
+        '--as',
+        dest='key_name',
+        default='',
+        metavar='NAME',
+        help="name of the station's key for that comparison, if this machine has several",
+    )
 
 
 def run(arguments: argparse.Namespace) -> int:
@@ -84,6 +98,12 @@ def run(arguments: argparse.Namespace) -> int:
         for spec in specs:
             print()
             print(_node(spec), end='')
+    local = robot_running_here(swarm)
+    if arguments.running:
+        return compare_with_running(swarm, arguments.robot or local, arguments.key_name)
+    if local and swarm.subjects:
+        # A difference is only a warning, since a file is checked before it is applied.
+        compare_with_running(swarm, local, arguments.key_name)
     return 0
 
 

@@ -21,6 +21,7 @@ from swarm_consensus.features.shared_state.client.methods import AsyncioSharedSt
 from swarm_consensus.features.site.client import AsyncioSiteMethods
 from swarm_consensus.features.stop.client import AsyncioFleet
 from swarm_consensus.features.tasks.client.methods import AsyncioTasks
+from swarm_consensus.features.tuning.client import AsyncioPolicyMethods
 
 
 class AsyncioSwarmClient(
@@ -58,4 +59,5 @@ class AsyncioSwarmClient(
     controls: AsyncioControlMethods
     dispatch: AsyncioDispatchMethods
     rollout: AsyncioRolloutMethods
+    policies: AsyncioPolicyMethods
     search: AsyncioSearchMethods

@@ -37,6 +37,7 @@ from swarm_consensus.features.shared_state.client.methods import SharedState
 from swarm_consensus.features.site.client import SiteMethods
 from swarm_consensus.features.stop.client import Fleet
 from swarm_consensus.features.tasks.client.methods import Tasks
+from swarm_consensus.features.tuning.client import PolicyMethods
 
 HEAD = (
     '[python.md](python.md) shows how to use the client. The methods are written here as in an '
@@ -62,6 +63,7 @@ GROUPS: tuple[tuple[str, str, type], ...] = (
     ('Controls', 'swarm.controls', ControlMethods),
     ('Dispatch', 'swarm.dispatch', DispatchMethods),
     ('Rollout', 'swarm.rollout', RolloutMethods),
+    ('Policies', 'swarm.policies', PolicyMethods),
     ('Stops', 'swarm.fleet', Fleet),
     ('Map of objects', 'swarm.objects', Objects),
     ('Searches and questions', 'swarm.search', SearchMethods),

@@ -21,6 +21,7 @@ from swarm_consensus.features.shared_state.client.methods import SharedState
 from swarm_consensus.features.site.client import SiteMethods
 from swarm_consensus.features.stop.client import Fleet
 from swarm_consensus.features.tasks.client.methods import Tasks
+from swarm_consensus.features.tuning.client import PolicyMethods
 
 
 class RobotClient(BaseClient, KeyValueMethods, MissionMethods, ModelMethods, FindingMethods):
@@ -51,4 +52,5 @@ class RobotClient(BaseClient, KeyValueMethods, MissionMethods, ModelMethods, Fin
     controls: ControlMethods
     dispatch: DispatchMethods
     rollout: RolloutMethods
+    policies: PolicyMethods
     search: SearchMethods

@@ -27,6 +27,7 @@ FEATURES = (
     'controls',
     'dispatch',
     'rollout',
+    'tuning',
 )
 
 # Packages beside `features/` that have a manifest. They add nodes, ROS names and sections of

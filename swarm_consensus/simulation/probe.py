@@ -10,6 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.tuning import PolicyTuning
 from swarm_consensus.core.loop.robot import RobotRuntime
 from swarm_consensus.core.raft.entry import Membership
 from swarm_consensus.core.raft.errors import InvariantError
@@ -21,16 +23,27 @@ from swarm_consensus.features.shared_state.protocol.operations import SharedItem
 from swarm_consensus.features.shared_state.protocol.state import items_at
 from swarm_consensus.features.shared_state.runtime.feature import SharedFeature
 from swarm_consensus.features.stop.protocol.releases import StopReleases
+from swarm_consensus.features.tuning.protocol import TuningTable
 
 
 class Probe:
     """A view of one boot of one robot."""
 
-    __slots__ = ('_agreed', '_features', '_members', '_raft', '_robots', '_state', '_work')
+    __slots__ = (
+        '_agreed',
+        '_features',
+        '_members',
+        '_policies',
+        '_raft',
+        '_robots',
+        '_state',
+        '_work',
+    )
 
     def __init__(self, runtime: RobotRuntime) -> None:
         self._raft = runtime._raft
         self._members = runtime._members
+        self._policies = runtime._deciding.policies
         self._state = runtime._state
         self._work = runtime._work
         self._robots = len(runtime._config.robots) + runtime._config.guest
@@ -70,6 +83,14 @@ class Probe:
     def missions(self) -> int:
         """Return how many missions are running."""
         return len(self._state.missions.running)
+
+    def policy(self, subject: str) -> Policy | None:
+        """Return the policy by which the robot judges a subject."""
+        return self._policies.find(subject)
+
+    def tuning(self, subject: str) -> PolicyTuning | None:
+        """Return the tuning of a subject in the applied log."""
+        return self._state.of(TuningTable).tunings.get(subject)
 
     def has_ended(self, mission: str) -> bool:
         """Return whether the robot has applied the end of a mission."""

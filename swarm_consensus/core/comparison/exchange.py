@@ -16,6 +16,7 @@ from typing import Any
 from swarm_consensus.core.base.units import MILLISECOND, SECOND
 from swarm_consensus.core.decisions.electorate import Electorate
 from swarm_consensus.core.decisions.policy import Policies
+from swarm_consensus.core.decisions.tuning import tuned_keys
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.raft.quorum import majority
@@ -318,8 +319,19 @@ class ProfileExchange(Feature):
             from swarm_consensus.core.comparison.differences import differences
 
             profiles[own] = self._profile
+            profiles = {robot: self._as_tuned(profile) for robot, profile in profiles.items()}
             findings += differences(profiles, self._raft.membership.voters, own)
         return {'findings': tuple(findings)}
+
+    def _as_tuned(self, profile: Profile) -> Profile:
+        """Return a profile with the log's keys in place of those that they override."""
+        tunings = self._deciding.policies.tunings
+        overrides = {
+            f'subjects.{policy.name}.{key}': tuned
+            for policy in profile.policies
+            for key, tuned in tuned_keys(policy, tunings.get(policy.name)).items()
+        }
+        return replace(profile, settings=profile.settings | overrides)
 
 
 def _back_off(peer: _Peer, now_ns: int) -> None:

@@ -51,6 +51,13 @@ def expiry_problem(level: Level, revise: str) -> str:
     )
 
 
+def evidence_age_limit_ns(age_max_ns: int, expires_after_ns: int, gossip: Gossip) -> int:
+    """Return `evidence_age_max` as `expires_after` limits it; 0 means no limit."""
+    # Sums tell only that their beliefs are unexpired, so these must expire before the decision.
+    lifetime_ns = expires_after_ns // (2 if gossip is Gossip.AVERAGING else 1)
+    return min(filter(None, (age_max_ns, lifetime_ns)), default=0)
+
+
 @value
 class Policy:
     """

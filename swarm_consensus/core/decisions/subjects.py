@@ -234,6 +234,20 @@ class Subjects:
         self._pending.pop(decision.subject, None)
         self._wake(decision.subject, now_ns, now_ns)
 
+    def retune(self, names: Collection[str], now_ns: int) -> None:
+        """Judge the open subjects of these policies again, because their tuning has changed."""
+        for subject, opened in self._open.items():
+            if opened.policy.name not in names:
+                continue
+            tuned = self._policies.find(subject)
+            assert tuned is not None
+            opened.policy, rule = self.terms(tuned)
+            opened.table.set_rule(rule)
+            opened.under.clear()
+            # The sums were fused by the old policy; the next round gives new ones.
+            opened.given = None
+            self._wake(subject, now_ns, now_ns)
+
     def challenge_guess(self, subject: str, label: str, confidence: float, now_ns: int) -> None:
         """Let the deadline of a pending subject run only while the same label stays in front."""
         opened = self._open[subject]

@@ -120,6 +120,11 @@ class BeliefTable:
         self._held: dict[str, HeldBelief] = {}
         self._pools: dict[tuple[str, float, int, int], _Pool] = {}
 
+    def set_rule(self, rule: AgreedRule | None) -> None:
+        """Replace the rule, and keep the beliefs."""
+        self._rule = rule
+        self._pools.clear()
+
     def put(self, belief: HeldBelief) -> bool:
         """Store a belief unless a newer one of its robot is held; return whether it was stored."""
         before = self._held.get(belief.evidence.robot)

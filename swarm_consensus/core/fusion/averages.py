@@ -94,6 +94,8 @@ class Averages(FusedSubjects[_Average]):
         for subject, each in list(self._works.items()):
             if each.protocol.idle_ticks() > 1 and each.protocol.rounds == each.round:
                 continue
+            # The log may have tuned the policy.
+            each.policy = self._deciding.policy(subject) or each.policy
             self._put(subject, each, now_ns)
             if each.protocol.rounds != each.round:
                 each.round = each.protocol.rounds

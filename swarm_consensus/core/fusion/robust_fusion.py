@@ -153,6 +153,8 @@ class RobustFusion(FusedSubjects[_Estimate]):
                 self._begin(subject, policy)
         news: list[str] = []
         for subject, each in self._works.items():
+            # The log may have tuned the policy.
+            each.policy = self._deciding.policy(subject) or each.policy
             own = self._deciding.own_evidence(subject, now_ns)
             if own is None:
                 each.protocol.put(None)

@@ -269,6 +269,7 @@ class RobotRuntime:
             incarnation=incarnation,
             nonce=nonce & ~DIRECT_BIT,
             now_ns=now_ns,
+            boot_index=self._raft.last_index,
             random=random,
             storage=storage,
             records=records,

@@ -11,7 +11,12 @@ import msgspec
 
 from swarm_consensus.core.comparison.installed import INSTALLED
 from swarm_consensus.core.decisions.gossip import gossip_problem, liars_problem
-from swarm_consensus.core.decisions.policy import Policy, expiry_problem, quorum_of
+from swarm_consensus.core.decisions.policy import (
+    Policy,
+    evidence_age_limit_ns,
+    expiry_problem,
+    quorum_of,
+)
 from swarm_consensus.core.decisions.rule_names import is_entry_point, rule_problem
 from swarm_consensus.core.decisions.settings import SUBJECT_PREFIX, SubjectSettings
 from swarm_consensus.core.decisions.types import Gossip, Level
@@ -111,9 +116,7 @@ def policy_from(name: str, given: SubjectSettings, robots: int) -> Policy:
         raise ValueError(f'{place}.liars {problem}')
     if given.expires_after_ns and (problem := expiry_problem(level, given.revise)):
         raise ValueError(f'{place}.expires_after {problem}')
-    # Sums tell only that their beliefs are unexpired, so these must expire before the decision.
-    lifetime_ns = given.expires_after_ns // (2 if gossip is Gossip.AVERAGING else 1)
-    age_limits_ns = filter(None, (given.evidence_age_max_ns, lifetime_ns))
+    age_max_ns = evidence_age_limit_ns(given.evidence_age_max_ns, given.expires_after_ns, gossip)
     return Policy(
         name=name,
         labels=labels,
@@ -125,7 +128,7 @@ def policy_from(name: str, given: SubjectSettings, robots: int) -> Policy:
         deadline_ns=given.deadline_ns,
         decide_at_deadline=given.on_deadline == 'decide',
         revise=given.revise == 'on_change',
-        evidence_age_max_ns=min(age_limits_ns, default=0),
+        evidence_age_max_ns=age_max_ns,
         fusion=given.fusion,
         support=given.support,
         half_life_ns=given.half_life_ns,

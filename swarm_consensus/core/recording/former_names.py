@@ -65,6 +65,8 @@ FORMER_QUALIFIED_NAMES = {
 FORMER_TEXTS = {
     # Release 0.4 had no such field in `ScoutNotification`.
     ', blocked=None)': ')',
+    # Release 0.5 had no such field in `EvidenceNotification`.
+    ', tuned_policy=None)': ')',
     'told how it fares, and does no longer': 'no longer publishes on inference_status',
     'none has come since this robot': 'none has come on the topic belief since this robot',
     'is no voter that is heard': 'is not a reachable voter',

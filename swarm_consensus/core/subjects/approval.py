@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Callable, Collection
 
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.electorate import STRICTER, Electorate, applies_to_pool, carried
@@ -18,6 +18,7 @@ def approved(
     *,
     subjects: Subjects,
     own: Policy,
+    tuned: Callable[[Policy], Policy],
     file_labels: tuple[str, ...],
     current: Decision | None,
     alive: Collection[str],
@@ -26,6 +27,7 @@ def approved(
     """
     Return this robot's verdict as far as a majority of the voters supports it.
 
+    :param tuned: returns the policy of a voter's file as the log has changed it.
     :param file_labels: the labels of `own` in swarm.yaml.
     :param current: the committed decision that the verdict would replace.
     :returns: None while a policy requires waiting; a verdict with the status NO_QUORUM if the
@@ -34,7 +36,8 @@ def approved(
     if voters.settled:
         return verdict
     verdicts: list[tuple[Verdict | None, int]] = []
-    for policy, count in voters.tally(subject, own):
+    for announced, count in voters.tally(subject, own):
+        policy = None if announced is None else tuned(announced)
         if policy is not None and policy.labels == file_labels:
             # Peers announce the labels of their file, and the log changes them on all robots.
             policy = replace(policy, labels=own.labels, labels_hash=own.labels_hash)

@@ -55,6 +55,7 @@ class BeliefTiming:
         if timing is None or now_ns - timing.last_ns > PAUSE_NS:
             timing = _Timing(policy)
             self._timings[policy.name] = timing
+        timing.policy = policy
         timing.last_ns = now_ns
         timing.latency_ns = belief.age_ns
         previous_ns = self._born_ns.pop(belief.subject, None)

@@ -16,10 +16,11 @@ from dataclasses import dataclass, field
 from swarm_consensus.core.base.confidence import format_confidence
 from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.decisions.electorate import ALONE, Electorate
-from swarm_consensus.core.decisions.policy import Policies, Policy
+from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.subjects import EvidenceResult, Subjects
 from swarm_consensus.core.decisions.summary import BeliefBounds
 from swarm_consensus.core.decisions.table import Fused
+from swarm_consensus.core.decisions.tuning import PoliciesInForce
 from swarm_consensus.core.decisions.types import (
     Command,
     Decision,
@@ -45,7 +46,7 @@ from swarm_consensus.core.subjects.support import DecisionSupport, Support, is_p
 SUBJECT_CHARACTERS_MAX = 256
 UNCONFIRMED = 'no quorum of voters is heard whose policy this evidence meets'
 
-EvidenceListener = Callable[[Decision, tuple[str, ...], Iterable[Vote], bool], None]
+EvidenceListener = Callable[[Decision, Policy, Iterable[Vote], bool], None]
 
 
 @dataclass(slots=True)
@@ -65,10 +66,11 @@ class DecisionCoordinator:
     Coordinator of one robot's subjects.
 
     :param request_ids: id generator for this robot's own proposals.
+    :ivar policies: the policies in force; the log may change those of swarm.yaml.
     :ivar subjects: the open subjects and their evidence.
     :ivar support: when evidence last supported each decision.
     :ivar sight: tracks whether this robot's beliefs are accepted, and if not, why.
-    :ivar on_evidence: called with each decision, its labels, its votes and whether it was made from
+    :ivar on_evidence: called with each decision, its policy, its votes and whether it was made from
         exactly these votes; None if no feature wants them.
     :ivar on_seen: called with the subject and the time of each belief at the level COMMITTED.
     :ivar in_use: returns whether a feature still needs an instance, which `keep` then spares.
@@ -85,16 +87,15 @@ class DecisionCoordinator:
     ) -> None:
         self._config = config
         self._state = state
-        # The policies of swarm.yaml, and those in force, whose labels a pushed model may change.
         self._configured = {policy.name: policy for policy in config.policies}
-        self._policies = Policies(config.policies)
+        self.policies = PoliciesInForce(config.policies, len(config.robots))
         self._attempts = CommitAttempts(config, state, request_ids)
         self._fused = FusedAnswers(config.robot)
         self._recent = RecentEvidence()
         self._agreed: AgreedSide | None = None
-        self.subjects = Subjects(self._policies, config.subjects_open_max)
+        self.subjects = Subjects(self.policies, config.subjects_open_max)
         self.support = DecisionSupport(
-            self._policies,
+            self.policies,
             grace_ns=2 * config.belief_resend_ns,
             decision=self.current,
             describe=self._describe,
@@ -102,7 +103,7 @@ class DecisionCoordinator:
         self.dropped: Counter[str] = Counter()
         self.weight = config.weight
         self.partial = False
-        self.sight = BeliefHealth(config, self._policies)
+        self.sight = BeliefHealth(config, self.policies)
         self.on_evidence: EvidenceListener | None = None
         self.on_seen: Callable[[str, int], None] = lambda subject, now_ns: None
         self.in_use: Callable[[str], bool] = lambda subject: False
@@ -119,11 +120,11 @@ class DecisionCoordinator:
 
     def policy(self, subject: str) -> Policy | None:
         """Return the policy that applies to a subject."""
-        return self._policies.find(subject)
+        return self.policies.find(subject)
 
     def level(self, subject: str) -> Level:
         """Return a subject's decision level; COMMITTED if it has no policy."""
-        policy = self._policies.find(subject)
+        policy = self.policies.find(subject)
         return Level.COMMITTED if policy is None else policy.level
 
     def current(self, subject: str) -> Decision | None:
@@ -143,7 +144,7 @@ class DecisionCoordinator:
 
     def is_final(self, subject: str) -> bool:
         """Return whether evidence can no longer change a subject's decision."""
-        policy = self._policies.find(subject)
+        policy = self.policies.find(subject)
         if policy is None or policy.follows:
             return False
         current = self.current(subject)
@@ -158,7 +159,7 @@ class DecisionCoordinator:
 
     def wants(self, subject: str) -> bool:
         """Return whether this robot accepts peers' evidence on a subject."""
-        policy = self._policies.find(subject)
+        policy = self.policies.find(subject)
         if policy is None or not policy.labels or not self.has_table(policy):
             return False
         return policy.gossip is not Gossip.AVERAGING and not self.is_final(subject)
@@ -173,10 +174,11 @@ class DecisionCoordinator:
 
     def relabel(self, policy: Policy, now_ns: int) -> None:
         """Use a policy with other labels. Its evidence is dropped, so no decision mixes both."""
-        if policy == self._policies.find(policy.name):
+        if policy == self.policies.untuned[policy.name]:
             return
-        self._policies.put(policy)
-        for subject in [name for name in self.subjects.open if self.policy(name) is policy]:
+        self.policies.put(policy)
+        tuned = self.policy(policy.name)
+        for subject in [name for name in self.subjects.open if self.policy(name) is tuned]:
             self._attempts.end(subject)
             self.subjects.close(subject, barred_ns=now_ns)
 
@@ -198,7 +200,7 @@ class DecisionCoordinator:
     def _offer(
         self, evidence: RobotEvidence, now_ns: int, bounds: BeliefBounds | None
     ) -> EvidenceResult:
-        policy = self._policies.find(evidence.subject)
+        policy = self.policies.find(evidence.subject)
         if policy is not None and policy.level is Level.AGREED:
             weight = self.agreed_weight(evidence.robot)
             if weight is None or not self.has_table(policy):
@@ -233,7 +235,7 @@ class DecisionCoordinator:
 
     def note_evidence(self, subject: str, now_ns: int) -> None:
         """Record that a robot observes a subject, whether or not its belief counts."""
-        policy = self._policies.find(subject)
+        policy = self.policies.find(subject)
         if policy is None:
             return
         if policy.level is Level.COMMITTED:
@@ -284,7 +286,7 @@ class DecisionCoordinator:
 
     def _evaluate(self, subject: str, evaluation: _Evaluation) -> None:
         now_ns = evaluation.now_ns
-        policy = self._policies.find(subject)
+        policy = self.policies.find(subject)
         assert policy is not None
         current = None if policy.level is Level.FUSED else self.current(subject)
         is_settled = self.subjects.is_settled(subject, now_ns, evaluation.alive)
@@ -334,7 +336,7 @@ class DecisionCoordinator:
 
     def _prolong(self, subject: str, now_ns: int) -> None:
         """Let the remaining beliefs support a decision, after the oldest has expired."""
-        policy = self._policies.find(subject)
+        policy = self.policies.find(subject)
         if policy is not None and self.support.can_expire(subject):
             self._note_support(subject, policy, now_ns)
 
@@ -386,7 +388,7 @@ class DecisionCoordinator:
         self, subject: str, verdict: Verdict, current: Decision | None, evaluation: _Evaluation
     ) -> Verdict | None:
         now_ns = evaluation.now_ns
-        own = self._policies.find(subject)
+        own = self.policies.find(subject)
         assert own is not None
         if own.level not in evaluation.electorates:
             evaluation.electorates[own.level] = self.electorate(own.level, now_ns)
@@ -396,6 +398,7 @@ class DecisionCoordinator:
             evaluation.electorates[own.level],
             subjects=self.subjects,
             own=own,
+            tuned=self.policies.tuned,
             file_labels=self._configured[own.name].labels,
             current=current,
             alive=evaluation.alive,
@@ -481,7 +484,7 @@ class DecisionCoordinator:
     def decided(self, decision: Decision, now_ns: int) -> Decision | None:
         """Process a new agreed or committed decision, and return the answer to publish, if any."""
         subject = decision.subject
-        policy = self._policies.find(subject)
+        policy = self.policies.find(subject)
         if policy is None or not policy.labels:
             return decision
         if is_proposed(decision):
@@ -508,10 +511,10 @@ class DecisionCoordinator:
         )
 
     def _report_evidence(self, decision: Decision, votes: tuple[Vote, ...], *, exact: bool) -> None:
-        policy = self._policies.find(decision.subject)
+        policy = self.policies.find(decision.subject)
         assert policy is not None
         if self.on_evidence is not None:
-            self.on_evidence(decision, policy.labels, votes, exact)
+            self.on_evidence(decision, policy, votes, exact)
 
     def _doubt(self, subject: str, status: Status, voters: Collection[str]) -> str:
         """Describe whose evidence is missing from a low-confidence answer."""

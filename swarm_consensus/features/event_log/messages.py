@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Vote
 from swarm_consensus.core.runtime_types.feature_values import FeatureInput, FeatureOutput
 from swarm_consensus.features.event_log.protocol.holders import ReplicationView
@@ -49,12 +50,14 @@ class EvidenceNotification(FeatureOutput):
 
     :param exact: whether the decision was made from exactly these votes. Otherwise another robot
         made it, possibly from older or newer votes.
+    :param tuned_policy: the policy of the decision, if the log has changed that of swarm.yaml.
     """
 
     decision: Decision
     labels: tuple[str, ...]
     votes: tuple[Vote, ...]
     exact: bool
+    tuned_policy: Policy | None = None
 
 
 @value

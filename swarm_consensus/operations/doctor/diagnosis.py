@@ -17,6 +17,7 @@ from swarm_consensus.operations.doctor.nav2 import examine_nav2
 from swarm_consensus.operations.doctor.network.examine import examine_network
 from swarm_consensus.operations.doctor.nodes import examine_nodes
 from swarm_consensus.operations.doctor.observation import Observation
+from swarm_consensus.operations.doctor.policies import examine_policies
 from swarm_consensus.operations.doctor.station import (
     examine_station,
     unlisted_robots,
@@ -86,6 +87,7 @@ def diagnose(swarm: Swarm | None, observation: Observation, shell: Mapping[str, 
         examine_machines(swarm, view, statuses, observation.storage),
         examine_nodes(swarm, view, statuses),
         examine_nav2(statuses),
+        examine_policies(swarm, view, statuses, observation.policies),
         _examine_file(swarm, view, shell),
     )
     found = causes([x for each in results for x in each.findings], network, absent, view)

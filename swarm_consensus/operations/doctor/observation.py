@@ -5,15 +5,17 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 import time
 
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.features.tuning.messages import PolicyListing
 from swarm_consensus.operations.doctor.examination import LISTEN_MIN_S, Scope, absent_robots
 from swarm_consensus.operations.doctor.machines import LocalStorage, observe_storage
 from swarm_consensus.operations.doctor.network.examine import NetworkObservation, observe_network
 from swarm_consensus.operations.doctor.nodes import is_of_swarm, silent_nodes, waiting_robots
+from swarm_consensus.operations.doctor.policies import PolicyCollector
 from swarm_consensus.operations.doctor.station import unlisted_robots
 from swarm_consensus.operations.doctor.statuses import NodeStatus, StatusCollector
 from swarm_consensus.views.live.listener import Listener
@@ -39,6 +41,7 @@ class Observation:
     :param own_graph_findings: the findings on the graph of this machine's robots. They are
         collected only if a station is used and a robot is absent.
     :param network: None if the network was not surveyed.
+    :param policies: the policies in force on each robot that has told them.
     """
 
     swarm: str
@@ -48,6 +51,7 @@ class Observation:
     own_graph_findings: tuple[Finding, ...]
     storage: LocalStorage
     network: NetworkObservation | None
+    policies: Mapping[str, PolicyListing] = field(default_factory=dict)
 
 
 def observe(
@@ -81,7 +85,12 @@ def observe(
         if own_domain is not None and absent_robots(swarm, look()[0]):
             # A robot whose link is down can report that only on its own graph.
             local = stack.enter_context(Listener(name, domain_id=own_domain))
-        while time.monotonic() < deadline_s and not _is_complete(swarm, *look()):
+        policies = PolicyCollector(listener, swarm)
+        while time.monotonic() < deadline_s:
+            view, statuses = look()
+            awaits_policies = policies.ask(statuses)
+            if not awaits_policies and _is_complete(swarm, view, statuses):
+                break
             time.sleep(_POLL_S)
         network = probing.result()
         view, statuses = look()
@@ -94,6 +103,7 @@ def observe(
         own_graph_findings=own_graph_findings,
         storage=observe_storage(swarm, statuses),
         network=network,
+        policies=policies.listings,
     )
 
 

@@ -13,9 +13,11 @@ from swarm_consensus.core.raft.entry import EntryKind, Restored
 from swarm_consensus.core.runtime_types.events import Output, StatusReport
 from swarm_consensus.core.state.commands import COMMANDS, KeyValueCommand
 from swarm_consensus.core.subjects.messages import DecisionMade, DecisionReadResponse
+from swarm_consensus.features.tuning.protocol import TuningCommand
 from swarm_consensus.simulation.cameras.answers import AnswerChecker
 from swarm_consensus.simulation.cameras.plan import CONNECT_NS, CameraPlan, CameraScene
 from swarm_consensus.simulation.cameras.retention import RetentionChecker
+from swarm_consensus.simulation.cameras.tuning import check_policy
 from swarm_consensus.simulation.checks.facts import InvariantBroken
 from swarm_consensus.simulation.observer import Observer
 from swarm_consensus.simulation.probe import Probe
@@ -78,6 +80,9 @@ class CameraChecker(Observer):
                 self._kept[subject].read(now_ns, self._scene, robot, answer)
                 self._answers[subject].read(now_ns, robot, answer)
                 self._check_epochs(now_ns, robot)
+                if self._plan.tuned:
+                    check_policy(self._probes[robot], self._plan)
+                    self.totals['tuned policies'] += 1
             elif isinstance(output, StatusReport):
                 self._check_findings(now_ns, robot, output.status.findings)
 
@@ -89,8 +94,8 @@ class CameraChecker(Observer):
             if entry.kind is not EntryKind.COMMAND:
                 continue
             command = COMMANDS.decode(entry.data)
-            # The swarm stores its format and its voters as keys, whatever the cameras see.
-            if not isinstance(command, KeyValueCommand):
+            # The swarm stores its format and its voters as keys. Like tunings, they ignore scenes.
+            if not isinstance(command, KeyValueCommand | TuningCommand):
                 raise InvariantBroken('no writes', f'{robot} logs {command} in a steady scene')
 
     def _check_epochs(self, now_ns: int, robot: str) -> None:

@@ -20,6 +20,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Level
 from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.core.runtime_types.profile import Profile
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.features.agreed.settings import AgreedSettings
 
@@ -31,6 +32,8 @@ NOISY_OUTPUTS = 6
 # Each period is shorter than the nominal one by up to this fraction, so that phases drift.
 JITTER = 0.05
 FIRST_SCENE_NS = 2 * SECOND
+# Additional time before the first scene, to agree on the format and commit a tuning.
+TUNE_NS = 8 * SECOND
 TROUBLED_NS = SECOND
 # Time for a belief to reach all peers, also after a boot, a reconnection or a loss.
 CONNECT_NS = 1_200 * MILLISECOND
@@ -97,6 +100,7 @@ class CameraPlan:
     :param loss: fraction of IP packets lost, in all scenes.
     :param troubled: whether scenes may begin with random faults.
     :param slow_ticks: whether ticks and heartbeats are rarer than by default, which saves CPU time.
+    :param tuned: whether the robots' file has another policy, which the log replaces by `policy`.
     """
 
     policy: Policy
@@ -106,6 +110,7 @@ class CameraPlan:
     troubled: bool
     slow_ticks: bool
     scenes: tuple[CameraScene, ...] = ()
+    tuned: bool = False
 
     @property
     def cycle_ns(self) -> int:
@@ -127,15 +132,24 @@ class CameraPlan:
             swarm='cameras',
             robot=robots[0],
             robots=robots,
-            policies=(self.policy,),
+            policies=(_loosened(self.policy) if self.tuned else self.policy,),
             # A robot that boots alone would otherwise stay passive for most of a scene.
             name_probe_ns=0,
         )
+        if self.tuned:
+            # A tuning takes the keys that its request omits from the file.
+            keys = Profile(settings={f'subjects.{self.policy.name}.fusion': self.policy.fusion})
+            common = replace(common, profile=keys)
         if self.slow_ticks:
             common = replace(common, tick_ns=100 * MILLISECOND, heartbeat_ticks=2, election_ticks=7)
         if self.policy.level is Level.AGREED:
             common = common.having(AgreedSettings(faults=(len(robots) - 1) // 2))
         return [replace(common, robot=robot) for robot in robots]
+
+
+def _loosened(policy: Policy) -> Policy:
+    """Return a policy whose answers the checker of the given one rejects."""
+    return replace(policy, confidence=0.3, correlation=0.0, quorum=1)
 
 
 def draw(seed: int) -> CameraPlan:
@@ -164,6 +178,7 @@ def draw(seed: int) -> CameraPlan:
         loss=loss,
         troubled=random.random() < 0.3,
         slow_ticks=seed % 10 != 0,
+        tuned=seed % 7 == 5,
     )
     if not policy.follows and random.random() < 0.5:
         # A final decision counts a slow robot only if the policy waits for it.
@@ -220,7 +235,8 @@ def _draw_scene(random: Random, plan: CameraPlan) -> CameraScene:
     groups = {'cut': (others, victims), 'down': (others,)}.get(fault, (robots,))
     outputs = {subject: _draw_outputs(random, plan, subject) for subject in plan.subjects}
 
-    begin_ns = plan.scenes[-1].end_ns if plan.scenes else FIRST_SCENE_NS
+    first_ns = FIRST_SCENE_NS + (TUNE_NS if plan.tuned else 0)
+    begin_ns = plan.scenes[-1].end_ns if plan.scenes else first_ns
     calm_ns = begin_ns + (TROUBLED_NS if plan.troubled and plan.scenes else 0)
     informed_ns = calm_ns + CONNECT_NS + plan.cycle_ns
     replaced_ns = max(informed_ns, calm_ns + policy.evidence_age_max_ns)

@@ -12,6 +12,7 @@ from swarm_consensus.core.subjects.messages import BeliefSeen, DecisionReadReque
 from swarm_consensus.simulation import plan as storm_plan
 from swarm_consensus.simulation.cameras.checker import CameraChecker
 from swarm_consensus.simulation.cameras.plan import JITTER, CameraPlan, CameraScene, draw
+from swarm_consensus.simulation.cameras.tuning import schedule_tunings
 from swarm_consensus.simulation.in_process import CachingCodec
 from swarm_consensus.simulation.nemesis import SOURCES, Nemesis
 from swarm_consensus.simulation.network import Faults
@@ -66,6 +67,8 @@ class CameraRun:
         :raises InvariantBroken: an answer is wrong.
         """
         world = self.world
+        if self._plan.tuned:
+            schedule_tunings(world, self._plan, Random(f'{self._seed}/tunings'))
         world.run(self._plan.scenes[0].begin_ns)
         for robot, camera in self._plan.cameras.items():
             self._note(f'{robot} has {camera}')

@@ -32,6 +32,8 @@ ELSEWHERE |= {f'swarm.controls.{x}_location' for x in ('add', 'move', 'remove')}
 ELSEWHERE |= {'swarm.controls.park_all', 'swarm.controls.release', 'swarm.tasks.confirm'}
 # These share one service and need inference nodes. test_push.py repeats a request id.
 ELSEWHERE |= {f'swarm.rollout.{x}' for x in ('push', 'cancel', 'roll_back')}
+# These share one service. test_tuned_policies.py repeats a request id.
+ELSEWHERE |= {f'swarm.policies.{x}' for x in ('tune', 'undo', 'reset')}
 
 
 def changes(swarm, leases=(0, 0), steps=''):

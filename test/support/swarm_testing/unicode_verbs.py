@@ -88,6 +88,7 @@ COMMANDS: dict[str, dict[str, str]] = {
     'tasks resolve': {'task': NEW, 'load': 'delivered'},
     'top': {},
     'transfer': {},
+    'tune': {'swarm_file': 'missing.yaml'},
     'up': {'file': 'swarm.yaml'},
 }
 

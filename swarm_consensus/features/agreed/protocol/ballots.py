@@ -11,6 +11,7 @@ from typing import Annotated
 
 from swarm_consensus.core.base.bounds import SIGNED, Bounds
 from swarm_consensus.core.base.values import replace, value
+from swarm_consensus.core.decisions.tuning import PolicyTuning
 from swarm_consensus.core.decisions.types import ANY_REVISION, Decision, Level, Status
 
 REASON_CHARACTERS_MAX = 1024
@@ -61,6 +62,14 @@ class Ballot:
     def spoke(self) -> bool:
         """Return whether the ballot contains evidence or a proposal."""
         return bool(self.log_likelihood) or self.proposes
+
+
+@value
+class TunedBallot:
+    """The input of a robot whose log has tuned the subject (format 30)."""
+
+    ballot: Ballot
+    tuning: PolicyTuning
 
 
 @value

@@ -14,10 +14,16 @@ from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.rule_names import POOLS, is_entry_point
 from swarm_consensus.core.decisions.table import AgreedRule
 from swarm_consensus.core.decisions.types import Level, RobotEvidence, Status, Vote
-from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, RequestEnd
+from swarm_consensus.features.agreed.protocol.ballots import (
+    Ballot,
+    EpochOutcome,
+    RequestEnd,
+    TunedBallot,
+)
 from swarm_consensus.features.agreed.protocol.quorum import QuorumSizes
 from swarm_consensus.features.agreed.protocol.rules import Court, has_evidence, judge
 from swarm_consensus.features.agreed.runtime.outcomes import ballot_of
+from swarm_consensus.features.agreed.runtime.tuning import EpochBallots, epoch_ballots
 
 ResultT = TypeVar('ResultT')
 
@@ -56,7 +62,7 @@ def prevailing(
 
 
 def split_outcome(
-    ballots: Mapping[str, Ballot | None], before: EpochOutcome, epoch: int
+    ballots: Mapping[str, Ballot | None], before: EpochOutcome, epoch: int, reason: str = SPLIT
 ) -> EpochOutcome:
     """Return the outcome of an epoch on which the policies disagree; it depends on none of them."""
     requests = tuple(
@@ -64,7 +70,7 @@ def split_outcome(
         for robot, ballot in ballots.items()
         if ballot is not None and ballot.request_id
     )
-    return replace(before, epoch=epoch, status=Status.UNDECIDED, reason=SPLIT, requests=requests)
+    return replace(before, epoch=epoch, status=Status.UNDECIDED, reason=reason, requests=requests)
 
 
 class BallotJudge:
@@ -92,7 +98,16 @@ class BallotJudge:
 
     def ballot(self, value: bytes) -> Ballot | None:
         """Decode the ballot in an input, or return None if it is invalid."""
-        return ballot_of(value, self._value_bytes_max)
+        cast = ballot_of(value, self._value_bytes_max)
+        return cast.ballot if isinstance(cast, TunedBallot) else cast
+
+    def ballots(self, vector: Sequence[bytes | None]) -> EpochBallots:
+        """Decode the agreed inputs of an epoch."""
+        inputs = {
+            robot: None if value is None else ballot_of(value, self._value_bytes_max)
+            for robot, value in zip(self._robots, vector, strict=True)
+        }
+        return epoch_ballots(inputs, self._thresholds.honest)
 
     def leading(self, policy: Policy, ballots: Mapping[str, Ballot]) -> EpochOutcome:
         """Return the provisional outcome of some ballots, ignoring the quorum."""

@@ -13,7 +13,7 @@ from dataclasses import replace
 from swarm_consensus.core.decisions.types import Status
 from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
-from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome
+from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, TunedBallot
 
 # Maximum serialized size of an outcome, excluding the decided value.
 OUTCOME_OVERHEAD_BYTES = 12_000
@@ -24,18 +24,21 @@ REQUEST_ID_BYTES_MAX = 100
 # Length to which the reason is truncated if the outcome is too large.
 _SHORT_REASON_CHARACTERS = 100
 
-# Input and output of an agreement; each is the only type in its codec.
-BALLOTS: Codec[Ballot] = Codec({1: Ballot})
+# Input and output of an agreement.
+BALLOTS: Codec[Ballot | TunedBallot] = Codec({1: Ballot, 2: TunedBallot})
 OUTCOMES: Codec[EpochOutcome] = Codec({1: EpochOutcome})
 
 
-def ballot_of(data: bytes, value_bytes_max: int) -> Ballot | None:
+def ballot_of(data: bytes, value_bytes_max: int) -> Ballot | TunedBallot | None:
     """Decode a ballot; return None if it is malformed or its value is too large."""
     try:
-        ballot = BALLOTS.decode(data)
+        cast = BALLOTS.decode(data)
     except MalformedError:
         return None
-    return ballot if len(ballot.value) <= value_bytes_max else None
+    if isinstance(cast, TunedBallot) and cast.tuning.problem:
+        return None
+    ballot = cast.ballot if isinstance(cast, TunedBallot) else cast
+    return cast if len(ballot.value) <= value_bytes_max else None
 
 
 def within_bounds(

@@ -196,6 +196,12 @@ class AgreedSubject:
 
     # -- rounds ------------------------------------------------------------------------------------
 
+    def retune(self, policy: Policy) -> None:
+        """Use the policy in force. Evidence that did not meet another one is tried again."""
+        if policy is not self.policy and self.belief is not None:
+            self.belief.tried = 0
+        self.policy = policy
+
     def open_round(self, now_ns: int) -> None:
         """Start the deadline for this robot's belief, unless it already runs."""
         if self.first_ns is None and self.belief is not None:

@@ -20,9 +20,10 @@ from collections.abc import Callable, Collection
 from dataclasses import replace
 from functools import partial
 
-from swarm_consensus.core.decisions.policy import Policies, Policy
+from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.rule_names import MIDDLES, is_entry_point
 from swarm_consensus.core.decisions.subjects import EvidenceResult
+from swarm_consensus.core.decisions.tuning import tuned_policy
 from swarm_consensus.core.decisions.types import (
     LIVE_FORMAT,
     Decision,
@@ -42,7 +43,12 @@ from swarm_consensus.core.subjects.messages import (
 )
 from swarm_consensus.core.transport.errors import MalformedError
 from swarm_consensus.features.agreed.protocol.agreement import Agreement
-from swarm_consensus.features.agreed.protocol.ballots import Ballot, EpochOutcome, in_force
+from swarm_consensus.features.agreed.protocol.ballots import (
+    Ballot,
+    EpochOutcome,
+    TunedBallot,
+    in_force,
+)
 from swarm_consensus.features.agreed.protocol.census import life_of
 from swarm_consensus.features.agreed.protocol.effects import CaughtUp, Decided
 from swarm_consensus.features.agreed.runtime.beliefs import Beliefs, belief_problem
@@ -58,6 +64,7 @@ from swarm_consensus.features.agreed.runtime.requests import AgreedRequests
 from swarm_consensus.features.agreed.runtime.retention import Retention
 from swarm_consensus.features.agreed.runtime.subject import AgreedSubject, is_final
 from swarm_consensus.features.agreed.runtime.tables import AgreedTables
+from swarm_consensus.features.agreed.runtime.tuning import SWITCHING
 
 _NOTHING = EpochOutcome(epoch=0)
 
@@ -84,7 +91,7 @@ class AgreedSubjects:
     ) -> None:
         self._format_in_force = format_in_force
         self._config = config
-        self._policies = Policies(config.policies)
+        self._policies = deciding.policies
         self._agreement = agreement
         self.dropped = deciding.dropped
         self._sight = deciding.sight
@@ -276,6 +283,7 @@ class AgreedSubjects:
             agreed = self._subjects.get(subject)
             if agreed is None:
                 continue
+            agreed.retune(self._policies.find(subject) or agreed.policy)
             outcome = self._outcome(subject)
             if not self._agreement.has_room(subject):
                 self._requests.refuse_all(agreed, limit_reason(self._agreement), now_ns, outputs)
@@ -322,7 +330,9 @@ class AgreedSubjects:
         ballot, mine = agreed.ballot(now_ns, outcome)
         if agreed.policy.labels and self._format_in_force() >= LIVE_FORMAT:
             ballot = ballot.with_check()
-        self._agreement.propose(subject, epoch, BALLOTS.encode(ballot))
+        tuning = self._policies.tunings.get(agreed.policy.name)
+        cast = ballot if tuning is None else TunedBallot(ballot, tuning)
+        self._agreement.propose(subject, epoch, BALLOTS.encode(cast))
         agreed.mine[epoch] = replace(mine, begun_ns=agreed.opened.pop(epoch, now_ns))
         agreed.put_ns = now_ns
         if mine.request_id:
@@ -392,15 +402,19 @@ class AgreedSubjects:
         """Evaluate the ballots of an epoch and settle it."""
         policy = self._policies.find(ended.subject)
         assert policy is not None
-        ballots = {
-            robot: None if value is None else self._judge.ballot(value)
-            for robot, value in zip(self._robots, ended.vector, strict=True)
-        }
+        # The outcome must not depend on how far this robot has applied the log.
+        policy = self._policies.untuned[policy.name]
+        cast = self._judge.ballots(ended.vector)
+        ballots = cast.ballots
+        tuned = partial(tuned_policy, tuning=cast.tuning, robots=len(self._robots))
         before = self._outcome(ended.subject)
         voters = self._deciding.electorate(Level.AGREED, now_ns)
         judged = partial(self._judge.judged, ballots=ballots, before=before, epoch=ended.epoch)
         split = split_outcome(ballots, before, ended.epoch)
-        found = prevailing(ended.subject, policy, voters, judged, split)
+        if cast.is_trusted:
+            found = prevailing(ended.subject, policy, voters, lambda p: judged(tuned(p)), split)
+        else:
+            found = split_outcome(ballots, before, ended.epoch, SWITCHING)
         if found is None:
             self._deferred[ended.subject] = ended
             return
@@ -417,11 +431,13 @@ class AgreedSubjects:
         if (report := self._deciding.on_evidence) and outcome.decided_epoch > before.decided_epoch:
             decision = in_force(ended.subject, outcome)
             if decision and (votes := self._judge.votes(policy, ballots)):
-                report(decision, policy.labels, votes, True)
+                report(decision, tuned(policy), votes, True)
         belief = self._beliefs.get(ended.subject)
-        if belief is not None:
+        if belief is not None and cast.is_trusted:
             met = partial(self._judge.met, ballots=ballots, before=before, outcome=outcome)
-            belief.met = prevailing(ended.subject, policy, voters, met, '') or ''
+            belief.met = (
+                prevailing(ended.subject, policy, voters, lambda p: met(tuned(p)), '') or ''
+            )
             belief.met_until_ns = now_ns + 2 * self._config.belief_resend_ns
 
     def _note_evidence(

@@ -87,7 +87,15 @@ class AgreedTables:
         # A user's rule may depend on more than the beliefs.
         if policy is None or not deciding.has_table(policy) or is_entry_point(policy.fusion):
             return False
-        return not deciding.policies_differ or deciding.electorate(Level.AGREED, now_ns).settled
+        if not deciding.policies_differ:
+            return True
+        voters = deciding.electorate(Level.AGREED, now_ns)
+        if voters.settled or policy.name not in deciding.policies.tunings:
+            return voters.settled
+        # The files may differ only in keys that the log overrides.
+        tally = voters.tally(subject, policy)
+        tuned = deciding.policies.tuned
+        return voters.carries(sum(n for other, n in tally if other and tuned(other) == policy))
 
     def note_support(self, subject: str, agreed: AgreedSubject, outcome: EpochOutcome) -> None:
         """Without a table, take the age of a decision's evidence to be the largest allowed."""

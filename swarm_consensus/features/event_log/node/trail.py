@@ -65,7 +65,7 @@ def evidence_append(
 ) -> RecordAppend:
     """Return the append request that records a decision."""
     decision = news.decision
-    policy = Policies(config.policies).find(decision.subject)
+    policy = news.tuned_policy or Policies(config.policies).find(decision.subject)
     assert policy is not None
     # With averaging, only the number of voters is known.
     missing = sorted({*config.robots} - {*decision.voters}) if decision.voters else []

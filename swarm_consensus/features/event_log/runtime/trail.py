@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.policy import Policy
 from swarm_consensus.core.decisions.types import Decision, Vote
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature
@@ -70,9 +71,10 @@ class EventLogTrail(Feature):
             self._news.clear()
 
     def _decided(
-        self, decision: Decision, labels: tuple[str, ...], votes: Iterable[Vote], exact: bool
+        self, decision: Decision, policy: Policy, votes: Iterable[Vote], exact: bool
     ) -> None:
-        self._news.append(EvidenceNotification(decision, labels, tuple(votes), exact))
+        tuned = None if policy == self._core.deciding.policies.untuned[policy.name] else policy
+        self._news.append(EvidenceNotification(decision, policy.labels, tuple(votes), exact, tuned))
 
     def _touched(self, names: Iterable[str]) -> None:
         """Collect the new history events of the named missions."""

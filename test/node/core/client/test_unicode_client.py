@@ -45,6 +45,7 @@ SHAPES: dict[str, Callable[[str], object]] = {
     'Mapping[str, bytes | str] | None': lambda text: {text: text},
     'Mapping[str, int] | None': lambda text: {text: 0},
     'Mapping[str, ArrayLike]': lambda text: {text: [1.0]},
+    'Mapping[str, Mapping[str, float | str]]': lambda text: {text: {text: text}},
 }
 
 

@@ -20,6 +20,7 @@ from swarm_testing.released import (
     sources_of,
 )
 from swarm_testing.robot_processes import LABELS, RobotProcesses
+from swarm_testing.smoke_swarms import run_command
 from swarm_testing.swarm_probe import SwarmProbe
 
 from swarm_consensus.cli.main import main
@@ -116,6 +117,7 @@ def test_rolling_upgrade_and_downgrade_lose_no_proposal(
             run_anew(robot, None)
         load.run_for(50)
         assert formats() == {str(old_format)}
+        assert 'older release' in run_command('swarm tune --undo --robot robot_1', 1)
         for robot in ('robot_2', 'robot_1'):
             run_anew(robot, old)
         for robot in swarm.names:

@@ -18,6 +18,8 @@ from swarm_consensus.features.rollout.protocol.values import (
     PushFile,
     RollBack,
 )
+from swarm_consensus.features.tuning.messages import TuningRequest
+from swarm_consensus.features.tuning.protocol import TuningAction
 from swarm_consensus.inference.pushed.offers import RunnerStatus
 
 OLD = ('stop', 'go')
@@ -110,6 +112,19 @@ def test_choice_and_labels_are_part_of_a_backup():
     depot.run(20)
     for robot in ROBOTS:
         believe(depot, robot, NEW)
+    assert depot.state.ledger.current('sign').choice == 'go'
+
+
+def test_new_labels_and_a_tuned_policy_hold_together():
+    depot = fleet()
+    assert depot.change(TuningRequest, TuningAction.TUNE, b'{"sign": {"quorum": "all"}}')
+    believe(depot, 'robot_3', OLD)
+    report(depot, ROBOTS, push(depot).revision)
+    for robot in ROBOTS[:2]:
+        believe(depot, robot, NEW)
+    assert depot.state.ledger.current('sign') is None
+    assert depot.change(TuningRequest, TuningAction.UNDO, b'')
+    depot.run(3)
     assert depot.state.ledger.current('sign').choice == 'go'
 
 

@@ -15,7 +15,7 @@ from swarm_consensus.core.manifest import (
 
 # The swarm uses this feature once all robots announce its format. A new feature takes the next free
 # one, and keeps it: a derived number would differ between releases.
-FORMAT = 30
+FORMAT = 31
 
 MANIFEST = Manifest(
     name='tally',

@@ -40,6 +40,7 @@ from swarm_consensus.features.tasks.protocol import book
 from swarm_consensus.features.tasks.protocol.allocation.values import Task
 from swarm_consensus.features.tasks.protocol.control_table import LOCATIONS_MAX
 from swarm_consensus.features.tasks.protocol.operations import AddTask, CancelTask
+from swarm_consensus.features.tuning import protocol as tuning
 
 TASKS = book.TASKS_MAX + book.ENDED_MAX
 CACHED = len(seen_ids.BUCKETS) * deduplication.CACHED_MAX
@@ -73,6 +74,7 @@ ROWS_MAX = {
     ],
     'DispatchImage': [TASKS + missions.MISSIONS_MAX + PRUNE_EVERY, journal.EVENTS_MAX],
     'RolloutImage': [rollout.MODELS_MAX, rollout.REPORTS_MAX],
+    'TuningImage': [tuning.SUBJECTS_MAX, tuning.UNDO_STEPS_MAX],
 }
 IMAGES = (
     *(StateImage, deduplication.ClientIdsImage, ledger.LedgerImage, store.KeyValueImage),

@@ -1,0 +1,56 @@
+"""Compares a swarm.yaml with the policies of its running robots, for `swarm check`."""
+
+from __future__ import annotations
+
+import argparse
+import sys
+from typing import Any
+
+from swarm_consensus.cli._support.swarm_file import run_with_file
+from swarm_consensus.core.cli.asking import ask
+from swarm_consensus.core.cli.printing import escaped
+from swarm_consensus.core.node.consensus_settings import folder_from
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.storage.errors import StorageError
+from swarm_consensus.core.storage.folder import holder_of
+from swarm_consensus.features.tuning.differences import policy_findings
+
+TIMEOUT_S = 5.0
+
+
+def robot_running_here(swarm: Swarm) -> str | None:
+    """Return a robot of the swarm that runs on this machine, without using the network."""
+    for robot in swarm.robots:
+        values = {'swarm': swarm.name, 'robot': robot.name, 'storage_folder': swarm.storage_folder}
+        try:
+            if holder_of(folder_from(values)):
+                return robot.name
+        except StorageError:
+            return None  # a user without a home directory runs no robot there
+    return None
+
+
+def compare_with_running(swarm: Swarm, robot: str | None, station: str) -> int:
+    """
+    Print where the file differs from a robot; return 0 only if it is known not to differ.
+
+    :param robot: None asks any.
+    :param station: name of the station's key; '' if this machine has only one.
+    """
+
+    async def compare(client: Any) -> int:
+        listing = await client.policies.list(timeout=TIMEOUT_S)
+        findings = policy_findings(swarm, listing) if listing.swarm else ()
+        warnings = [f'{listing.robot} runs other policies: {finding}' for finding in findings]
+        if not listing.status.answered:
+            warnings.append(f'the policies in force are not known: {listing.reason}')
+        for warning in warnings:
+            print(escaped(f'warning: {warning}'), file=sys.stderr)
+        if not warnings:
+            print(escaped(f'  its policies are in force on {listing.robot}'))
+        return 1 if warnings else 0
+
+    arguments = argparse.Namespace(
+        swarm_file=swarm.file, station=station, robot=robot, namespace=None, timeout=TIMEOUT_S
+    )
+    return run_with_file(lambda reaching: ask(reaching, compare), arguments)

@@ -1,0 +1,1 @@
+"""Changes the policies of running robots through the log."""

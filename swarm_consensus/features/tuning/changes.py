@@ -1,0 +1,115 @@
+"""Validates requested keys against a robot's policies, and turns them into changes for the log."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import fields
+from typing import Any
+
+import msgspec
+
+from swarm_consensus.core.decisions.policy import quorum_of
+from swarm_consensus.core.decisions.settings import SUBJECT_PARAMETERS
+from swarm_consensus.core.decisions.tuning import (
+    PoliciesInForce,
+    PolicyTuning,
+    can_switch_fusion,
+    tuned_keys,
+)
+from swarm_consensus.core.decisions.types import Gossip, Level
+from swarm_consensus.core.runtime_types.config import RuntimeConfig
+from swarm_consensus.features.agreed.settings import AgreedSettings
+from swarm_consensus.features.tuning.protocol import SubjectChange
+from swarm_consensus.features.tuning.settings import TuningSettings
+
+TUNABLE_KEYS = tuple(field.name for field in fields(PolicyTuning))
+DEFAULT_KEYS = {key.name: key.default for key in SUBJECT_PARAMETERS if key.name != 'labels'}
+QUOTED_CHARACTERS_MAX = 64
+
+
+def file_keys(config: RuntimeConfig, subject: str) -> dict[str, Any]:
+    """Return the keys of a subject with which a robot was started, except `labels`."""
+    settings = config.profile.settings
+    return {
+        key: settings.get(f'subjects.{subject}.{key}', default)
+        for key, default in DEFAULT_KEYS.items()
+    }
+
+
+def keys_in_force(config: RuntimeConfig, policies: PoliciesInForce, subject: str) -> dict[str, Any]:
+    """Return `file_keys` as the log has changed them."""
+    overrides = tuned_keys(policies.untuned[subject], policies.tunings.get(subject))
+    return file_keys(config, subject) | overrides
+
+
+def needs_restart(key: str, wanted: Any, in_force: Mapping[str, Any]) -> bool:
+    """Return whether running robots cannot change a key of a subject to another value."""
+    if key == 'fusion':
+        return not can_switch_fusion(in_force[key], wanted, Gossip(in_force['gossip']))
+    return key not in TUNABLE_KEYS
+
+
+def protected_subjects(config: RuntimeConfig) -> set[str]:
+    """Return the subjects that must withstand liars, and so take no policy from the log."""
+    agreed = config.of(AgreedSettings)
+    if not (agreed.lies and agreed.faults) or config.of(TuningSettings).tune_despite_liars:
+        return set()
+    return {policy.name for policy in config.policies if policy.level is Level.AGREED}
+
+
+def requested_changes(
+    data: bytes, config: RuntimeConfig, policies: PoliciesInForce
+) -> tuple[SubjectChange, ...]:
+    """
+    Return the changes for a JSON object of keys by subject. Keys that it omits stay as they are.
+
+    :raises ValueError: the request is invalid.
+    """
+    try:
+        subjects = msgspec.json.decode(data, type=dict[str, dict[str, int | float | str]])
+    except (msgspec.DecodeError, UnicodeDecodeError) as error:
+        raise ValueError(f'give a JSON object with the keys of each subject: {error}') from None
+    if not subjects:
+        raise ValueError('give at least one subject')
+    changes = []
+    for subject, keys in sorted(subjects.items()):
+        if subject not in policies.untuned:
+            raise ValueError(f'unknown subject {_quoted(subject)}; a new one needs a restart')
+        try:
+            changes.append(_change(subject, keys, config, policies))
+        except (ValueError, msgspec.ValidationError) as error:
+            raise ValueError(f'subjects.{subject}: {error}') from None
+    return tuple(changes)
+
+
+def _change(
+    subject: str, keys: dict[str, Any], config: RuntimeConfig, policies: PoliciesInForce
+) -> SubjectChange:
+    if subject in protected_subjects(config):
+        raise ValueError(
+            'it tolerates lying robots, and the log does not. Restart the robots with this policy, '
+            'or with `consensus: {tune_despite_liars: true}`'
+        )
+    in_force = keys_in_force(config, policies, subject)
+    for key, wanted in keys.items():
+        if key not in in_force:
+            raise ValueError(f'cannot tune {_quoted(key)}, only {", ".join(TUNABLE_KEYS)}')
+        if wanted != in_force[key] and needs_restart(key, wanted, in_force):
+            raise ValueError(f'this change of {key} needs a restart')
+    robots = len(config.robots)
+    tuning = _tuning(in_force | keys, robots)
+    return SubjectChange(subject, tuning, original=_tuning(file_keys(config, subject), robots))
+
+
+def _tuning(keys: dict[str, Any], robots: int) -> PolicyTuning:
+    tuning = msgspec.convert(keys | {'quorum': str(keys['quorum'])}, PolicyTuning)
+    if tuning.problem:
+        raise ValueError(tuning.problem)
+    needed = max(quorum_of(tuning.quorum, robots), tuning.support)
+    if needed > robots:
+        raise ValueError(f'the policy needs {needed} robots, but the swarm has {robots}')
+    return tuning
+
+
+def _quoted(text: str) -> str:
+    return repr(text[:QUOTED_CHARACTERS_MAX])

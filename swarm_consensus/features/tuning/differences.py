@@ -1,0 +1,103 @@
+"""Compares a swarm.yaml with the policies in force on a robot."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.settings import serving
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.settings.swarm import Swarm
+from swarm_consensus.core.transport.hashes import labels_hash
+from swarm_consensus.features.tuning.changes import DEFAULT_KEYS, TUNABLE_KEYS, needs_restart
+from swarm_consensus.features.tuning.messages import PolicyListing, SubjectPolicy
+from swarm_consensus.features.tuning.settings import NO_TEMPERATURE
+
+RESTART = 'give all robots this file, and restart them'
+
+
+@value
+class PolicyDifference:
+    """One difference between the file and the swarm."""
+
+    subject: str
+    text: str
+    needs_restart: bool
+
+
+def policy_differences(swarm: Swarm, listing: PolicyListing) -> list[PolicyDifference]:
+    """
+    Return where a file differs from the listing of a robot.
+
+    :raises ValueError: the robot belongs to another swarm.
+    """
+    require_same_swarm(swarm, listing)
+    differences: list[PolicyDifference] = []
+    for subject in sorted({*swarm.subjects, *listing.subjects}):
+        if subject in swarm.subjects and subject in listing.subjects:
+            differences += _of_subject(subject, _keys(swarm, subject), listing.subjects[subject])
+        else:
+            side = 'file' if subject in swarm.subjects else 'swarm'
+            text = f'subjects.{subject} is only in the {side}'
+            differences.append(PolicyDifference(subject, text, needs_restart=True))
+    return [*differences, *_of_temperatures(swarm, listing)]
+
+
+def require_same_swarm(swarm: Swarm, listing: PolicyListing) -> None:
+    """Raise ValueError if the robot of a listing belongs to another swarm than the file."""
+    if listing.swarm != swarm.name:
+        raise ValueError(f'{listing.robot} belongs to the swarm {listing.swarm}, not {swarm.name}')
+
+
+def policy_findings(swarm: Swarm, listing: PolicyListing) -> Iterator[Finding]:
+    """Yield the result of `policy_differences` as findings."""
+    differences = policy_differences(swarm, listing)
+    robots = (listing.robot,)
+    if texts := [found.text for found in differences if not found.needs_restart]:
+        fix = f'run `swarm tune {swarm.file.name}`, or correct the file'
+        yield Finding('policy-differs', '; '.join(texts), fix, robots=robots)
+    if texts := [found.text for found in differences if found.needs_restart]:
+        yield Finding('policy-needs-restart', '; '.join(texts), RESTART, robots=robots)
+
+
+def tunable_keys(swarm: Swarm, listing: PolicyListing, subject: str) -> dict[str, Any]:
+    """Return the keys of a subject in the file that the running robots can take."""
+    keys = _keys(swarm, subject)
+    in_force = listing.subjects[subject].keys
+    return {key: keys[key] for key in TUNABLE_KEYS if not needs_restart(key, keys[key], in_force)}
+
+
+def _keys(swarm: Swarm, subject: str) -> dict[str, Any]:
+    return {**DEFAULT_KEYS, **swarm.subjects[subject]}
+
+
+def _of_subject(
+    subject: str, keys: dict[str, Any], running: SubjectPolicy
+) -> Iterator[PolicyDifference]:
+    # A file has no labels if they come from a model that this machine lacks.
+    if 'labels' in keys and labels_hash(keys['labels']) not in running.labels_hashes:
+        text = f'subjects.{subject}.labels differ between the file and the swarm'
+        yield PolicyDifference(subject, text, needs_restart=True)
+    for key, in_force in running.keys.items():
+        if keys.get(key, in_force) != in_force:
+            text = _both(f'subjects.{subject}.{key}', keys[key], in_force)
+            yield PolicyDifference(subject, text, needs_restart(key, keys[key], running.keys))
+    if running.is_disputed:
+        text = f'subjects.{subject} differs between the files of the robots'
+        yield PolicyDifference(subject, text, needs_restart=False)
+
+
+def _of_temperatures(swarm: Swarm, listing: PolicyListing) -> Iterator[PolicyDifference]:
+    nodes = next((robot.inference for robot in swarm.robots if robot.name == listing.robot), ())
+    for node in nodes:
+        wanted = node.parameters.get('temperature', NO_TEMPERATURE)
+        started = listing.temperatures.get(node.name, NO_TEMPERATURE)
+        if wanted != started:
+            subject = serving(swarm.subjects, node.parameters.get('subject', ''))
+            text = _both(f'temperature of {node.name}', wanted, started)
+            yield PolicyDifference(subject, text, needs_restart=True)
+
+
+def _both(name: str, in_file: object, in_force: object) -> str:
+    return f'{name} (file = {in_file}, swarm = {in_force})'

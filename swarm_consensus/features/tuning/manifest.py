@@ -1,0 +1,55 @@
+"""Manifest of the tuning of policies."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from swarm_consensus.core.graph.access import READ_STATUS, Right, Use, offer
+from swarm_consensus.core.graph.name import service
+from swarm_consensus.core.manifest import (
+    ClientAttribute,
+    LogCommandKind,
+    Manifest,
+    NodeSettings,
+    Part,
+    RuntimePart,
+    Verb,
+)
+
+FORMAT = 30
+COMMAND = 25
+
+_TUNE = Right('tune_policies', Use.CHANGE, 'Change the policies of subjects, or undo that.')
+
+
+def _is_needed(core: Any) -> bool:
+    return bool(core.state.of(core.state.types[COMMAND]).revision)
+
+
+MANIFEST = Manifest(
+    name='tuning',
+    requires=('agreed',),
+    consensus_settings=NodeSettings('settings:TuningSettings'),
+    runtime=(
+        RuntimePart('runtime:TuningFeature', requests=('messages:TuningInput',), needed=_is_needed),
+    ),
+    commands=(LogCommandKind(COMMAND, 'protocol:TuningTable', format=FORMAT),),
+    part=Part('node:TuningServices'),
+    schema='checks:SCHEMA',
+    client=ClientAttribute('policies', 'client:PolicyMethods', 'client:AsyncioPolicyMethods'),
+    verbs=(Verb('tune', 'cli'),),
+    names=(
+        service(
+            'tune_policies',
+            'KeyValue',
+            'Change the policies of all robots (`swarm tune`).',
+            stations=offer(_TUNE),
+        ),
+        service(
+            'list_policies',
+            'Range',
+            'List the policies in force on this robot.',
+            stations=offer(READ_STATUS),
+        ),
+    ),
+)

@@ -1,0 +1,202 @@
+"""The replicated state of tuned policies, and its log command."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from enum import IntEnum
+from typing import Annotated, Self
+
+from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.images import ImageError
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.tuning import PolicyTuning
+from swarm_consensus.core.state.replicated_type import (
+    OperationCommand,
+    OperationOutcome,
+    ReplicatedType,
+)
+
+SUBJECTS_MAX = 1024
+UNDO_STEPS_MAX = 16
+
+
+@value
+class TunedSubject:
+    """A subject of swarm.yaml with its tuning."""
+
+    subject: str
+    tuning: PolicyTuning
+
+
+TunedSubjects = Annotated[tuple[TunedSubject, ...], Bounds(length_max=SUBJECTS_MAX)]
+
+
+class TuningAction(IntEnum):
+    """TUNE sets tunings, UNDO reverts the last TUNE or RESET, and RESET removes all tunings."""
+
+    TUNE = 1
+    UNDO = 2
+    RESET = 3
+
+
+@value
+class SubjectChange:
+    """
+    The new tuning of a subject.
+
+    :param original: the keys in the proposer's swarm.yaml. UNDO sets them if the subject had no
+        tuning, because the robots may have restarted with the edited file by then.
+    """
+
+    subject: str
+    tuning: PolicyTuning
+    original: PolicyTuning
+
+
+@value
+class TuningOperation:
+    """An action; only TUNE has changes."""
+
+    action: TuningAction
+    changes: Annotated[tuple[SubjectChange, ...], Bounds(length_max=SUBJECTS_MAX)] = ()
+
+
+@value
+class TuningCommand(OperationCommand):
+    """Log command: change the tunings."""
+
+    operation: TuningOperation
+
+
+class TuningStatus(IntEnum):
+    """Result of a command."""
+
+    DONE = 0
+    NOTHING_TO_UNDO = 1
+    INVALID = 2
+    FULL = 3
+    SESSION_EXPIRED = 4
+
+
+@value
+class TuningResult(OperationOutcome):
+    """Result of a command, and the table's revision after it."""
+
+    status: TuningStatus
+    revision: int
+
+
+@value
+class UndoStep:
+    """The tunings that one command replaced."""
+
+    replaced: TunedSubjects
+
+
+@value
+class TuningImage:
+    """The state in a snapshot."""
+
+    revision: int
+    tunings: TunedSubjects
+    undo_steps: Annotated[tuple[UndoStep, ...], Bounds(length_max=UNDO_STEPS_MAX)]
+
+
+class TuningTable(ReplicatedType):
+    """
+    The tunings of all subjects.
+
+    :ivar revision: log index of the last change; 0 if there was none.
+    :ivar tunings: by subject.
+    :ivar undo_steps: the newest last.
+    """
+
+    command = TuningCommand
+    outcome = TuningResult
+    image = TuningImage
+
+    def __init__(self) -> None:
+        self.revision = 0
+        self.tunings: Mapping[str, PolicyTuning] = {}
+        self.undo_steps: tuple[UndoStep, ...] = ()
+
+    def apply(self, index: int, time_ms: int, command: TuningCommand) -> tuple[TuningResult, bool]:
+        """Apply all of an operation, or nothing."""
+        operation = command.operation
+        if operation.action is TuningAction.TUNE:
+            status = self._tune(index, operation.changes)
+        elif operation.action is TuningAction.UNDO:
+            status = self._undo(index)
+        else:
+            status = self._change(index, {}, replaced=self.tunings)
+        return TuningResult(status, self.revision), self.revision == index
+
+    def _tune(self, index: int, changes: Iterable[SubjectChange]) -> TuningStatus:
+        tunings = dict(self.tunings)
+        replaced = {}
+        for change in changes:
+            if change.tuning.problem or change.original.problem:
+                return TuningStatus.INVALID
+            tunings[change.subject] = change.tuning
+            replaced[change.subject] = self.tunings.get(change.subject, change.original)
+        return self._change(index, tunings, replaced)
+
+    def _change(
+        self, index: int, tunings: Mapping[str, PolicyTuning], replaced: Mapping[str, PolicyTuning]
+    ) -> TuningStatus:
+        if tunings == self.tunings:
+            # A repeated command must not need an undo of its own.
+            return TuningStatus.DONE
+        return self._set(index, tunings, (*self.undo_steps, UndoStep(_rows(replaced))))
+
+    def _undo(self, index: int) -> TuningStatus:
+        if not self.undo_steps:
+            return TuningStatus.NOTHING_TO_UNDO
+        tunings = {**self.tunings, **_by_subject(self.undo_steps[-1].replaced)}
+        return self._set(index, tunings, self.undo_steps[:-1])
+
+    def _set(
+        self, index: int, tunings: Mapping[str, PolicyTuning], undo_steps: tuple[UndoStep, ...]
+    ) -> TuningStatus:
+        if len(tunings) > SUBJECTS_MAX:
+            return TuningStatus.FULL
+        self.revision = index
+        self.tunings = tunings
+        self.undo_steps = undo_steps[-UNDO_STEPS_MAX:]
+        return TuningStatus.DONE
+
+    def is_addition(self, command: TuningCommand) -> bool:
+        """Return whether a full state must refuse the command."""
+        return command.operation.action is TuningAction.TUNE
+
+    def expired(self, index: int) -> TuningResult:
+        """Report that the command may have been applied before."""
+        return TuningResult(TuningStatus.SESSION_EXPIRED, self.revision)
+
+    def to_image(self) -> TuningImage | None:
+        """Return the state, or None before the first change."""
+        if not self.revision:
+            return None
+        return TuningImage(self.revision, _rows(self.tunings), self.undo_steps)
+
+    @classmethod
+    def restored(cls, image: TuningImage, index: int) -> Self:
+        """Restore the state from a snapshot."""
+        if not 0 < image.revision <= index:
+            raise ImageError(f'the tunings are of entry {image.revision}, the state of {index}')
+        for rows in (image.tunings, *(step.replaced for step in image.undo_steps)):
+            if any(row.tuning.problem for row in rows):
+                raise ImageError('a tuned policy is invalid')
+        table = cls()
+        table.revision = image.revision
+        table.tunings = _by_subject(image.tunings)
+        table.undo_steps = image.undo_steps
+        return table
+
+
+def _rows(tunings: Mapping[str, PolicyTuning]) -> tuple[TunedSubject, ...]:
+    return tuple(TunedSubject(subject, tunings[subject]) for subject in sorted(tunings))
+
+
+def _by_subject(rows: Iterable[TunedSubject]) -> dict[str, PolicyTuning]:
+    return {row.subject: row.tuning for row in rows}

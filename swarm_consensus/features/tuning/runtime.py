@@ -1,0 +1,181 @@
+"""Proposes tunings, and gives those of the log to this robot's subjects."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from swarm_consensus.core.base.reasons import EXPIRED
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.decisions.types import Status
+from swarm_consensus.core.health.finding import Finding
+from swarm_consensus.core.runtime.core import Core
+from swarm_consensus.core.runtime.features import Feature
+from swarm_consensus.core.runtime.findings import and_more
+from swarm_consensus.core.runtime.proposals import OperationKind
+from swarm_consensus.core.runtime_types.events import Notice, Output
+from swarm_consensus.core.state.replicated import Applied
+from swarm_consensus.features.tuning.changes import (
+    file_keys,
+    keys_in_force,
+    protected_subjects,
+    requested_changes,
+)
+from swarm_consensus.features.tuning.messages import (
+    PolicyListing,
+    PolicyListRequest,
+    PolicyListResponse,
+    SubjectPolicy,
+    TuningInput,
+    TuningResponse,
+)
+from swarm_consensus.features.tuning.protocol import (
+    SUBJECTS_MAX,
+    SubjectChange,
+    TuningAction,
+    TuningCommand,
+    TuningOperation,
+    TuningResult,
+    TuningStatus,
+    TuningTable,
+)
+from swarm_consensus.features.tuning.settings import TuningSettings
+
+
+def _response(key: int, status: Status, reason: str, result: TuningResult | None) -> Output:
+    return TuningResponse(key, status, reason, result.revision if result else 0)
+
+
+TUNING = OperationKind(
+    command=lambda request_id, operation, acked, base: TuningCommand(
+        request_id, acked, base, operation
+    ),
+    response=_response,
+    outcome=TuningResult,
+    done=TuningStatus.DONE,
+    reasons={
+        TuningStatus.NOTHING_TO_UNDO: 'there is no change to undo',
+        TuningStatus.INVALID: 'a value is out of range',
+        TuningStatus.FULL: f'at most {SUBJECTS_MAX} subjects can be tuned; reset them first',
+        TuningStatus.SESSION_EXPIRED: EXPIRED,
+    },
+)
+
+
+@value
+class _Proposal:
+    """A `TuningRequest` with its operation."""
+
+    key: int
+    operation: TuningOperation
+    request_id: str
+    timeout_ns: int
+
+
+class TuningFeature(Feature):
+    """Runtime feature for the tuning of policies. It has no timers."""
+
+    dormant = True
+
+    def __init__(self, core: Core) -> None:
+        self._core = core
+        self._policies = core.deciding.policies
+        self._revision = 0
+
+    @property
+    def _table(self) -> TuningTable:
+        return self._core.state.of(TuningTable)
+
+    def handle(self, request: TuningInput, now_ns: int, outputs: list[Output]) -> None:
+        """Propose a change, or list the policies."""
+        if isinstance(request, PolicyListRequest):
+            outputs.append(PolicyListResponse(request.key, self._listing(now_ns)))
+            return
+        changes: tuple[SubjectChange, ...] = ()
+        refusal = ''
+        # A retry gets the original's outcome, even from a robot that has another file.
+        is_retry = bool(request.request_id) and self._core.state.knows(request.request_id)
+        if request.action is TuningAction.TUNE and not is_retry:
+            try:
+                changes = requested_changes(request.subjects, self._core.config, self._policies)
+            except ValueError as error:
+                refusal = str(error)
+        operation = TuningOperation(request.action, changes)
+        proposal = _Proposal(request.key, operation, request.request_id, request.timeout_ns)
+        self._core.proposals.request(TUNING, proposal, now_ns, outputs, refusal)
+
+    def booted(self) -> None:
+        """Use the tunings of this robot's snapshot."""
+        self._take_tunings()
+
+    def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
+        """Switch the policies if the entry has changed them."""
+        if self._table.revision != self._revision:
+            self._switch(now_ns, outputs)
+
+    def installed(self, now_ns: int, outputs: list[Output]) -> None:
+        """Use the tunings of a peer's snapshot."""
+        self._switch(now_ns, outputs)
+
+    def _take_tunings(self) -> list[str]:
+        """Put the table in force, and return the subjects whose tuning has changed."""
+        self._revision = self._table.revision
+        protected = protected_subjects(self._core.config)
+        rows = self._table.tunings.items()
+        return self._policies.tune({name: tuning for name, tuning in rows if name not in protected})
+
+    def _switch(self, now_ns: int, outputs: list[Output]) -> None:
+        changed = self._take_tunings()
+        self._core.deciding.subjects.retune(changed, now_ns)
+        for subject in changed:
+            keys = self._overrides(subject) or "as in this robot's swarm.yaml"
+            outputs.append(Notice(f'policy of {subject} from entry {self._table.revision}: {keys}'))
+
+    def findings(self, now_ns: int) -> Iterator[Finding]:
+        """Report a start with a file whose keys have no effect."""
+        if self._table.revision > self._core.boot_index:
+            # The file may have been edited since this robot read it.
+            return
+        tuned = [subject for subject in self._policies.untuned if subject in self._table.tunings]
+        if subjects := [subject for subject in tuned if self._overrides(subject)]:
+            yield Finding(
+                'policy-overridden',
+                f'`swarm tune` overrides the policy of {subjects[0]} in the swarm.yaml of this '
+                f'start: {self._overrides(subjects[0])}{and_more(len(subjects), "subject")}',
+                'if the file is right, run `swarm tune swarm.yaml`; else update it and restart',
+            )
+
+    def _overrides(self, subject: str) -> str:
+        """Describe the keys in force that differ from this robot's file; '' if none does."""
+        started = file_keys(self._core.config, subject)
+        return ', '.join(
+            f'{key} = {in_force} (file = {started[key]})'
+            for key, in_force in keys_in_force(self._core.config, self._policies, subject).items()
+            if in_force != started[key]
+        )
+
+    def _listing(self, now_ns: int) -> PolicyListing:
+        core = self._core
+        is_current = core.raft.has_quorum and core.state.term == core.raft.term
+        doubt = core.log_members.guest_reason or 'this robot has no quorum; it may be out of date'
+        return PolicyListing(
+            status=Status.DECIDED if is_current else Status.NO_QUORUM,
+            reason='' if is_current else doubt,
+            swarm=core.config.swarm,
+            robot=core.config.robot,
+            revision=self._table.revision,
+            undo_steps=len(self._table.undo_steps),
+            subjects={policy.name: self._listed(policy, now_ns) for policy in core.config.policies},
+            temperatures=core.config.of(TuningSettings).temperatures_by_node(),
+        )
+
+    def _listed(self, started: Policy, now_ns: int) -> SubjectPolicy:
+        subject = started.name
+        is_tuned = subject in self._policies.tunings
+        tally = self._core.deciding.electorate(started.level, now_ns).tally(subject, started)
+        return SubjectPolicy(
+            keys=keys_in_force(self._core.config, self._policies, subject),
+            labels_hashes=(started.labels_hash, self._policies.untuned[subject].labels_hash),
+            is_tuned=is_tuned,
+            is_disputed=not is_tuned and any(policy != started for policy, _ in tally),
+        )
