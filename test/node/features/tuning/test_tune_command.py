@@ -5,6 +5,7 @@ import os
 
 from swarm_testing import commands
 from swarm_testing.patience import WAIT_S
+from swarm_testing.readme import readme_command
 from swarm_testing.robot_processes import RobotProcesses
 from swarm_testing.smoke_swarms import run_command, wait_until_ready
 from swarm_testing.swarm_probe import SwarmProbe
@@ -43,7 +44,8 @@ def test_policy_that_changes_while_the_leader_is_killed_ends_the_same(processes,
     edited = tmp_path / 'edited.yaml'
     edited.write_text(file.read_text().replace('confidence: 0.8', 'confidence: 0.9'))
     # The outcome may have been unknown, and then a user repeats the change.
-    run_command(f'swarm tune {edited} --robot {follower}')
+    _, verb = readme_command('swarm tune')
+    run_command(f'swarm {verb} {edited} --robot {follower}')
     robots.start(leader)
     for robot in robots.names:
         robots[robot].wait_for_output('confidence = 0.9 (file = 0.8)')

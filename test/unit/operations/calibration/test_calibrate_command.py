@@ -8,6 +8,7 @@ import pytest
 from rclpy.serialization import serialize_message
 from swarm_testing.calibration import LABELS, SWARM, gaussian_examples, target_in
 from swarm_testing.onnx_models import linear_model
+from swarm_testing.readme import readme_command
 
 from swarm_consensus.cli._support.recorded_beliefs import BELIEF_TYPE
 from swarm_consensus.cli.main import main
@@ -26,7 +27,8 @@ def directory(tmp_path, monkeypatch):
 
 
 def calibrate(arguments):
-    return main(['calibrate', str(FILE), *arguments.split()])
+    _, verb = readme_command('swarm calibrate')
+    return main([verb, str(FILE), *arguments.split()])
 
 
 def with_model_keys(*keys):
