@@ -328,6 +328,10 @@ topics:
   #change_model: change_model
   # Service. List the model files that the robots run or try.
   #list_models: list_models
+  # Service. Change the policies of all robots (`swarm tune`).
+  #tune_policies: tune_policies
+  # Service. List the policies in force on this robot.
+  #list_policies: list_policies
   # Action. Wait for the decision on a subject.
   #decide: decide
   # Action. Drive this robot to a place; Nav2 offers it.
@@ -691,6 +695,9 @@ consensus:
   # Further topics that stations may subscribe to, each as name and type, such as
   # `scan:sensor_msgs/msg/LaserScan`. Images need the right `look`, others `read_topics`.
   #station_topics: []
+  # Let `swarm tune` change `agreed` subjects even if that level tolerates lying robots. The log
+  # does not, so a liar could then change their policies too.
+  #tune_despite_liars: false
 
 # One inference_node for each entry. For each:
 inference:
@@ -1196,6 +1203,10 @@ subjects:
     #level: committed
     # Probability that the best label must reach. Between 0 and 1.
     #confidence: 0.8
+    # How much the robots share their mistakes: with `fusion: log_linear`, n beliefs count as n / (1
+    # + (n - 1) * correlation). Use 0.9 if they run the same model, or measure it with `swarm
+    # calibrate`. 0: their errors are independent. Between 0 and 1.
+    #correlation: 0.0
     # How many robots must have evidence: `majority`, `all` or a number.
     #quorum: majority
     # Time to wait, once there is a quorum, for live robots that have no evidence yet. Between 0 and
