@@ -62,8 +62,10 @@ class CsvTable:
     rows: tuple[CsvRow, ...]
 
     def labelled_rows(self, note: Note) -> list[CsvRow]:
-        """Return the rows with a label, and report the others."""
+        """Return the rows with a label, and report the others; at least one is required."""
         column = self.columns['label']
+        if not any(row.cells[column] for row in self.rows):
+            raise CalibrationError(f'the column "{self.headings[column]}" of the table is empty')
         if empty := [row.place for row in self.rows if not row.cells[column]]:
             note(f'Skipped, as the label is empty: {abridged(empty)}')
         return [row for row in self.rows if row.cells[column]]

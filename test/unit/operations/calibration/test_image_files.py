@@ -57,6 +57,7 @@ def test_table_of_a_spreadsheet(tmp_path, encoding, delimiter):
         (b'file,label\na.jpg,tench', 'truth.csv:2: "a.jpg" can mean'),
         (b'file,label\nx/a.jpg,tench\nx/a.jpg,unknown', 'truth.csv:3: .* "tench" above'),
         (b'file,label\nx/a.jpg,tench, Tinca tinca', '3 cells for 2 columns'),
+        (b'file,label\n', 'column "label" of the table is empty'),
         (b'PK\x03\x04', 'save the table as CSV'),
     ],
 )
