@@ -21,6 +21,7 @@ from swarm_consensus.core.decisions.types import Decision
 from swarm_consensus.core.subjects.belief_timing import BeliefTiming
 from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
 from swarm_consensus.core.subjects.support import DecisionSupport, Support
+from swarm_consensus.features.tuning.runtime import TuningFeature
 from swarm_consensus.simulation.cameras.expectation import confidence_range
 from swarm_consensus.simulation.cameras.plan import CameraPlan, draw
 from swarm_consensus.simulation.cameras.run import CameraRun, run_seed
@@ -121,6 +122,11 @@ def rejected_label_is_decided(patch: pytest.MonkeyPatch) -> None:
     patch.setattr(contradiction, 'REJECTION_RATIO', 0.0)
 
 
+def restart_forgets_the_tuning(patch: pytest.MonkeyPatch) -> None:
+    """Use the policy of the file until the log is applied again."""
+    patch.setattr(TuningFeature, 'booted', lambda _: None)
+
+
 # For each bug, a seed and the rule that it breaks there.
 RECORDED: dict[Bug, tuple[int, str]] = {
     slower_robot_is_never_counted: (4229, 'steady answer'),
@@ -132,6 +138,7 @@ RECORDED: dict[Bug, tuple[int, str]] = {
     instance_is_forgotten_early: (552, 'keep'),
     instance_is_never_forgotten: (2018, 'keep'),
     long_period_is_not_reported: (659, 'finding'),
+    restart_forgets_the_tuning: (5, 'tuning'),
 }
 
 

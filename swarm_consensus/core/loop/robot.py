@@ -269,7 +269,6 @@ class RobotRuntime:
             incarnation=incarnation,
             nonce=nonce & ~DIRECT_BIT,
             now_ns=now_ns,
-            boot_index=self._raft.last_index,
             random=random,
             storage=storage,
             records=records,

@@ -67,7 +67,6 @@ class Core:
     :param incarnation: incarnation number of this boot.
     :param nonce: 63 random bits, drawn at boot.
     :param now_ns: time of this boot.
-    :param boot_index: index of the last entry of the log at this boot.
     :param random: shared random generator; `random_for` gives a feature its own.
     :param records: records restored from storage, which are persisted separately from the log.
     :param records_lost: whether some of the records were lost.
@@ -92,7 +91,6 @@ class Core:
     incarnation: int
     nonce: int
     now_ns: int
-    boot_index: int
     random: Random
     storage: Storage
     records: Sequence[Record]

@@ -55,7 +55,7 @@ def policy_findings(swarm: Swarm, listing: PolicyListing) -> Iterator[Finding]:
     differences = policy_differences(swarm, listing)
     robots = (listing.robot,)
     if texts := [found.text for found in differences if not found.needs_restart]:
-        fix = f'run `swarm tune {swarm.file.name}`, or correct the file'
+        fix = 'run `swarm tune swarm.yaml` with this file, or correct it'
         yield Finding('policy-differs', '; '.join(texts), fix, robots=robots)
     if texts := [found.text for found in differences if found.needs_restart]:
         yield Finding('policy-needs-restart', '; '.join(texts), RESTART, robots=robots)

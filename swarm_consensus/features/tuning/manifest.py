@@ -12,12 +12,14 @@ from swarm_consensus.core.manifest import (
     Manifest,
     NodeSettings,
     Part,
+    RecordKind,
     RuntimePart,
     Verb,
 )
 
 FORMAT = 30
 COMMAND = 25
+RECORD_KEY = 'tuning'
 
 _TUNE = Right('tune_policies', Use.CHANGE, 'Change the policies of subjects, or undo that.')
 
@@ -34,6 +36,7 @@ MANIFEST = Manifest(
         RuntimePart('runtime:TuningFeature', requests=('messages:TuningInput',), needed=_is_needed),
     ),
     commands=(LogCommandKind(COMMAND, 'protocol:TuningTable', format=FORMAT),),
+    records=(RecordKind(RECORD_KEY, 1, 'protocol:AppliedTunings'),),
     part=Part('node:TuningServices'),
     schema='checks:SCHEMA',
     client=ClientAttribute('policies', 'client:PolicyMethods', 'client:AsyncioPolicyMethods'),

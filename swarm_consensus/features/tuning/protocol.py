@@ -6,7 +6,7 @@ from collections.abc import Iterable, Mapping
 from enum import IntEnum
 from typing import Annotated, Self
 
-from swarm_consensus.core.base.bounds import Bounds
+from swarm_consensus.core.base.bounds import UNSIGNED_64, Bounds
 from swarm_consensus.core.base.images import ImageError
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.decisions.tuning import PolicyTuning
@@ -102,6 +102,19 @@ class TuningImage:
     undo_steps: Annotated[tuple[UndoStep, ...], Bounds(length_max=UNDO_STEPS_MAX)]
 
 
+@value
+class AppliedTunings:
+    """
+    A robot's record of its tunings. After a boot it applies its log only once it hears a leader.
+
+    :param swarm: `Core.swarm`. The log of another generation may never reach this revision.
+    """
+
+    swarm: Annotated[int, UNSIGNED_64]
+    revision: int = 0
+    tunings: TunedSubjects = ()
+
+
 class TuningTable(ReplicatedType):
     """
     The tunings of all subjects.
@@ -172,6 +185,10 @@ class TuningTable(ReplicatedType):
     def expired(self, index: int) -> TuningResult:
         """Report that the command may have been applied before."""
         return TuningResult(TuningStatus.SESSION_EXPIRED, self.revision)
+
+    def to_record(self, swarm: int) -> AppliedTunings:
+        """Return the tunings for a robot's own disk."""
+        return AppliedTunings(swarm, self.revision, _rows(self.tunings))
 
     def to_image(self) -> TuningImage | None:
         """Return the state, or None before the first change."""

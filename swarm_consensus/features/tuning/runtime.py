@@ -12,6 +12,7 @@ from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import Feature
 from swarm_consensus.core.runtime.findings import and_more
+from swarm_consensus.core.runtime.own_record import OwnRecord
 from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime_types.events import Notice, Output
 from swarm_consensus.core.state.replicated import Applied
@@ -21,6 +22,7 @@ from swarm_consensus.features.tuning.changes import (
     protected_subjects,
     requested_changes,
 )
+from swarm_consensus.features.tuning.manifest import MANIFEST, RECORD_KEY
 from swarm_consensus.features.tuning.messages import (
     PolicyListing,
     PolicyListRequest,
@@ -31,6 +33,7 @@ from swarm_consensus.features.tuning.messages import (
 )
 from swarm_consensus.features.tuning.protocol import (
     SUBJECTS_MAX,
+    AppliedTunings,
     SubjectChange,
     TuningAction,
     TuningCommand,
@@ -80,7 +83,9 @@ class TuningFeature(Feature):
     def __init__(self, core: Core) -> None:
         self._core = core
         self._policies = core.deciding.policies
-        self._revision = 0
+        self._record: OwnRecord[AppliedTunings] = OwnRecord(core, MANIFEST, RECORD_KEY)
+        self._in_force = AppliedTunings(core.swarm)
+        self._boot_revision = 0
 
     @property
     def _table(self) -> TuningTable:
@@ -105,38 +110,48 @@ class TuningFeature(Feature):
         self._core.proposals.request(TUNING, proposal, now_ns, outputs, refusal)
 
     def booted(self) -> None:
-        """Use the tunings of this robot's snapshot."""
-        self._take_tunings()
+        """Use the tunings of this robot's record or snapshot, whichever is newer."""
+        newest = self._table.to_record(self._core.swarm)
+        stored = self._record.value
+        if stored and stored.swarm == newest.swarm and stored.revision > newest.revision:
+            newest = stored
+        self._put_in_force(newest)
+        self._boot_revision = newest.revision
 
     def applied(self, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
         """Switch the policies if the entry has changed them."""
-        if self._table.revision != self._revision:
-            self._switch(now_ns, outputs)
+        self._follow_log(now_ns, outputs)
 
     def installed(self, now_ns: int, outputs: list[Output]) -> None:
         """Use the tunings of a peer's snapshot."""
-        self._switch(now_ns, outputs)
+        self._follow_log(now_ns, outputs)
 
-    def _take_tunings(self) -> list[str]:
-        """Put the table in force, and return the subjects whose tuning has changed."""
-        self._revision = self._table.revision
+    def _follow_log(self, now_ns: int, outputs: list[Output]) -> None:
+        revision = self._table.revision
+        # The entries that are applied again after a boot must not bring back older policies.
+        is_replaying = self._core.state.index < self._in_force.revision
+        if revision != self._in_force.revision and not is_replaying:
+            changed = self._put_in_force(self._table.to_record(self._core.swarm))
+            self._core.deciding.subjects.retune(changed, now_ns)
+            for subject in changed:
+                keys = self._overrides(subject) or "as in this robot's swarm.yaml"
+                outputs.append(Notice(f'policy of {subject} from entry {revision}: {keys}'))
+        # If the disk is full, the next entry retries this.
+        self._record.store(self._in_force if self._in_force.revision else None)
+
+    def _put_in_force(self, applied: AppliedTunings) -> list[str]:
+        """Use these tunings, and return the subjects whose tuning has changed."""
+        self._in_force = applied
         protected = protected_subjects(self._core.config)
-        rows = self._table.tunings.items()
-        return self._policies.tune({name: tuning for name, tuning in rows if name not in protected})
-
-    def _switch(self, now_ns: int, outputs: list[Output]) -> None:
-        changed = self._take_tunings()
-        self._core.deciding.subjects.retune(changed, now_ns)
-        for subject in changed:
-            keys = self._overrides(subject) or "as in this robot's swarm.yaml"
-            outputs.append(Notice(f'policy of {subject} from entry {self._table.revision}: {keys}'))
+        rows = [row for row in applied.tunings if row.subject not in protected]
+        return self._policies.tune({row.subject: row.tuning for row in rows})
 
     def findings(self, now_ns: int) -> Iterator[Finding]:
         """Report a start with a file whose keys have no effect."""
-        if self._table.revision > self._core.boot_index:
+        if self._in_force.revision != self._boot_revision:
             # The file may have been edited since this robot read it.
             return
-        tuned = [subject for subject in self._policies.untuned if subject in self._table.tunings]
+        tuned = sorted(self._policies.untuned.keys() & self._policies.tunings.keys())
         if subjects := [subject for subject in tuned if self._overrides(subject)]:
             yield Finding(
                 'policy-overridden',
@@ -163,7 +178,7 @@ class TuningFeature(Feature):
             reason='' if is_current else doubt,
             swarm=core.config.swarm,
             robot=core.config.robot,
-            revision=self._table.revision,
+            revision=self._in_force.revision,
             undo_steps=len(self._table.undo_steps),
             subjects={policy.name: self._listed(policy, now_ns) for policy in core.config.policies},
             temperatures=core.config.of(TuningSettings).temperatures_by_node(),

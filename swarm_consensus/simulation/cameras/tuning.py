@@ -34,12 +34,13 @@ def schedule_tunings(world: World, plan: CameraPlan, random: Random) -> None:
 
 
 def check_policy(robot: Probe, plan: CameraPlan) -> None:
-    """Raise `InvariantBroken` unless a robot uses the last tuning that it has applied."""
-    tuning = robot.tuning(plan.policy.name)
-    if tuning is None:
-        raise InvariantBroken('tuning', f'{robot.name} has no tuning')
+    """Raise `InvariantBroken` unless a robot uses the tuned policy, even right after a boot."""
     policy = robot.policy(plan.policy.name)
-    if policy != replace(plan.policy, settle_ns=round(tuning.settle * SECOND)):
+    if policy is None or replace(policy, settle_ns=plan.policy.settle_ns) != plan.policy:
+        raise InvariantBroken('tuning', f'{robot.name} uses {policy}')
+    tuning = robot.tuning(plan.policy.name)
+    # Each tuning shortens `settle`. After a boot, a robot's policy may be ahead of its applied log.
+    if tuning is not None and policy.settle_ns > round(tuning.settle * SECOND):
         raise InvariantBroken('tuning', f'{robot.name} has applied {tuning}, but uses {policy}')
 
 

@@ -1,22 +1,15 @@
 """Tuning: an operator applies an edited file through a station, and takes it back."""
 
 import pytest
-from swarm_testing import commands
 from swarm_testing.keyed_swarm import OPERATOR
 from swarm_testing.smoke_swarms import run_command
 
 
 @pytest.mark.usefixtures('station')
-def test_edited_policy_is_reported_applied_and_undone(swarm, swarm_file):
+def test_edited_policy_is_applied_and_undone(swarm, swarm_file):
     edited = swarm_file.with_name('edited.yaml')
-    tune = f'swarm tune {edited} --as {OPERATOR}'
-    edited.write_text(swarm_file.read_text().replace('[a, b]', '[a, c], confidence: 0.9'))
-    errors = run_command(tune, 1)
-    assert 'needs a restart: subjects.mode.labels' in errors and 'held back' in errors
-
+    tune = f'swarm tune {edited} --as {OPERATOR} --robot robot_1'
     edited.write_text(swarm_file.read_text().replace('[a, b]', '[a, b], confidence: 0.9'))
-    code, _, warnings = commands.swarm('check', str(edited), '--as', OPERATOR)
-    assert code == 0 and 'confidence (file = 0.9, swarm = 0.8)' in warnings
     assert 'Committed' in run_command(tune)
     for robot in swarm.names:
         swarm[robot].wait_for_output('confidence = 0.9 (file = 0.8)')

@@ -51,7 +51,17 @@ def test_policy_that_changes_while_the_leader_is_killed_ends_the_same(processes,
         robots[robot].wait_for_output('confidence = 0.9 (file = 0.8)')
         listing = run_command(f'swarm tune --list --robot {robot}')
         assert 'changes to undo: 2' in listing and 'confidence: 0.9\n' in listing
-    assert 'confidence (file = 0.8, swarm = 0.9)' in run_doctor(file)
+    difference = 'confidence (file = 0.8, swarm = 0.9)'
+    assert difference in run_doctor(file)
+    for options, expected_code in (((), 0), (('--running',), 1)):
+        code, _, warnings = commands.swarm('check', str(file), *options)
+        assert code == expected_code and difference in warnings
+
+    edited.write_text(file.read_text().replace('dog', 'fox'))
+    errors = run_command(f'swarm tune {edited} --robot {follower}', 1)
+    assert 'needs a restart: subjects.animal.labels' in errors and 'held back' in errors
+    assert 'held back' not in run_command(f'swarm tune {edited} --robot {follower} --partial', 1)
+    robots[leader].wait_for_output("as in this robot's swarm.yaml")
     assert robots[follower].interrupt() == 0
     (recording,) = records.rglob(f'{follower}*.mcap')
     assert commands.swarm('replay', str(recording), '--quiet')[0] == 0

@@ -206,6 +206,15 @@ def test_absent_robot_gets_the_tuning_by_snapshot_and_keeps_it_when_alone():
     assert team.listing('robot_3').status is Status.NO_QUORUM
 
 
+def test_restarted_robot_has_its_tuning_before_it_hears_a_leader():
+    team = Team('level: fused')
+    team.change(confidence=0.9)
+    for robot in team.robots:
+        team.world.crash(robot)
+    team.world.start('robot_1')
+    assert team.confidences() == {0.9}
+
+
 @pytest.mark.slow
 def test_backup_has_the_tuning_and_its_undo():
     depot = Depot(3, more='subjects: {door: {labels: [open, closed]}}')
