@@ -24,6 +24,8 @@ from swarm_consensus.views.values import SwarmView
 
 # A request is lost if the robot has not yet discovered the client.
 RESEND_S = 1.0
+# A stalled robot must not hold the doctor up for its whole timeout.
+PATIENCE_S = 6.0
 
 
 class PolicyCollector:
@@ -39,13 +41,16 @@ class PolicyCollector:
         self._swarm = swarm
         self._clients: dict[str, Any] = {}
         self._resend_s: dict[str, float] = {}
+        self._give_up_s: dict[str, float] = {}
 
     def ask(self, statuses: Mapping[str, Sequence[NodeStatus]]) -> bool:
-        """Ask the robots that have not answered, and return whether there are any."""
+        """Ask the robots that have not answered, and return whether any is worth waiting for."""
         robots = [name for name in _to_ask(self._swarm, statuses) if name not in self.listings]
+        now_s = time.monotonic()
         for robot in robots:
+            self._give_up_s.setdefault(robot, now_s + PATIENCE_S)
             self._listener.attach(partial(self._call, robot, self._listener.namespace_of(robot)))
-        return bool(robots)
+        return any(now_s < self._give_up_s[robot] for robot in robots)
 
     def _call(self, robot: str, namespace: str, node: Node) -> None:
         if robot not in self._clients:
