@@ -28,7 +28,7 @@ subjects:
     labels: [crate, barrel, ball, cone]
     level: committed
     quorum: 1
-    confidence: 0.95
+    confidence: 0.9
     correlation: 0.9
     settle: 3 s
     deadline: 40 s

@@ -82,7 +82,7 @@ subjects:
     level: committed
     # One robot that is sure is enough; else others are to look, too.
     quorum: 1
-    confidence: 0.95
+    confidence: 0.9
     correlation: 0.9
     settle: 3.0
     deadline: 40.0
