@@ -26,7 +26,6 @@ from swarm_consensus.client import (
     TaskState,
     TaskStatus,
 )
-from swarm_consensus.core.base.confidence import format_confidence
 
 # The prefixes of the names of this program's searches and tasks.
 SEARCH = 'tour/'
@@ -139,8 +138,9 @@ class Tour:
 def described(each: MapObject) -> str:
     """Describe an object's label and position."""
     x, y, _ = each.position
-    sure = format_confidence(each.probabilities[0])
-    return f'{each.id} is a {each.label} ({sure}) at {x:.2f}, {y:.2f}'
+    # Rounding must not turn the probability into 1.00.
+    sure = min(each.probabilities[0], 0.99)
+    return f'{each.id} is a {each.label} ({sure:.2f}) at {x:.2f}, {y:.2f}'
 
 
 def print_visit(name: str, state: TaskState) -> None:
