@@ -122,7 +122,7 @@ from swarm_consensus.features.tasks.protocol.itinerary import (
 from swarm_consensus.features.tasks.protocol.operations import ReportKind, TaskResultStatus
 from swarm_consensus.features.tasks.protocol.record import TaskStatus
 from swarm_consensus.features.tuning.client import TuningOutcome
-from swarm_consensus.features.tuning.messages import PolicyListing, SubjectPolicy
+from swarm_consensus.features.tuning.listing import PolicyListing, SubjectPolicy
 
 __all__ = [
     'ANY_REVISION',

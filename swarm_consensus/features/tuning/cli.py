@@ -19,7 +19,7 @@ from swarm_consensus.features.tuning.differences import (
     require_same_swarm,
     tunable_keys,
 )
-from swarm_consensus.features.tuning.messages import PolicyListing
+from swarm_consensus.features.tuning.listing import PolicyListing
 
 GROUP = 'operate'
 RETRY_S = 0.2

@@ -14,7 +14,7 @@ from swarm_consensus.core.client.methods import ClientMethods
 from swarm_consensus.core.client.polling_future import PollingFuture
 from swarm_consensus.core.client.twins import Twin, awaited
 from swarm_consensus.core.decisions.types import Status
-from swarm_consensus.features.tuning.messages import PolicyListing
+from swarm_consensus.features.tuning.listing import PolicyListing
 from swarm_consensus.srv import KeyValue, Range
 
 

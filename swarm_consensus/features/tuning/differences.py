@@ -11,7 +11,7 @@ from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.hashes import labels_hash
 from swarm_consensus.features.tuning.changes import DEFAULT_KEYS, TUNABLE_KEYS, needs_restart
-from swarm_consensus.features.tuning.messages import PolicyListing, SubjectPolicy
+from swarm_consensus.features.tuning.listing import PolicyListing, SubjectPolicy
 from swarm_consensus.features.tuning.settings import NO_TEMPERATURE
 
 RESTART = 'give all robots this file, and restart them'

@@ -22,12 +22,11 @@ from swarm_consensus.features.tuning.changes import (
     protected_subjects,
     requested_changes,
 )
+from swarm_consensus.features.tuning.listing import PolicyListing, SubjectPolicy
 from swarm_consensus.features.tuning.manifest import MANIFEST, RECORD_KEY
 from swarm_consensus.features.tuning.messages import (
-    PolicyListing,
     PolicyListRequest,
     PolicyListResponse,
-    SubjectPolicy,
     TuningInput,
     TuningResponse,
 )

@@ -10,7 +10,7 @@ import time
 
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.settings.swarm import Swarm
-from swarm_consensus.features.tuning.messages import PolicyListing
+from swarm_consensus.features.tuning.listing import PolicyListing
 from swarm_consensus.operations.doctor.examination import LISTEN_MIN_S, Scope, absent_robots
 from swarm_consensus.operations.doctor.machines import LocalStorage, observe_storage
 from swarm_consensus.operations.doctor.network.examine import NetworkObservation, observe_network

@@ -14,8 +14,8 @@ from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.features.tuning.client import listing_of
 from swarm_consensus.features.tuning.differences import policy_findings
+from swarm_consensus.features.tuning.listing import PolicyListing
 from swarm_consensus.features.tuning.manifest import FORMAT
-from swarm_consensus.features.tuning.messages import PolicyListing
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.statuses import NodeStatus
 from swarm_consensus.srv import Range

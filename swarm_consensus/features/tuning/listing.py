@@ -1,0 +1,47 @@
+"""The policies in force on a robot, as clients receive them."""
+
+from __future__ import annotations
+
+from dataclasses import field
+from typing import Any
+
+from swarm_consensus.core.base.values import value
+from swarm_consensus.core.decisions.types import Status
+
+
+@value
+class SubjectPolicy:
+    """
+    The policy in force of one subject.
+
+    :ivar keys: its keys of swarm.yaml except `labels`, with times in s.
+    :ivar labels_hashes: of the labels in the robot's file, and of those of a pushed model.
+    :ivar is_tuned: whether the log overrides the robot's file.
+    :ivar is_disputed: whether it is not tuned, and the file of a voter has another policy.
+    """
+
+    keys: dict[str, Any]
+    labels_hashes: tuple[int, ...]
+    is_tuned: bool
+    is_disputed: bool
+
+
+@value
+class PolicyListing:
+    """
+    The policies in force on one robot.
+
+    :ivar status: DECIDED; NO_QUORUM if they may be out of date; otherwise there are none.
+    :ivar revision: log index of the last change; 0 if there was none.
+    :ivar undo_steps: how many changes can be undone.
+    :ivar temperatures: by inference node, that with which it was started, unless that is 1.
+    """
+
+    status: Status
+    reason: str
+    swarm: str = ''
+    robot: str = ''
+    revision: int = 0
+    undo_steps: int = 0
+    subjects: dict[str, SubjectPolicy] = field(default_factory=dict)
+    temperatures: dict[str, float] = field(default_factory=dict)
