@@ -133,7 +133,7 @@ def refusal(spec: NodeSpec, directory: Path) -> str:
 
 
 @seeds(40)
-def test_check_and_the_nodes_agree_on_random_settings(seed: int, tmp_path: Path) -> None:
+def test_check_and_the_nodes_agree_on_random_settings(seed: int, tmp_path: Path, capsys) -> None:
     directory = tmp_path / str(seed)
     directory.mkdir()
     linear_model(directory / 'classifier.onnx', [1, 2], np.eye(2, dtype=np.float32))
@@ -152,7 +152,13 @@ def test_check_and_the_nodes_agree_on_random_settings(seed: int, tmp_path: Path)
         except SwarmFileError:
             continue  # `swarm up` and the launch files start no node with this file either.
     refusals = [reason for spec in specs if (reason := refusal(spec, directory))]
-    assert main(['check', str(file)]) == (2 if refusals else 0), (refusals, file.read_text())
+    # The robots may have a module that this machine lacks, so that is a warning.
+    local = [reason for reason in refusals if "has no module 'no_module'" in reason]
+    capsys.readouterr()
+    code = main(['check', str(file)])
+    assert code == (0 if refusals == local else 2), (refusals, file.read_text())
+    warnings = capsys.readouterr().err
+    assert code or all(reason in warnings for reason in local)
 
 
 def test_check_rejects_invalid_raft_settings(
