@@ -94,8 +94,9 @@ def test_robot_weight_can_be_changed_at_runtime(processes):
 
         def decide(subject: str) -> str:
             probe.believe('robot_1', 'cat', subject, probability=0.999)
-            probe.believe('robot_2', 'dog', subject, probability=0.8)
-            probe.believe('robot_3', 'dog', subject, probability=0.8)
+            # If they were surer, these two would reject 'cat'.
+            probe.believe('robot_2', 'dog', subject, probability=0.7)
+            probe.believe('robot_3', 'dog', subject, probability=0.7)
             return probe.wait_for_decision(subject)['robot_2'].choice
 
         assert decide('animal/1') == 'cat'

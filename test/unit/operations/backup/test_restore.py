@@ -101,6 +101,9 @@ def test_every_record_kind_has_a_restore_merge_rule():
     assert {kind.key for manifest in manifests() for kind in manifest.records} == {
         # The archived ones are out of date, and are dropped.
         *('load', 'load_unchecked', 'floor_unchecked', 'ages/'),
+        # Dropped too: the restored snapshot has the tunings.
+        'tuning',
+        # Merged.
         *('stops', 'keys/', 'said/', 'input/', 'subject/', 'accused/'),
         *('shared', 'shared/', 'shared_request/', 'shared_seen/'),
     }
