@@ -1,5 +1,5 @@
 """
-Takes from each route_driver what only the doctor shows of its check of Nav2's parameters.
+Takes from each robot what only the doctor shows of its checks of Nav2's parameters and inputs.
 
 A parameter that only costs speed leaves the diagnostic status OK, so the views do not have it.
 """
@@ -12,17 +12,20 @@ from dataclasses import replace
 
 from swarm_consensus.core.health.finding import Finding, findings_from_text
 from swarm_consensus.core.subjects.belief_health import listed
+from swarm_consensus.features.driving.inputs.report import INPUTS_SUBJECT, UNCHECKED_KEY
 from swarm_consensus.features.routes.manifest import ROUTE_DRIVER
 from swarm_consensus.features.routes.nav2_check.report import ADVICE, SUBJECT, UNEXAMINED
+from swarm_consensus.features.tasks.manifest import NAV_WORKER
 from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.statuses import NodeStatus
 
 _NO_REPORT = "Nav2's parameters: route_driver does not report them; its release may be older"
+_NO_CHECK = "Nav2's inputs: the robot does not check them; its release may be older"
 
 
 def examine_nav2(statuses: Mapping[str, Sequence[NodeStatus]]) -> Examination:
     """
-    Return the parameters that cost speed, and those that could not be read.
+    Return the parameters that cost speed, and what could not be checked.
 
     :param statuses: the diagnostic statuses of each robot that is heard.
     """
@@ -35,8 +38,19 @@ def examine_nav2(statuses: Mapping[str, Sequence[NodeStatus]]) -> Examination:
                 findings += [replace(each, robots=(robot,)) for each in report.findings]
                 for gap in report.unexamined:
                     robots_by_gap[gap].append(robot)
+        for gap in _unchecked_inputs(found):
+            robots_by_gap[gap].append(robot)
     unexamined = (f'on {listed(robots)}, {gap}' for gap, robots in robots_by_gap.items())
     return Examination(tuple(findings), tuple(unexamined))
+
+
+def _unchecked_inputs(statuses: Sequence[NodeStatus]) -> list[str]:
+    nodes = f'/{ROUTE_DRIVER}', f'/{NAV_WORKER}'
+    driving = [status for status in statuses if status.name.partition(': ')[0].endswith(nodes)]
+    for status in driving:
+        if status.subject == INPUTS_SUBJECT:
+            return status.values.get(UNCHECKED_KEY, _NO_CHECK).splitlines()
+    return [_NO_CHECK] if driving else []
 
 
 def _report(status: NodeStatus) -> Examination:

@@ -7,13 +7,14 @@ No answer settles that alone. A restarted server says "not docked" of a robot th
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from enum import Enum, auto
 import math
 
 from swarm_consensus.features.charging.protocol.battery import BatteryGauge
 from swarm_consensus.features.charging.protocol.errand import ChargerDock
 from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback
+from swarm_consensus.features.driving.protocol.dock_odometry import DockArea
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.site.locations import Location
 
@@ -27,6 +28,17 @@ BESIDE_M = 0.5
 MOVED_M = 0.05
 # A position that changes by this much more than the odometry is a new localization.
 JUMP_M = 0.5
+
+
+def dock_areas(locations: Iterable[Location], dock_m: float) -> list[DockArea]:
+    """Return the area of each charger; `dock_m` is the setting `site.dock_distance`."""
+    return [
+        DockArea(location.ahead(dock_m / 2), abs(dock_m) / 2 + BESIDE_M)
+        if dock_m and location.heading is not None
+        else DockArea(location.point, DOCKED_M)
+        for location in locations
+        if location.charger
+    ]
 
 
 class DockPlace(Enum):

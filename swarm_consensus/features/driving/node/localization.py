@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 import math
 from typing import Any
 
@@ -17,10 +17,27 @@ from swarm_consensus.core.geometry.rigid import Transform
 from swarm_consensus.core.geometry.transforms import BASE_FRAMES, NoTransformError, TransformBuffer
 from swarm_consensus.core.geometry.types import Pose, Vector
 from swarm_consensus.core.ros.transform_topics import feed_transforms
+from swarm_consensus.features.driving.protocol.dock_odometry import DockArea, DockOdometry
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 
 # The allocation of tasks rejects a worker at a larger coordinate.
 POSITION_MAX_M = 1e9
+# At a dock, the odometry continues an older pose than this, before the gate finds it stale.
+LAG_NS = 3 * SECOND // 10
+
+
+class _StampAge:
+    """The age of the newest stamp of a source. A stamp from a clock that runs ahead also ages."""
+
+    def __init__(self) -> None:
+        self._stamp_ns = 0
+        self._first_seen_ns = 0
+
+    def age_ns(self, now_ns: int, stamp_ns: int) -> int:
+        if stamp_ns != self._stamp_ns:
+            self._stamp_ns = stamp_ns
+            self._first_seen_ns = now_ns
+        return max(now_ns - min(stamp_ns, self._first_seen_ns), 0)
 
 
 class RobotLocator:
@@ -29,19 +46,28 @@ class RobotLocator:
 
     :param values: the node's parameters `robot`, `map_frame`, `base_frame` and
         `localization_timeout`.
+    :param docks: where the odometry may continue the pose without the localization.
     :ivar age_ns: age of the pose that `find` has returned last.
+    :ivar by_odometry: whether the localization had timed out for that pose.
     """
 
-    def __init__(self, node: Node, group: CallbackGroup, values: Mapping[str, Any]) -> None:
+    def __init__(
+        self,
+        node: Node,
+        group: CallbackGroup,
+        values: Mapping[str, Any],
+        docks: Sequence[DockArea] = (),
+    ) -> None:
         self.age_ns = 0
+        self.by_odometry = False
+        self.odometry = DockOdometry(docks)
         self._node = node
         self._map = values['map_frame'].lstrip('/')
         robot = values['robot'] or node.get_namespace().rpartition('/')[2]
         self._bases = _base_frames(robot, values['base_frame'])
         self._timeout_ns = round(values['localization_timeout'] * SECOND)
-        # The newest stamp, and when it was first seen.
-        self._stamp_ns = 0
-        self._seen_ns = 0
+        self._pose_age = _StampAge()
+        self._odometry_age = _StampAge()
         self._problems = Problems()
         self._buffer = TransformBuffer()
         self._subscriptions: list[Any] = []
@@ -59,17 +85,27 @@ class RobotLocator:
 
     def find(self) -> RobotLocation | str:
         """Return the robot's pose, or the reason why it is unknown."""
+        self.by_odometry = False
         chains = [self._buffer.above(base) for base in self._bases]
         chain = next((chain for chain in chains if self._map in chain), None)
         if chain is None:
             return '; '.join([self._missing(chains), *self._problems.reasons.values()])
         frames = chain[: chain.index(self._map)]
         now_ns = self._node.get_clock().now().nanoseconds
+        located = self._localized(now_ns, frames)
+        if not isinstance(located, str):
+            self.odometry.localized(located)
+        if self.age_ns > LAG_NS and self.odometry.at_dock:
+            return self._continued(now_ns, frames) or located
+        return located
+
+    def _localized(self, now_ns: int, frames: list[str]) -> RobotLocation | str:
+        """Return the pose at the newest time that all transforms from the base to the map have."""
         newest_ns = self._buffer.newest_ns(frames)
         stamp_ns = now_ns if newest_ns is None else newest_ns
         if newest_ns == 0:
             return f'a transform from {frames[0]} to {self._map} has no stamp'
-        self.age_ns = self._age_ns(now_ns, stamp_ns)
+        self.age_ns = self._pose_age.age_ns(now_ns, stamp_ns)
         if self.age_ns > self._timeout_ns:
             age_s = self.age_ns / SECOND
             return f'the newest transform from {frames[0]} to {self._map} is {age_s:.1f} s old'
@@ -84,6 +120,30 @@ class RobotLocator:
             # Ignore odometry that is missing, static or left at the identity.
             smooth = x_m, y_m, yaw
         return RobotLocation(newest_ns, x_m, y_m, yaw, smooth)
+
+    def _continued(self, now_ns: int, frames: list[str]) -> RobotLocation | str | None:
+        """Return the pose at the time of the newest odometry, or None if it cannot be continued."""
+        stamp_ns = self._buffer.newest_ns(frames[:-1])
+        if not stamp_ns:
+            return None
+        age_ns = self._odometry_age.age_ns(now_ns, stamp_ns)
+        if age_ns > self._timeout_ns:
+            self.odometry.interrupt()
+            return None
+        if stamp_ns == self._buffer.newest_ns(frames):
+            # The odometry is late, not the localization.
+            return None
+        try:
+            odometry = self._pose(frames[-1], frames[0], stamp_ns)
+        except PerceptionError as error:
+            self.odometry.interrupt()
+            return str(error)
+        # Odometry that is left at the identity does not show rest.
+        located = self.odometry.advance(stamp_ns, odometry) if any(odometry) else None
+        if located is not None:
+            self.by_odometry = self.age_ns > self._timeout_ns
+            self.age_ns = age_ns
+        return located
 
     def on_map(self, goal: PoseStamped) -> Pose:
         """Return x, y and yaw of a pose, by the newest transform; raise PerceptionError if none."""
@@ -110,13 +170,6 @@ class RobotLocator:
         frames = set(self._buffer.above(frame)) ^ set(self._buffer.above(self._map))
         newest_ns = self._buffer.newest_ns(frames) or 0
         return self._buffer.lookup(self._map, frame, min(stamp_ns or newest_ns, newest_ns))
-
-    def _age_ns(self, now_ns: int, stamp_ns: int) -> int:
-        """Return the age of the newest stamp. A stamp from a clock that runs ahead also ages."""
-        if stamp_ns != self._stamp_ns:
-            self._stamp_ns = stamp_ns
-            self._seen_ns = now_ns
-        return max(now_ns - min(stamp_ns, self._seen_ns), 0)
 
     def _pose(self, target: str, source: str, stamp_ns: int) -> Pose:
         transform = self._buffer.lookup(target, source, stamp_ns)

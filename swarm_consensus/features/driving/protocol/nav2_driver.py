@@ -8,7 +8,7 @@ from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.geometry.types import Point3
 from swarm_consensus.features.driving.protocol.calls import CallEnd, EndCallback, error_text
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
-from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
+from swarm_consensus.features.driving.protocol.refusal import BLIND, TaskRefusal
 
 # The codes that show a fault of this robot, with Nav2's names for the report to the user.
 # NavigateToPose returns the lowest code of the actions in its behaviour tree.
@@ -98,6 +98,7 @@ class Nav2Driver:
     :ivar keep_s: the expected work while the robot must not park, else None.
     :ivar taken_over: whether the navigator has a goal of another client; set by the caller.
     :ivar available: whether the navigator answers and is not known to be inactive.
+    :ivar input_refusal: why the inputs of Nav2 do not allow a drive; set by the caller.
     """
 
     def __init__(self, port: NavigatorPort) -> None:
@@ -105,6 +106,7 @@ class Nav2Driver:
         self.waited_ns = 0
         self.taken_over = False
         self.available = False
+        self.input_refusal: TaskRefusal | None = None
         self.any_yaw = False
         self.keep_s: float | None = None
         self._port = port
@@ -202,6 +204,9 @@ class Nav2Driver:
         if not self._present:
             text = f"no server for the action '{NAV2_ACTION}': is Nav2 running, in this namespace?"
             return TaskRefusal('nav2_missing', text)
+        if self.input_refusal is not None and self.input_refusal.code == BLIND:
+            # Without a scan, Nav2 never becomes active, so this is the cause.
+            return self.input_refusal
         if self._active is False:
             text = 'Nav2 is inactive: it is starting or paused, or waits for an initial pose'
             return TaskRefusal('nav2_inactive', text)
@@ -212,7 +217,7 @@ class Nav2Driver:
         if self._has_stale_goal(now_ns, busy):
             text = 'the navigator does not end a goal that was cancelled; restart it'
             return TaskRefusal('nav2_unresponsive', text)
-        return None
+        return self.input_refusal
 
     def _has_stale_goal(self, now_ns: int, busy: bool) -> bool:
         """Return whether a goal is active that was cancelled or replaced."""

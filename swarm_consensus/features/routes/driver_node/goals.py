@@ -11,6 +11,7 @@ from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.nav2_driver import WAITING, DriveStatus
+from swarm_consensus.features.driving.protocol.refusal import BLIND
 from swarm_consensus.features.routes.driving.driver import RouteDriver
 from swarm_consensus.features.routes.messages import PATH_TIMEOUT_NS, HeldPath, PlaceDemand
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
@@ -142,14 +143,22 @@ class ClientGoals:
         """Return why the robot does not drive."""
         driver = self._driver
         held = driver.held
+        for_inputs = driver.input_refusal
+        if for_inputs is not None and for_inputs.code == BLIND:
+            # A dead scan also stops the localization, so this is the cause.
+            return DriveStatus(for_inputs.code, for_inputs.text)
         if isinstance(self._located, str):
             return DriveStatus('not_localized', self._located)
-        if refusal := driver.refusal(now_ns, driver.has_goal):
+        refusal = driver.refusal(now_ns, driver.has_goal)
+        if refusal is not None and refusal != for_inputs:
             return DriveStatus(refusal.code, refusal.text)
         if held.phase is RoutePhase.NO_POSE:
             return DriveStatus('not_localized', held.reason or 'its pose is stale or too uncertain')
         if self.gate_held or held.stopped:
             return DriveStatus('stop', 'it must not move: a stop or its gate holds it')
+        if for_inputs is not None:
+            # The worker may undock with its sensors off, so this must hide no other reason.
+            return DriveStatus(for_inputs.code, for_inputs.text)
         if driver.has_goal and driver.waiting:
             return DriveStatus(WAITING, held.waiting or 'waits for a free path')
         return DriveStatus()

@@ -17,7 +17,7 @@ from swarm_consensus.core.geometry.occupancy import FREE, OCCUPIED
 from swarm_consensus.core.health.finding import Finding, Severity, findings_to_text
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.core.ros.silent_topics import findings_value
-from swarm_consensus.features.routes.driver_node.parameter_reader import ParameterReader
+from swarm_consensus.features.driving.node.parameter_reader import ParameterReader
 from swarm_consensus.features.routes.fitness import map_finding
 from swarm_consensus.features.routes.nav2_check.report import (
     ADVICE,
@@ -25,6 +25,7 @@ from swarm_consensus.features.routes.nav2_check.report import (
     UNEXAMINED,
     Nav2Report,
     check_nav2,
+    needed_names,
 )
 from swarm_consensus.features.routes.nav2_check.sections import NODES, DrivingSettings
 from swarm_consensus.features.site.graph.grid import FloorGrid
@@ -41,6 +42,7 @@ class DriverHealth:
 
     :param available: returns whether `follow_path` has an active server.
     :param driver: the settings with which those parameters must agree.
+    :param input_status: returns the status of the check of inputs, which is published too.
     :param of_goals: returns the findings about the goals of clients.
     """
 
@@ -52,15 +54,17 @@ class DriverHealth:
         floor: FloorGrid,
         available: Callable[[], bool],
         driver: DrivingSettings,
+        input_status: Callable[[], DiagnosticStatus],
         of_goals: Callable[[], list[Finding]] = list,
     ) -> None:
+        self._input_status = input_status
         self._of_goals = of_goals
         self._node = node
         self._robot = robot
         self._floor = floor
         self._available = available
         self._driver = driver
-        self._readers = {name: ParameterReader(node, group, name) for name in NODES}
+        self._readers = {name: ParameterReader(node, group, name, needed_names) for name in NODES}
         # When `follow_path` last had an active server, or this object was created.
         self._available_s = time.monotonic()
         self._map_finding: Finding | None = None
@@ -128,7 +132,7 @@ class DriverHealth:
                 KeyValue(key=UNEXAMINED, value='\n'.join(parameters.unexamined)),
             ],
         )
-        array = DiagnosticArray(status=[status])
+        array = DiagnosticArray(status=[status, self._input_status()])
         array.header.stamp = self._node.get_clock().now().to_msg()
         self._publisher.publish(array)
 

@@ -30,6 +30,8 @@ from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.simulated_time import SimulatedClock
+from swarm_consensus.features.charging.protocol.dock import dock_areas
+from swarm_consensus.features.driving.node.input_monitor import InputMonitor
 from swarm_consensus.features.driving.node.localization import RobotLocator
 from swarm_consensus.features.driving.node.navigator import LATCHED, stamped_pose
 from swarm_consensus.features.driving.protocol.calls import CallEnd
@@ -65,7 +67,7 @@ from swarm_consensus.features.site.settings import SiteSettings
 
 # The period of the driver's steps.
 STEP_S = 0.1
-# The period of the requests for the state of Nav2's controller.
+# The period of the requests for the state of Nav2's controller, and of the check of its inputs.
 POLL_S = 0.5
 # While simulated time is slow or paused, the driver steps at least at this interval.
 STEP_MAX_S = 0.5
@@ -112,8 +114,13 @@ class RouteDriverNode(ManagedNode):
 
     def _create_driver(self, group: CallbackGroup, values: Mapping[str, Any]) -> None:
         """Create the driver, its sources of poses and goals, and its client of Nav2."""
-        self._locator = RobotLocator(self, group, values)
+        # Only a worker undocks the robot, and reports sensors that then stay off.
+        locations = self._site.locations if values['has_worker'] else ()
+        docks = dock_areas(locations, values['site_dock_distance'])
+        self._locator = RobotLocator(self, group, values, docks)
         self._entities.append(self._locator.destroy)
+        self._inputs = InputMonitor(self, group, values, now_ns=self._now_ns, locator=self._locator)
+        self._entities.append(self._inputs.destroy)
         self._follower = PathFollower(self, group, self._now_ns, values)
         self._entities.append(self._follower.destroy)
         nav2 = self._follower.driver
@@ -125,6 +132,7 @@ class RouteDriverNode(ManagedNode):
             floor=self._site.floor.as_nav2_reads_it(),
             available=lambda: nav2.available,
             driver=DrivingSettings.from_values(values, self._site.roadmap.shape),
+            input_status=self._inputs.status,
             of_goals=lambda: self._goals.findings(self._now_ns(), park_service),
         )
         self._entities.append(health.destroy)
@@ -188,7 +196,7 @@ class RouteDriverNode(ManagedNode):
             step_timer = self.create_timer(STEP_S / 4, self._step_if_due, group, steady)
         else:
             step_timer = self.create_timer(STEP_S, self._step, group, steady)
-        poll_timer = self.create_timer(POLL_S, self._follower.look, group, steady)
+        poll_timer = self.create_timer(POLL_S, self._poll, group, steady)
         for timer in (step_timer, poll_timer):
             self._entities.append(partial(self.destroy_timer, timer))
 
@@ -282,6 +290,10 @@ class RouteDriverNode(ManagedNode):
         else:
             self._poses.publish(wire.pose_message(request))
 
+    def _poll(self) -> None:
+        self._follower.look()
+        self._inputs.poll(navigator_available=self._follower.driver.available)
+
     def _step_if_due(self) -> None:
         """Step on simulated time, and also while the simulation is slow or paused."""
         period = self._now_ns() // round(STEP_S * SECOND)
@@ -296,9 +308,10 @@ class RouteDriverNode(ManagedNode):
             return
         now_ns = self._now_ns()
         located = self._locator.find()
-        deviation_m = self._covariance.deviation_m
+        deviation_m = self._covariance.deviation_m + self._locator.odometry.drift_m
         if deviation_m == math.inf:
             located = 'the covariance of the pose is not finite'
+        self._driver.input_refusal = self._inputs.refusal
         controller = self._driver.controller
         controller.available = self._follower.ready()
         controller.taken_over = controller.available and self._follower.driver.taken_over

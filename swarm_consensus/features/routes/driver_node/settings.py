@@ -9,7 +9,16 @@ from swarm_consensus.features.site.settings import SITE_PARAMETERS
 from swarm_consensus.features.tasks.worker.settings import NavWorkerSettings
 
 # Parameters that route_driver shares with nav_worker.
-SHARED = ('robot', 'autostart', 'map_frame', 'base_frame', 'localization_timeout', 'speed')
+SHARED = (
+    'robot',
+    'autostart',
+    'map_frame',
+    'base_frame',
+    'localization_timeout',
+    'sensor_timeout',
+    'unchecked_inputs',
+    'speed',
+)
 
 
 class RouteDriverSettings(SettingsGroup):

@@ -91,6 +91,7 @@ class RouteDriver:
     :param docks: an occupied robot that is on one of these lines holds all of it.
     :ivar held: the runtime's newest output; set by the caller.
     :ivar stopped: whether a stop or the gate holds the robot; set by the caller.
+    :ivar input_refusal: why the inputs of Nav2 do not allow a drive; set by the caller.
     :ivar waiting: whether the robot may not drive, or waits for an obstacle to leave.
     :ivar error_code: Nav2's code for the end of the last drive.
     :ivar recoveries: how often the way of this drive was blocked.
@@ -114,6 +115,7 @@ class RouteDriver:
         self._speed_mps = speed
         self.held = HeldPath()
         self.stopped = False
+        self.input_refusal: TaskRefusal | None = None
         self.waiting = False
         self.error_code = 0
         self.recoveries = 0
@@ -124,8 +126,8 @@ class RouteDriver:
         self.available = True
 
         self._put = put
-        # The goal of the last `PathConfirmation`.
-        self._path_confirmed = 0
+        # The goal and the phase at the last `PathConfirmation`.
+        self._path_confirmed: tuple[int, RoutePhase | None] = 0, None
         self._goals = GoalSender(put, speed, number)
         self._poses = PoseSender(put, pose_ns)
         self._lookout = Lookout(put, obstacles)
@@ -166,7 +168,7 @@ class RouteDriver:
         elif held.phase is RoutePhase.MANUAL:
             reason = 'it is driven by hand'
         else:
-            return None
+            return self.input_refusal
         return TaskRefusal('no_right_of_way', f'it has no right of way: {reason}')
 
     def occupy(self, busy: bool, work_s: float) -> None:
@@ -224,8 +226,17 @@ class RouteDriver:
             self.waited_ns = now_ns
         pose = RoutePose(here, blocked=blocked, yaw=at.yaw, uncertainty=uncertainty_m, age=age_s)
         self._poses.update(now_ns, pose)
-        if held.goal != self._path_confirmed and self.controller.stays_on(held.floor):
-            self._path_confirmed = held.goal
+        self._confirm_path(held)
+
+    def _confirm_path(self, held: HeldPath) -> None:
+        """
+        Confirm the goal once in each phase, when the controller has dropped all other paths.
+
+        A runtime that is starting ignores a confirmation, and it shortens no path until it has one.
+        """
+        state = held.goal, held.phase
+        if state != self._path_confirmed and self.controller.stays_on(held.floor):
+            self._path_confirmed = state
             self._put(PathConfirmation(held.goal))
 
     # -- the goal ----------------------------------------------------------------------------------
@@ -327,7 +338,7 @@ class RouteDriver:
         """Return whether a robot that holds a path may follow it."""
         if self.stopped or self.held.stopped:
             return False
-        if self.taken_over or not self.available:
+        if self.taken_over or not self.available or self.input_refusal:
             return False
         return self._activity(now_ns) is not _Activity.WORKING
 

@@ -1,4 +1,4 @@
-"""The two statuses that nav_worker publishes on /diagnostics: `worker` and `navigation`."""
+"""The statuses that nav_worker publishes on /diagnostics: `worker`, `navigation` and `inputs`."""
 
 from __future__ import annotations
 
@@ -7,7 +7,9 @@ from diagnostic_msgs.msg import DiagnosticArray, DiagnosticStatus, KeyValue
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.ros.managed import ManagedNode
 from swarm_consensus.core.ros.silent_topics import findings_value, missing_transform
-from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
+from swarm_consensus.features.driving.inputs.report import input_finding
+from swarm_consensus.features.driving.node.input_monitor import InputMonitor
+from swarm_consensus.features.driving.protocol.refusal import SENSORS_OFF, TaskRefusal
 from swarm_consensus.features.tasks.protocol.directive import is_progress_code
 from swarm_consensus.features.tasks.protocol.execution.worker_core import WorkerCore
 from swarm_consensus.features.tasks.worker.findings import worker_findings
@@ -22,7 +24,8 @@ CHARGING_CODES = ('charger_queue', 'to_charger', 'charging')
 class WorkerDiagnostics:
     """Publishes the state of a worker."""
 
-    def __init__(self, node: ManagedNode, core: WorkerCore) -> None:
+    def __init__(self, node: ManagedNode, core: WorkerCore, inputs: InputMonitor | None) -> None:
+        self._inputs = inputs
         self._node = node
         self._core = core
         self._publisher = node.create_lifecycle_publisher(
@@ -43,8 +46,10 @@ class WorkerDiagnostics:
         self._waits = waits
 
     def publish(self, now_ns: int, task: str, refusal: TaskRefusal | None) -> None:
-        """Publish both statuses; `task` is the name of the task in progress, or ''."""
+        """Publish the statuses; `task` is the name of the task in progress, or ''."""
         statuses = [self._worker_status(now_ns, task, refusal), self._navigation_status(now_ns)]
+        if self._inputs is not None:
+            statuses.append(self._inputs.status())
         message = DiagnosticArray(status=statuses)
         message.header.stamp = self._node.get_clock().now().to_msg()
         self._publisher.publish(message)
@@ -80,6 +85,9 @@ class WorkerDiagnostics:
             values.append(KeyValue(key='battery', value=f'{battery:.2f}'))
         if level == DiagnosticStatus.WARN and refusal and refusal.code == 'not_localized':
             values.append(findings_value([missing_transform(text)]))
+        elif level == DiagnosticStatus.WARN and refusal and refusal.code == SENSORS_OFF:
+            fix = 'the robot is not docked, so check its lidar and its localization'
+            values.append(findings_value([input_finding(refusal.text, fix)]))
         name = f'{self._node.get_fully_qualified_name()}: worker'
         return DiagnosticStatus(level=level, name=name, message=text, values=values)
 

@@ -3,8 +3,9 @@ nav_worker: offers its robot for the tasks of the swarm, and drives it to them w
 
 It reports the robot's position, sends it to each task with the action `navigate_to_pose`, runs the
 work configured by the parameter `works` there, and reports the result. The robot accepts tasks only
-while it is localized, has enough battery and has a responsive navigator. With right of way, it
-calls `navigate_on_route` of route_driver instead. On a site with chargers, it also charges.
+while it is localized, has enough battery, and has a navigator that responds and gets sensor data.
+With right of way, it calls `navigate_on_route` of route_driver instead. On a site with chargers, it
+also charges.
 """
 
 from __future__ import annotations
@@ -30,7 +31,9 @@ from swarm_consensus.core.ros.parameters import NodeParameters
 from swarm_consensus.core.ros.same_fields import from_message
 from swarm_consensus.core.ros.simulated_time import SimulatedClock
 from swarm_consensus.core.ros.state_subscriptions import StateSubscriptions
+from swarm_consensus.features.charging.protocol.dock import dock_areas
 from swarm_consensus.features.charging.protocol.readings import BatteryReading
+from swarm_consensus.features.driving.node.input_monitor import InputMonitor
 from swarm_consensus.features.driving.node.localization import RobotLocator
 from swarm_consensus.features.driving.node.navigator import Navigator, RouteNavigator
 from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
@@ -112,8 +115,16 @@ class NavWorker(ManagedNode):
         group = MutuallyExclusiveCallbackGroup()
         work_clients = WorkClients(self, works, group)
         self._entities.append(work_clients.destroy)
-        self._localization = RobotLocator(self, group, values)
+        docks = dock_areas(site.named(), site.dock_distance)
+        self._localization = RobotLocator(self, group, values, docks)
         self._entities.append(self._localization.destroy)
+        # With right of way, route_driver checks the inputs.
+        self._inputs: InputMonitor | None = None
+        if not values['site_right_of_way']:
+            self._inputs = InputMonitor(
+                self, group, values, now_ns=self._now_ns, locator=self._localization
+            )
+            self._entities.append(self._inputs.destroy)
         navigator = RouteNavigator if values['site_right_of_way'] else Navigator
         self._navigator = navigator(self, group, self._now_ns, settings.map_frame)
         self._entities.append(self._navigator.destroy)
@@ -182,7 +193,7 @@ class NavWorker(ManagedNode):
             WorkerDirective, 'worker_directive', self._on_directive, STOP, callback_group=group
         )
         self._entities.append(lambda: self.destroy_subscription(directives))
-        self._diagnostics = WorkerDiagnostics(self, self._core)
+        self._diagnostics = WorkerDiagnostics(self, self._core, self._inputs)
         self._entities.append(self._diagnostics.destroy)
 
     def _create_timers(self, group: MutuallyExclusiveCallbackGroup) -> None:
@@ -244,6 +255,8 @@ class NavWorker(ManagedNode):
         """Poll all state that can change without notification."""
         assert self._navigator is not None and self._handler is not None
         self._navigator.look()
+        if self._inputs is not None:
+            self._inputs.poll(navigator_available=self._navigator.driver.available)
         if self._step_timer.is_canceled():
             self._step()
         self._handler.poll()
@@ -283,6 +296,8 @@ class NavWorker(ManagedNode):
 
     def _locate(self) -> None:
         self._core.locate(self._now_ns(), self._localization.find())
+        if self._inputs is not None and self._navigator is not None:
+            self._navigator.driver.input_refusal = self._inputs.refusal
 
     def _publish_gate_hold(self) -> None:
         """Close the gate, renew the hold, or release it."""

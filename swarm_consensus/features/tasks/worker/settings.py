@@ -33,6 +33,11 @@ class NavWorkerSettings(SettingsGroup):
     that frame exists."""
     localization_timeout: Annotated[float, Option(0.1, 3600.0, 's')] = 2.0
     """The robot takes no tasks while its last transform is older than this."""
+    sensor_timeout: Annotated[float, Option(1.5, 3600.0, 's')] = 2.0
+    """The robot does not drive while a sensor that Nav2 reads is silent for longer than this."""
+    unchecked_inputs: tuple[str, ...] = ()
+    """Topics of Nav2 that have no data on purpose, or nodes, such as `local_costmap`, whose inputs
+    are not checked."""
     speed: Annotated[float, Option(0.001, 1000.0, 'm/s')] = 0.5
     """Average speed of the robot, for its bids."""
     rate: Annotated[float, Option(1e-6, 1e9)] = 1.0

@@ -35,6 +35,7 @@ from swarm_consensus.features.tasks.protocol.execution.run import (
     RobotDriver,
     StartWork,
 )
+from swarm_consensus.features.tasks.protocol.execution.sensor_wait import SensorWait
 from swarm_consensus.features.tasks.protocol.execution.stall import StallTimer
 from swarm_consensus.features.tasks.protocol.execution.survey import WorkerSurvey
 from swarm_consensus.features.tasks.protocol.itinerary import PICKUP
@@ -59,6 +60,8 @@ FLOOR_CHECK_NS = 2 * SECOND
 OUTCOMES_MAX = 100
 # Codes of the driver's refusals that mean that Nav2 is down.
 OUTAGE_CODES = ('nav2_missing', 'nav2_inactive')
+# The errands that do not use Nav2's controller.
+DOCK_CALLS = (ErrandKind.DOCK, ErrandKind.UNDOCK)
 
 
 @value
@@ -126,6 +129,7 @@ class WorkerCore:
         self._load = ''
         self._motion = MotionHistory(now_ns)
         self._stall = StallTimer()
+        self._sensors = SensorWait()
         # If there are both, only the errand is executed, and the task waits for its end.
         self._task: ExecutionRun | None = None
         self._errand: _ErrandRun | None = None
@@ -265,11 +269,15 @@ class WorkerCore:
         """Return why the robot cannot drive at all, not even to a charger."""
         if self.gate_hold:
             return TaskRefusal('nav2_runaway', f'it must not move: {self.gate_hold}')
+        if self._sensors.fault is not None:
+            # A dead scan also stops the localization, and that closes the gate.
+            return self._sensors.fault
         if self._hold_reason:
             return TaskRefusal('stop', self._hold_reason)
         if isinstance(self.located, str):
             return TaskRefusal('not_localized', self.located)
-        return self._driver.refusal(now_ns, self.busy)
+        refusal = self._driver.refusal(now_ns, self.busy)
+        return None if self._sensors.expects(now_ns, refusal) else refusal
 
     # -- executing a task --------------------------------------------------------------------------
 
@@ -309,6 +317,7 @@ class WorkerCore:
         if self._survey is not None:
             self._survey.step(now_ns, self._load, self._forget_load)
         self._check_floor(now_ns)
+        self._check_sensors(now_ns)
         run = self._select_run(now_ns)
         self._occupy_driver(run)
         self._observe_progress(now_ns, driving=run is not None and run.has_goal)
@@ -327,11 +336,22 @@ class WorkerCore:
         """When the robot last drove or turned."""
         return max(self._motion.moved_ns, self._motion.turned_ns)
 
+    @property
+    def _is_docked(self) -> bool:
+        """Whether the robot may be in a dock."""
+        return self.charging is not None and self.charging.visit.docked is not None
+
+    def _check_sensors(self, now_ns: int) -> None:
+        refusal = self._driver.refusal(now_ns, self.busy)
+        self._sensors.observe(now_ns, refusal, docked=self._is_docked)
+        if self._sensors.fault is not None and self._task is not None:
+            self._task.execution.stop(now_ns)
+
     def _check_floor(self, now_ns: int) -> None:
         at = self.located
         # A dock is meant to be at a wall, and a drive ends by its own errors.
-        is_docked = self.charging is not None and self.charging.visit.docked is not None
-        if self._roadmap is None or isinstance(at, str) or is_docked or self._task is not None:
+        is_exempt = self._is_docked or self._task is not None
+        if self._roadmap is None or isinstance(at, str) or is_exempt:
             self._trapped = ''
         elif now_ns >= self._floor_due_ns:
             self._floor_due_ns = now_ns + FLOOR_CHECK_NS
@@ -357,15 +377,17 @@ class WorkerCore:
         """Return the errand or the task to execute now."""
         task = self._task
         errand = self._due_errand(now_ns)
+        if errand is not None and self._sensors.waits and errand.kind not in DOCK_CALLS:
+            errand = None
         if self._errand is None and errand is not None:
             self._errand = self._start_errand(now_ns, errand)
         if self._errand is not None:
             if self._errand.errand != errand:
                 self._errand.run.stop(now_ns)
             return self._errand.run
-        is_docked = self.charging is not None and self.charging.visit.docked
-        if is_docked and task is not None and not task.stop_ordered:
-            # The task waits until the robot has left its charger.
+        must_wait = self._is_docked or self._sensors.waits
+        if must_wait and task is not None and not task.stop_ordered:
+            # The task waits until the robot has left its charger, and can see.
             return None
         return task
 
@@ -477,6 +499,8 @@ class WorkerCore:
         self, now_ns: int, run: ExecutionRun, result: ExecutionResult
     ) -> ExecutionResult:
         """Return the report of an unfinished task, and back off if nothing else explains it."""
+        if self._sensors.fault is not None and result.outcome is ExecutionOutcome.HANDED_BACK:
+            return replace(result, reason=self._sensors.fault.text)
         if self._hold_reason and not self.gate_hold:
             return ExecutionResult(ExecutionOutcome.HANDED_BACK, self._hold_reason)
         outage = self._driver.refusal(now_ns, True) if run.execution.driving else None

@@ -7,6 +7,7 @@ and on a shared graph it carries the events of every node of the fleet.
 
 from __future__ import annotations
 
+from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -14,9 +15,6 @@ from rcl_interfaces.srv import GetParameters, ListParameters
 from rclpy.callback_groups import CallbackGroup
 from rclpy.node import Node
 from rclpy.parameter import parameter_value_to_python
-
-from swarm_consensus.features.routes.nav2_check.report import needed_names
-from swarm_consensus.features.routes.nav2_check.sections import NodeValues
 
 # The pause between two readings.
 READ_S = 5.0
@@ -45,11 +43,19 @@ class ParameterReader:
     The list comes first because rclcpp returns no value at all if one name is not declared.
 
     :param target: the name of the node, relative to the namespace of `node`.
+    :param select: returns the names to get, given those that the node has declared.
     :ivar reading: the newest values, or the reason why they are unknown.
     """
 
-    def __init__(self, node: Node, group: CallbackGroup, target: str) -> None:
-        self.reading: NodeValues | str = ABSENT
+    def __init__(
+        self,
+        node: Node,
+        group: CallbackGroup,
+        target: str,
+        select: Callable[[Collection[str]], list[str]],
+    ) -> None:
+        self.reading: Mapping[str, Any] | str = ABSENT
+        self._select = select
         self._node = node
         self._list = node.create_client(
             ListParameters, f'{target}/list_parameters', callback_group=group
@@ -78,7 +84,7 @@ class ParameterReader:
                 self._request = None
                 self.reading = SILENT
         elif request.client is self._list:
-            names = needed_names(request.future.result().result.names)
+            names = self._select(request.future.result().result.names)
             future = self._get.call_async(GetParameters.Request(names=names))
             self._request = _Request(self._get, future, now_s, names)
         else:
@@ -96,7 +102,7 @@ class ParameterReader:
         self._request = _Request(self._list, future, now_s, names=[])
 
 
-def _reading(names: list[str], response: GetParameters.Response) -> NodeValues | str:
+def _reading(names: list[str], response: GetParameters.Response) -> Mapping[str, Any] | str:
     if len(response.values) != len(names):
         return REFUSED
     return dict(zip(names, map(parameter_value_to_python, response.values), strict=True))

@@ -1,0 +1,1 @@
+"""Checks that data reaches the nodes that keep a robot from collisions. Needs no ROS."""
