@@ -128,6 +128,8 @@ topics:
   #cmd_vel: cmd_vel
   # Topic. Velocities of the controller, to velocity_gate.
   #cmd_vel_in: cmd_vel_in
+  # Topic. A second input of velocity_gate, for a joystick with the other type of Twist.
+  #cmd_vel_in_aux: cmd_vel_in_aux
   # Topic. Why velocity_gate must hold this robot; empty to release it.
   #hold_motion: hold_motion
   # Topic. Availability and position of this robot's worker.
@@ -181,7 +183,7 @@ topics:
   #swarm_markers: /swarm_markers
   # Topic. The map of the site for RViz and Foxglove.
   #site_map: /site_map
-  # Topic. Position of robots that take no tasks, for the markers.
+  # Topic. Odometry of the base, for velocity_gate and the markers.
   #odom: odom
   # Topic. In a simulation: which frames arrive where.
   #radio_links: /radio_links
@@ -983,6 +985,12 @@ worker:
   #base_frame: ""
   # The robot takes no tasks while its last transform is older than this. Between 0.1 and 3600 s.
   #localization_timeout: 2.0
+  # The robot does not drive while a sensor that Nav2 reads is silent for longer than this. Between
+  # 1.5 and 3600 s.
+  #sensor_timeout: 2.0
+  # Topics of Nav2 that have no data on purpose, or nodes, such as `local_costmap`, whose inputs are
+  # not checked.
+  #unchecked_inputs: []
   # Average speed of the robot, for its bids. Between 0.001 and 1000 m/s.
   #speed: 0.5
   # Work that the robot does per second, for its bids. Between 1e-06 and 1000000000.
@@ -1070,6 +1078,12 @@ route_driver:
   #base_frame: ""
   # The robot takes no tasks while its last transform is older than this. Between 0.1 and 3600 s.
   #localization_timeout: 2.0
+  # The robot does not drive while a sensor that Nav2 reads is silent for longer than this. Between
+  # 1.5 and 3600 s.
+  #sensor_timeout: 2.0
+  # Topics of Nav2 that have no data on purpose, or nodes, such as `local_costmap`, whose inputs are
+  # not checked.
+  #unchecked_inputs: []
   # Average speed of the robot, for its bids. Between 0.001 and 1000 m/s.
   #speed: 0.5
   # How long the robot stays after a goal of a script, a mission or RViz before it parks. 0: until

@@ -57,6 +57,8 @@ def _explains(cause: Finding, other: Finding) -> bool:
         return _same_refusal(other, cause)
     if (cause.code, other.code) == ('transform-missing', 'worker-paused'):
         return _same_refusal(cause, other)
+    if cause.code == 'nav2-input-dead' and other.code in ('worker-paused', 'node-problem'):
+        return cause.text in other.text
     if (cause.code, other.code) == ('worker-suspect', 'node-problem'):
         return 'takes no tasks: it leaves tasks to others' in other.text
     if cause.code in _QUOTING and other.code in _QUOTING:

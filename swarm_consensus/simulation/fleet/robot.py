@@ -183,7 +183,7 @@ class FleetRobot:
             command = self.gate.limit(command, self.routes, now_ns)
         self.body.move(command, STEP_NS / SECOND)
         self._client.poll(now_ns)
-        located = RobotLocation(now_ns, *self.body.estimate, smooth=self.body.at)
+        located = self.locate(now_ns)
         self.worker.locate(now_ns, located)
         if self.routes:
             self.routes.step(now_ns, located, self.body.localization.deviation_m)
@@ -194,6 +194,10 @@ class FleetRobot:
             self._orders.report(now_ns)
             if self._shift_log is not None:
                 self._shift_log.step(now_ns, self.worker.take_sample)
+
+    def locate(self, now_ns: int) -> RobotLocation:
+        """Return the pose that the robot's transforms give."""
+        return RobotLocation(now_ns, *self.body.estimate, smooth=self.body.at)
 
     def _is_idle(self) -> bool:
         if self.worker.busy or self._orders.has_orders or any(self.body.velocity):

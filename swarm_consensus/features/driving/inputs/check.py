@@ -116,7 +116,7 @@ class InputCheck:
         if not _has_sensor([x for x in used if x.node == topics.LOCAL_COSTMAP]):
             text = problems or 'unchecked: it is unknown whether the navigator sees obstacles'
             return InputReport(InputState.UNCHECKED, text, tuple(findings), gaps)
-        return InputReport(InputState.LIVE, f'{len(used)} inputs are live', unchecked=gaps)
+        return InputReport(InputState.LIVE, 'the checked inputs are live', unchecked=gaps)
 
     def _is_exempt(self, subscription: NodeInput) -> bool:
         topic = subscription.topic

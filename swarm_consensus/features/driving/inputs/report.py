@@ -54,7 +54,7 @@ class InputReport:
     unchecked: tuple[str, ...] = ()
 
     def refusal(self, *, by_odometry: bool) -> TaskRefusal | None:
-        """Return why the robot must not drive; `by_odometry` says that its localization rests."""
+        """Return why the robot must not drive; with `by_odometry`, its localization is silent."""
         if code := _REFUSAL_CODES.get(self.state):
             return TaskRefusal(code, self.text)
         if by_odometry:
@@ -103,7 +103,7 @@ def dead_input_findings(dead: Sequence[DeadInput], severity: Severity) -> Iterat
         verb = 'reads' if len(nodes) == 1 else 'read'
         fixes = [*dict.fromkeys(map(_fix, entries))]
         subscription = entries[0].subscription
-        if not subscription.candidate:
+        if subscription.match is InputMatch.NO_PUBLISHER and not subscription.candidate:
             fixes.append(_ON_PURPOSE.format(subscription.topic))
         yield input_finding(f'{", ".join(nodes)} {verb} {cause}', '; '.join(fixes), severity)
 

@@ -12,8 +12,9 @@ from diagnostic_msgs.msg import DiagnosticArray
 from nav2_msgs.action import NavigateToPose
 import pytest
 from rclpy.action import ActionClient
+from rclpy.node import Node
 from rclpy.parameter import Parameter
-from sensor_msgs.msg import BatteryState
+from sensor_msgs.msg import BatteryState, LaserScan
 from std_msgs.msg import String
 from std_srvs.srv import Trigger
 from swarm_testing.nav_robot import Body, FaultyNavigator, Orders
@@ -308,3 +309,36 @@ def test_robot_fault_returns_the_task_once_the_robot_is_stationary(scene: Scene)
     other = scene.probe.publisher(GoalStatusArray, 'navigate_through_poses/_action/status', STOP)
     other.publish(GoalStatusArray(status_list=[GoalStatus(status=GoalStatus.STATUS_EXECUTING)]))
     scene.probe.wait_for(lambda: navigator.driver.taken_over)
+
+
+def test_robot_works_only_while_its_costmap_gets_scans(scene: Scene) -> None:
+    probe = scene.probe
+    arrays = probe.collect(DiagnosticArray, '/diagnostics')
+
+    def reports(text):
+        arrays.clear()
+        probe.wait_for(lambda: any(text in str(array.status[-1]) for array in arrays[-2:]))
+
+    reports('unchecked: ')
+    scans = probe.node.create_publisher(LaserScan, 'scan', 1)
+    lidar = probe.node.create_timer(0.1, lambda: scans.publish(LaserScan()))
+    costmap = Node('local_costmap', namespace='/robot_1/local_costmap', context=probe.context)
+    costmap.declare_parameter('voxel_layer.scan.topic', '/scan')
+    wrong = costmap.create_subscription(LaserScan, '/scan', lambda scan: None, 1)
+    probe.add(costmap)
+    reports('set voxel_layer.scan.topic of local_costmap to /robot_1/scan')
+    probe.wait_for(lambda: not scene.orders.on_duty)
+
+    costmap.create_subscription(LaserScan, '/robot_1/scan', lambda scan: None, 1)
+    costmap.destroy_subscription(wrong)
+    probe.wait_for(lambda: scene.orders.on_duty)
+    scene.orders.give('far', 5000.0)
+    probe.wait_for(lambda: scene.body.x_m > 0.5)
+    lidar.cancel()
+    probe.wait_for(lambda: scene.orders.free)
+    reason = 'local_costmap reads /robot_1/scan, whose publisher sends nothing'
+    assert scene.orders.reports == [('far', STOPPED, reason)]
+    assert scene.body.there
+    probe.wait_for(lambda: not scene.orders.on_duty)
+    lidar.reset()
+    assert scene.carried_out('near', scene.body.x_m + 2.0) == (DONE, '')

@@ -11,17 +11,19 @@ from rclpy.serialization import serialize_message
 from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.features.driving.node.localization import RobotLocator
+from swarm_consensus.features.driving.protocol.dock_odometry import DockArea
 
 SECOND = 1_000_000_000
 
 
 class Frames:
-    def __init__(self) -> None:
+    def __init__(self, docks=()) -> None:
         self._node = Mock(resolve_topic_name=lambda name: '/' + name.lstrip('/'))
-        self._localization = RobotLocator(
+        self.locator = RobotLocator(
             self._node,
             Mock(),
             {'robot': 'r', 'map_frame': 'map', 'base_frame': '', 'localization_timeout': 2.0},
+            docks,
         )
         calls = self._node.create_subscription.call_args_list
         self._callbacks = {call.args[1]: call.args[2] for call in calls}
@@ -36,7 +38,7 @@ class Frames:
 
     def find(self, now_s: int = 1) -> Any:
         self._node.get_clock().now().nanoseconds = now_s * SECOND
-        return self._localization.find()
+        return self.locator.find()
 
 
 @pytest.mark.parametrize(
@@ -71,3 +73,17 @@ def test_a_position_beyond_the_range_of_tasks_is_refused() -> None:
     frames.send('/tf', 'map', 'odom', 1e9)
     frames.send('/tf', 'odom', 'base_link', 1e9)
     assert 'beyond 1e+09 m' in frames.find()
+
+
+@pytest.mark.parametrize(('dock_x', 'odometry_x', 'kept'), [(6, 1, 1), (9, 1, 0), (5, 0, 0)])
+def test_pose_outlasts_the_localization_only_at_a_dock_with_odometry(dock_x, odometry_x, kept):
+    frames = Frames([DockArea((dock_x, 0.0), 0.75)])
+    frames.send('/tf', 'map', 'odom', 5.0)
+    for now_s in range(1, 100):
+        frames.send('/tf', 'odom', 'base_link', float(odometry_x), now_s)
+        at = frames.find(now_s)
+        if kept:
+            assert (at.x_m, frames.locator.age_ns) == (6.0, 0)
+        assert frames.locator.by_odometry == (kept and now_s > 3)
+    assert isinstance(at, str) != kept
+    assert 's old' in frames.find(103)

@@ -16,6 +16,7 @@ from swarm_consensus.features.charging.settings import ChargingSettings
 from swarm_consensus.features.driving.protocol.calls import CallEnd
 from swarm_consensus.features.driving.protocol.motion import RobotLocation
 from swarm_consensus.features.driving.protocol.nav2_driver import DriveStatus, RouteActionDriver
+from swarm_consensus.features.driving.protocol.refusal import TaskRefusal
 from swarm_consensus.features.routes.checks import SCHEMA
 from swarm_consensus.features.routes.driver_node.goals import ClientGoals
 from swarm_consensus.features.routes.driving.driver import RouteDriver
@@ -226,3 +227,17 @@ def test_order_of_an_operator_ends_the_goal_of_a_script_but_not_of_the_worker(of
     robot.run(5, RoutePhase.WAITING)
     assert [end for end, *_ in robot.ends] == ([CallEnd.ABORTED] if of_script else [])
     assert robot.goal.point == (None if of_script else THERE)
+
+
+@pytest.mark.parametrize(
+    ('code', 'without_pose'), [('nav2_blind', 'nav2_blind'), ('sensors_off', 'not_localized')]
+)
+def test_robot_that_cannot_see_follows_no_path_not_even_to_park(code, without_pose):
+    robot = Robot()
+    robot.goals._driver.input_refusal = TaskRefusal(code, 'no scan')
+    assert robot.run(5, RoutePhase.DRIVING, LINE) == (code, 'no scan')
+    assert robot.run(1, RoutePhase.NO_POSE).code == without_pose
+    assert not robot.port.follow.called
+    robot.goals._driver.input_refusal = None
+    assert robot.run(1, RoutePhase.DRIVING, LINE) == DriveStatus()
+    assert robot.port.follow.called
