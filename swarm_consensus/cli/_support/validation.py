@@ -90,15 +90,21 @@ def _problems(spec: NodeSpec) -> Iterator[tuple[bool, str]]:
     if spec.executable == CONSENSUS_NODE:
         values = with_defaults(given)
         yield from ((False, each) for schema in schemas() for each in schema.code_problems(values))
+    unimportable: set[str] = set()
     while True:
         try:
             _validate(spec, given)
             break
         except ValueError as error:
             unusable = _unusable_here(error, given)
+            if not unusable and unimportable & set(_WORD.findall(str(error))):
+                # A parameter needs one that this loop has dropped, as `docking` needs `works`.
+                break
             yield bool(unusable), str(error)
             if not unusable:
                 return
+            if not isinstance(error, MachineError):
+                unimportable |= unusable
         # Validation stops at the first problem, so repeat it without these parameters.
         given = {name: each for name, each in given.items() if name not in unusable}
     if spec.executable == CONSENSUS_NODE:
