@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 from contextlib import ExitStack
 from dataclasses import replace
+import math
 import os
 from pathlib import Path
 import secrets
@@ -16,9 +17,10 @@ from swarm_consensus.cli._support.models import try_models
 from swarm_consensus.cli._support.validation import require_valid
 from swarm_consensus.core.base.owners import hand_over
 from swarm_consensus.core.base.typed_text import plain
-from swarm_consensus.core.cli.arguments import file_name, metres
+from swarm_consensus.core.cli.arguments import file_name, metres, seconds
 from swarm_consensus.core.decisions.tolerance import faults_most
 from swarm_consensus.core.graph.name_rules import NameKind, name_problem
+from swarm_consensus.core.processes.domains import DOMAIN_ID_MAX
 from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
@@ -30,6 +32,8 @@ from swarm_consensus.core.transport.signing import SEED_BYTES, Signer
 from swarm_consensus.features.site.checks import site_settings
 from swarm_consensus.features.site.settings import SiteSettings
 from swarm_consensus.features.site.shape import RobotShape, footprint_from, shape_from
+from swarm_consensus.operations.setup.from_robot.snapshot import RobotUnreadableError
+from swarm_consensus.operations.setup.from_robot.survey import with_robot
 from swarm_consensus.operations.setup.new_swarm import (
     DEFAULT_TOPIC,
     KEYS_FOLDER,
@@ -43,12 +47,17 @@ from swarm_consensus.operations.setup.new_swarm import (
 GROUP = 'set up'
 
 _ROBOTS = '3'
+_TIMEOUT_S = 15.0
 _LABELS_INLINE_MAX = 20
 _LABELS_FILE = 'swarm_labels.txt'
 _MODEL_HINT = 'give the labels of the model with --labels, and add --detector if it is a detector'
 _MODEL_OPTIONS = ('detector', 'subject', 'labels', 'topic')
 _SITE_OPTIONS = ('map', 'radius', 'footprint')
-_OPTIONS = ('name', 'robots', 'network', 'hosts', 'model', 'nav2', *_SITE_OPTIONS, *_MODEL_OPTIONS)
+_ROBOT_OPTIONS = ('namespace', 'timeout')
+_OPTIONS = (
+    *('name', 'robots', 'network', 'hosts', 'model', 'nav2', 'from_robot'),
+    *(_SITE_OPTIONS + _MODEL_OPTIONS + _ROBOT_OPTIONS),
+)
 
 
 def add_arguments(parser: argparse.ArgumentParser) -> None:
@@ -63,7 +72,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument('--name', help='name of the swarm (default: that of the directory)')
     parser.add_argument(
-        '--robots', help=f'number of robots, or comma-separated names (default: {_ROBOTS})'
+        '--robots',
+        help=f'number of robots, or comma-separated names (default: {_ROBOTS}; with --from-robot, '
+        'one for each host, or 1)',
     )
     parser.add_argument(
         '--network',
@@ -90,10 +101,25 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )
     size = parser.add_mutually_exclusive_group()
     size.add_argument(
-        '--radius', type=metres, help='with --map: radius of a robot, in metres (default: 0.25)'
+        '--radius', type=metres, help='with a map: radius of a robot, in metres (default: 0.25)'
     )
     size.add_argument(
-        '--footprint', help='with --map: outline of a robot as Nav2 writes it, "[[x, y], ...]"'
+        '--footprint', help='with a map: outline of a robot as Nav2 writes it, "[[x, y], ...]"'
+    )
+    parser.add_argument(
+        '--from-robot',
+        action='store_true',
+        help="read map, size, speed, topics and dock from a robot that runs in this terminal's "
+        'ROS_DOMAIN_ID, and enable the gate; implies --network and --nav2',
+    )
+    parser.add_argument(
+        '--namespace', help='with --from-robot: which of several robots to read; / for no namespace'
+    )
+    parser.add_argument(
+        '--timeout',
+        type=seconds,
+        help='with --from-robot: how long to wait for each of its nodes, parameters and map '
+        f'(default: {_TIMEOUT_S:g} s)',
     )
 
 
@@ -106,8 +132,10 @@ def run(arguments: argparse.Namespace) -> int:
         _require_free(file)
         if sys.stdin.isatty() and all(vars(arguments)[name] in (None, False) for name in _OPTIONS):
             _ask(arguments, _default_name(file))
-        new = _checked(_chosen(arguments, file), file)
-        swarm = _write(new, file)
+        new = _chosen(arguments, file)
+        if arguments.from_robot:
+            new = _from_robot(new, arguments, file)
+        new, swarm = _write(new, file)
     except EOFError:
         print('\nthe questions were not answered; nothing was written', file=sys.stderr)
         return 2
@@ -116,7 +144,7 @@ def run(arguments: argparse.Namespace) -> int:
         return _refuse(f'{reason}\n{_MODEL_HINT}' if '.labels' in reason else reason, 2)
     except ValueError as error:
         return _refuse(str(error), 2)
-    except KeysError as error:
+    except (KeysError, RobotUnreadableError) as error:
         return _refuse(str(error), 1)
     except OSError as error:
         return _refuse(f'{error.filename or file} cannot be written: {error.strerror}', 1)
@@ -178,28 +206,59 @@ def _chosen(arguments: argparse.Namespace, file: Path) -> NewSwarm:
         raise ValueError(f'--{given[0]} needs --model')
     if arguments.detector and arguments.subject:
         raise ValueError('--subject is for a classifier; a detector has none')
-    robots = (arguments.robots or _ROBOTS).strip()
+    for option in _ROBOT_OPTIONS:
+        if vars(arguments)[option] is not None and not arguments.from_robot:
+            raise ValueError(f'--{option} needs --from-robot')
+    name = arguments.name or _default_name(file)
+    if problem := name_problem(NameKind.SWARM, name, '--name'):
+        raise ValueError(problem)
+    hosts = _listed(arguments.hosts)
+    default_robots = str(len(hosts) or 1) if arguments.from_robot else _ROBOTS
+    robots = (arguments.robots or default_robots).strip()
     return NewSwarm(
-        name=arguments.name or _default_name(file),
+        name=name,
         robots=int(robots) if robots.removeprefix('-').isdecimal() else _listed(robots),
-        network=arguments.network or bool(arguments.hosts),
-        hosts=_listed(arguments.hosts),
+        network=arguments.network or bool(hosts) or arguments.from_robot,
+        hosts=hosts,
         model=_named_path(arguments.model, file.parent) if arguments.model else '',
         detector=arguments.detector,
         subject=arguments.subject or SUBJECT,
         # The reader of the file drops invisible characters.
         labels=_listed(plain(arguments.labels or '')),
         topic=arguments.topic or DEFAULT_TOPIC,
-        nav2=arguments.nav2 or bool(arguments.map),
+        nav2=arguments.nav2 or bool(arguments.map) or arguments.from_robot,
         map=_named_path(arguments.map, file.parent) if arguments.map else '',
         shape=_shape(arguments),
     )
 
 
-def _shape(arguments: argparse.Namespace) -> RobotShape:
+def _from_robot(new: NewSwarm, arguments: argparse.Namespace, file: Path) -> NewSwarm:
+    """Add the values of a running robot to the choices, and print their sources."""
+    # Only this option needs ROS.
+    from swarm_consensus.operations.setup.from_robot.reader import read_robot
+
+    # Invalid --robots are reported before the wait.
+    parse_swarm(swarm_yaml(NewSwarm(new.name, new.robots)), file)
+    domain = os.environ.get('ROS_DOMAIN_ID') or '0'
+    if not domain.isdecimal() or int(domain) > DOMAIN_ID_MAX:
+        raise ValueError(f'ROS_DOMAIN_ID is "{domain}", but must be from 0 to {DOMAIN_ID_MAX}')
+    timeout_s = _TIMEOUT_S if arguments.timeout is None else arguments.timeout
+    if not 0 < timeout_s < math.inf:
+        raise ValueError('--timeout must be positive and finite')
+    namespace = arguments.namespace
+    if namespace is not None:
+        namespace = f'/{namespace.lstrip("/")}'.rstrip('/')
+    print(f'Looking for a robot with ROS_DOMAIN_ID={domain} ...', flush=True)
+    robot = read_robot(int(domain), namespace, timeout_s, with_map=not new.map)
+    new, report = with_robot(new, robot, file, os.environ)
+    print('\n'.join(report.lines()), end='\n\n', flush=True)
+    return new
+
+
+def _shape(arguments: argparse.Namespace) -> RobotShape | None:
     if arguments.radius is None and arguments.footprint is None:
-        return RobotShape(SiteSettings().robot_radius)
-    if not arguments.map:
+        return None if arguments.from_robot else RobotShape(SiteSettings().robot_radius)
+    if not (arguments.map or arguments.from_robot):
         raise ValueError('--radius and --footprint need --map')
     if arguments.footprint is None:
         return shape_from(str(arguments.radius))
@@ -223,8 +282,6 @@ def _named_path(given: str, directory: Path) -> str:
 
 def _checked(new: NewSwarm, file: Path) -> NewSwarm:
     """Run the checks of `swarm check`, and return the choices with the labels filled in."""
-    if problem := name_problem(NameKind.SWARM, new.name, '--name'):
-        raise ValueError(problem)
     swarm = parse_swarm(swarm_yaml(replace(new, hosts=())), file)
     names = [robot.name for robot in swarm.robots]
     if new.hosts:
@@ -268,28 +325,32 @@ def _can_take_turns(swarm: Swarm) -> bool:
     return site is not None and min(len(swarm.robots), len(site.parking.spots)) > 1
 
 
-def _write(new: NewSwarm, file: Path) -> Swarm:
-    """Write all files, or none."""
+def _write(new: NewSwarm, file: Path) -> tuple[NewSwarm, Swarm]:
+    """Check the choices, and write all files or none. Return the completed choices too."""
     with ExitStack() as undo:
         for directory in reversed(file.parents):
             if not directory.exists():
                 directory.mkdir()
                 undo.callback(directory.rmdir)
                 hand_over(directory)
+        # The checks read the map from its files.
+        for name, content in new.robot.map_files.items() if new.robot else ():
+            _create(file.parent / name, content, undo)
+        new = _checked(new, file)
         if new.labels_file:
             _create(file.parent / new.labels_file, '\n'.join(new.labels) + '\n', undo)
         key = _make_keys(parse_swarm(swarm_yaml(new), file), undo) if new.network else ''
         _create(file, swarm_yaml(new, key), undo)
         swarm = load_swarm(file)
         undo.pop_all()
-    return swarm
+    return new, swarm
 
 
-def _create(path: Path, text: str, undo: ExitStack) -> None:
+def _create(path: Path, content: str | bytes, undo: ExitStack) -> None:
     _require_free(path)
-    with path.open('x', encoding='utf-8') as file:
+    with path.open('xb') as file:
         undo.callback(path.unlink)
-        file.write(text)
+        file.write(content.encode() if isinstance(content, str) else content)
     hand_over(path)
 
 

@@ -84,9 +84,14 @@ def _exists(interface: str, names: list[str]) -> bool:
     except ValueError:
         # An address label, such as eth0:1, belongs to the interface before the colon.
         return interface.partition(':')[0] in names
+    return is_own_address(interface)
+
+
+def is_own_address(address: str) -> bool:
+    """Return whether this machine has an IPv4 address."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as udp:
         try:
-            udp.bind((interface, 0))
+            udp.bind((address, 0))
         except OSError:
             return False
     return True

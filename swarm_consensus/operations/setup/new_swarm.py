@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
+from itertools import zip_longest
 import json
 from pathlib import Path
 import re
@@ -10,6 +12,7 @@ import shlex
 
 import yaml
 
+from swarm_consensus.core.processes import cyclone
 from swarm_consensus.core.processes.domains import domain_for
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.transport.key_files import PUBLIC_FILE, key_file
@@ -23,6 +26,31 @@ DEFAULT_TOPIC = 'camera/image_raw'
 
 _COMMENT_COLUMN = 36
 _ROBOTS_SHOWN_MAX = 5
+_COMMENTS = {
+    'domain_id': 'ROS_DOMAIN_ID of your drivers and nodes',
+    'middleware': 'RMW_IMPLEMENTATION of your drivers and nodes',
+    'graph_interface': "leads to the robot's second computer",
+    'speed': "m/s; Nav2's top speed",
+    'docking': 'needs a charger and site.dock_distance; see docs/charging.md',
+}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class RobotValues:
+    """
+    The settings that were read from a running robot. `network`, `worker` and `topics` are sections.
+
+    :param namespace: of its drivers; '' for none.
+    :param map_files: the content of the files to write beside swarm.yaml, by name.
+    """
+
+    name: str
+    namespace: str
+    network: Mapping[str, object]
+    worker: Mapping[str, object]
+    topics: Mapping[str, str]
+    velocity_message: str
+    map_files: Mapping[str, bytes]
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,6 +65,7 @@ class NewSwarm:
     :param map: the site's map as swarm.yaml names it; '' for none.
     :param shape: of the robots; needed with a map.
     :param points: points of its floor, for the first locations.
+    :param robot: with `--from-robot`; `robots` then has the names.
     """
 
     name: str
@@ -54,6 +83,7 @@ class NewSwarm:
     shape: RobotShape | None = None
     points: tuple[tuple[float, float], ...] = ()
     right_of_way: bool = False
+    robot: RobotValues | None = None
 
 
 def swarm_yaml(new: NewSwarm, operator_key: str = '') -> str:
@@ -68,7 +98,7 @@ def swarm_yaml(new: NewSwarm, operator_key: str = '') -> str:
         _network(new) if new.network else [],
         _keys(operator_key) if operator_key else [],
         _model(new),
-        _nav2() if new.nav2 else [],
+        _nav2(new.robot) if new.nav2 else [],
         _site(new) if new.map else [],
         [_line('simulation: {controller: mppi}', "Nav2's default")] if new.right_of_way else [],
     ]
@@ -76,15 +106,18 @@ def swarm_yaml(new: NewSwarm, operator_key: str = '') -> str:
 
 
 def _robots(new: NewSwarm) -> list[str]:
-    if new.hosts:
+    robot = new.robot
+    namespaces = {}
+    if robot and robot.namespace not in ('', f'/{robot.name}'):
+        namespaces[robot.name] = robot.namespace
+    if new.hosts or namespaces:
         assert not isinstance(new.robots, int)
-        return [
-            _line('robots:', '`swarm doctor` probes these hosts'),
-            *(
-                f'  - {{name: {_scalar(name)}, host: {_scalar(host)}}}'
-                for name, host in zip(new.robots, new.hosts, strict=True)
-            ),
-        ]
+        lines = [_line('robots:', '`swarm doctor` probes these hosts') if new.hosts else 'robots:']
+        for name, host in zip_longest(new.robots, new.hosts):
+            entry = {'name': name, 'namespace': namespaces.get(name), 'host': host}
+            fields = (f'{key}: {_scalar(text)}' for key, text in entry.items() if text is not None)
+            lines.append(f'  - {{{", ".join(fields)}}}')
+        return lines
     if isinstance(new.robots, int):
         line = _line(f'robots: {new.robots}', 'named robot_1 and so on; or a list of names')
     else:
@@ -103,7 +136,7 @@ def _network(new: NewSwarm) -> list[str]:
         'network:',
         _line('  link: private', 'topics and services stay on each robot'),
         _line('  discovery: subnet', 'look for robots on the local network'),
-        _line(f'  domain_id: {domain_for(new.name)}', 'ROS_DOMAIN_ID of your drivers and nodes'),
+        *_settings(new.robot.network if new.robot else {'domain_id': domain_for(new.name)}),
         peers,
     ]
 
@@ -152,11 +185,34 @@ def _model(new: NewSwarm) -> list[str]:
     ]
 
 
-def _nav2() -> list[str]:
+def _nav2(robot: RobotValues | None) -> list[str]:
+    worker = 'drive to tasks with navigate_to_pose'
+    gate = 'blocks cmd_vel in a stop; see docs/stop.md'
+    if robot is None:
+        return [_line('worker: nav2', worker), _line('#velocity_gate: {enabled: true}', gate)]
+    topics = [_line('topics:', "the robot's own names"), *_settings(robot.topics)]
     return [
-        _line('worker: nav2', 'drive to tasks with navigate_to_pose'),
-        _line('#velocity_gate: {enabled: true}', 'blocks cmd_vel in a stop; see docs/stop.md'),
+        _line('worker:', worker),
+        *_settings({'type': 'nav2', **robot.worker}),
+        _line('velocity_gate:', gate),
+        '  enabled: true',
+        _line(f'  message: {robot.velocity_message}', 'the type that the base subscribes to'),
+        _line('  #deceleration: 1.0', 'm/s^2; measure it on a loaded robot'),
+        _line('  #latency: 0.2', 's; delay of the localization and the base, plus 0.05'),
+        *(topics if robot.topics else []),
     ]
+
+
+def _settings(values: Mapping[str, object]) -> list[str]:
+    """Return the lines of a section whose values are texts, tuples of texts, or numbers."""
+    lines = []
+    for key, value in values.items():
+        if isinstance(value, tuple):
+            lines += [f'  {key}:', *(f'    - {_scalar(text)}' for text in value)]
+        else:
+            line = f'  {key}: {_scalar(value) if isinstance(value, str) else value}'
+            lines.append(_line(line, _COMMENTS[key]) if key in _COMMENTS else line)
+    return lines
 
 
 def _site(new: NewSwarm) -> list[str]:
@@ -193,14 +249,15 @@ def next_steps(new: NewSwarm, swarm: Swarm) -> list[str]:
     """Return what the user does next, in the directory of the file. Commands are indented."""
     file = _word(swarm.file.name)
     names = [robot.name for robot in swarm.robots]
+    saved_map = list(new.robot.map_files) if new.robot else []
     notes = []
     if len(names) == 2:
         notes.append('Two robots cannot commit anything while one is away; three can lose one.')
     if new.map:
         notes.append(f'Draw the site, then name your locations in the file:\n  swarm site {file}')
-        if new.network:
+        if new.network and not saved_map:
             notes.append(f'Each robot also needs the map {new.map} and its image.')
-    if new.nav2:
+    if new.nav2 and not new.robot:
         notes.append('Start Nav2 yourself, in the namespace of each robot.')
     if not new.network:
         return [
@@ -217,7 +274,7 @@ def next_steps(new: NewSwarm, swarm: Swarm) -> list[str]:
     has_model = bool(new.model) and '://' not in new.model
     copied_model = new.model if has_model and not Path(new.model).is_absolute() else ''
     common = [swarm.file.name, copied_model, new.labels_file, f'{KEYS_FOLDER}/{PUBLIC_FILE}']
-    files = ' '.join(_word(each) for each in common if each)
+    files = ' '.join(_word(each) for each in common + saved_map if each)
     where = '' if new.hosts else ' (put its host name after ssh)'
     steps = [f'Copy the common files and its own key to each robot{where}:']
     steps += [
@@ -230,6 +287,8 @@ def next_steps(new: NewSwarm, swarm: Swarm) -> list[str]:
         steps.append(f'Each robot also needs the model at {new.model}.')
     if has_model:
         steps.append('If the model came with other files, such as config.json, copy these too.')
+    if new.robot:
+        return [*notes, *steps, *_launch_steps(new.robot.name, swarm, directory)]
     return [
         *steps,
         f'On {names[0]}, and on each other robot with its own name:',
@@ -247,6 +306,32 @@ def next_steps(new: NewSwarm, swarm: Swarm) -> list[str]:
         f'  {cyclone_setting(swarm.network)}',
         *notes,
     ]
+
+
+def _launch_steps(robot: str, swarm: Swarm, directory: str) -> list[str]:
+    """Return how to start a robot that already navigates with its own Nav2."""
+    file = _word(swarm.file.name)
+    pose = ' initial_pose:=X,Y,YAW' if swarm.site else ''
+    steps = [
+        f'On {robot}, and on each other robot with its own name, end Nav2 and keep the drivers.',
+        'Then start your Nav2 launch file and parameters together with the swarm:',
+        f'  cd ~/{directory}',
+        f'  swarm check {file} --robot {robot}',
+        f'  ros2 launch swarm_consensus nav2_robot.launch.py swarm_file:={file} robot:={robot} \\',
+        f'    bringup:=NAV2_LAUNCH_FILE params_file:=NAV2_PARAMETERS{pose}',
+        'If a second launch file starts the localization, add it as localization_bringup:=FILE.',
+        f'Keep {file}, {KEYS_FOLDER}/{PUBLIC_FILE} and {KEYS_FOLDER}/{key_file(OPERATOR)} on your '
+        'laptop, and watch the swarm from there:',
+        f'  swarm top {file}',
+        f'  swarm doctor {file}',
+        'When the robots run, leave each key only with its owner: it gives their rights.',
+    ]
+    if swarm.network.middleware == cyclone.RMW:
+        steps += [
+            'On Cyclone DDS, your drivers and Nav2 reach the swarm only with this setting:',
+            f'  {cyclone_setting(swarm.network)}',
+        ]
+    return steps
 
 
 def _word(path: str) -> str:

@@ -72,6 +72,15 @@ def current_namespace() -> Path | None:
     return None
 
 
+def another_machine(folder: Path) -> list[str]:
+    """Return a command prefix after which Fast DDS does not take the robots for local."""
+    if not Path('/etc/machine-id').exists():
+        return []
+    (folder / 'machine-id').write_text(32 * 'a' + '\n')
+    script = 'mount --bind "$0" /etc/machine-id && exec "$@"'
+    return ['unshare', '--mount', 'sh', '-c', script, str(folder / 'machine-id')]
+
+
 def _tag() -> str:
     return f'sc{os.getpid()}'
 

@@ -14,7 +14,7 @@ import pytest
 from swarm_testing.environment import UNWANTED
 from swarm_testing.fleet import on_hosts
 from swarm_testing.link_robots import captured, start_robot
-from swarm_testing.namespaces import Namespaces
+from swarm_testing.namespaces import Namespaces, another_machine
 from swarm_testing.new_address import DRIVER, FILE, SWARM
 from swarm_testing.onnx_models import mean_colour_model
 from swarm_testing.patience import WAIT_S
@@ -35,15 +35,6 @@ while True:
         print('found', namespace, name, flush=True)
     time.sleep(0.1)
 """
-
-
-def another_machine(folder: Path) -> list[str]:
-    """Return a command prefix after which Fast DDS does not take the robots for local."""
-    if not Path('/etc/machine-id').exists():
-        return []
-    (folder / 'machine-id').write_text(32 * 'a' + '\n')
-    script = 'mount --bind "$0" /etc/machine-id && exec "$@"'
-    return ['unshare', '--mount', 'sh', '-c', script, str(folder / 'machine-id')]
 
 
 def look_around(processes, hosts, host, name, *prefix, **variables):
