@@ -26,7 +26,8 @@ THRESHOLDS = (
     *(0.9999, 0.9998, 0.9995, 0.999, 0.998, 0.997, 0.995, 0.993, 0.99, 0.985),
     *(percent / 100 for percent in range(98, 49, -1)),
 )
-# Testing starts at the thresholds that keep these shares of the decisions of the lowest one.
+# Each sequence of tests starts at the threshold that decides this share of the things which the
+# lowest threshold decides. The sequences share the risk equally.
 START_SHARES = (0.3, 0.5, 0.7)
 
 

@@ -83,7 +83,7 @@ def read_belief_table(
 
 def _logarithms(beliefs: dict[str, dict[int, Floats]], note: Note) -> dict[str, dict[int, Floats]]:
     rows = np.array([row for of_thing in beliefs.values() for row in of_thing.values()])
-    # A zero is a rounded number. Taken literally, a single one would dominate the fit.
+    # A probability of 0 comes from rounding. Its infinite logarithm would dominate the fit.
     floor = rows[rows > 0.0].min(initial=1.0) / 2
     if not rows.all():
         note(f'Probabilities of 0 are read as {floor:.1g}. More digits give truer figures.')
