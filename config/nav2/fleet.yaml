@@ -1,8 +1,9 @@
 # Nav2 parameters for right of way, to lay over your own file; see docs/nav2-parameters.md.
 #
 # It selects no plugin and sets no speed, so your plugin lists and your robot's limits stay as they
-# are. The sections have the ids of Nav2's stock file; rename them if yours differ.
-# "Stock" marks a value that only undoes a change. Delete such a line if your value is stricter.
+# are. The sections have the ids of Nav2's stock file. "Stock" marks a value that only undoes a change.
+# nav2_robot.launch.py follows your ids and keeps your stricter values. Without that launch file,
+# rename the sections and delete such lines yourself.
 /**/amcl:
   ros__parameters:
     # A robot holds floor as wide as its pose is uncertain. Together, these lower the standard
@@ -43,6 +44,11 @@
     height: 3  # stock; as the width
     # A robot that has passed otherwise stays in the costmap wherever no wall is in range behind it.
     voxel_layer: {scan: {inf_is_valid: true}}  # rename it if yours is an obstacle_layer
+    # A robot that is inside a keepout zone otherwise cannot leave it. Nav2 1.3.5 lacks both.
+    keepout_filter: {override_lethal_cost: true, lethal_override_cost: 200}
+/**/global_costmap:
+  ros__parameters:
+    keepout_filter: {override_lethal_cost: true, lethal_override_cost: 200}  # for the planner
 /**/velocity_smoother:
   ros__parameters:
     velocity_timeout: 0.3  # with the stock 1 s, a robot drives on for 0.55 m if its controller dies

@@ -16,6 +16,7 @@ from swarm_consensus.features.routes.nav2_check.plugins import PLUGIN_NAMES, Plu
 from swarm_consensus.features.routes.nav2_check.rules import ASSUMPTION, RULES, SLOW, Nav2Rule
 from swarm_consensus.features.routes.nav2_check.sections import (
     AMCL,
+    ANY_PLUGIN,
     CONTROLLER_SERVER,
     FIRST,
     LOCAL_COSTMAP,
@@ -51,7 +52,7 @@ _OLD_SPEED = 'desired_linear_vel'
 _NEW_SPEED = 'max_linear_vel'
 # The ends of the names of all parameters that are read.
 _ENDINGS = tuple(
-    '.' + name.removesuffix(FIRST)
+    '.' + name.removeprefix(ANY_PLUGIN).removesuffix(FIRST)
     for name in (
         *(name for rule in RULES for name in rule.names),
         *PLUGIN_NAMES,
@@ -139,7 +140,8 @@ def _rule_finding(rule: Nav2Rule, setup: Nav2Setup) -> Finding | None:
         return None
     mismatches = {
         section.prefix + name: mismatch
-        for name in rule.names
+        for pattern in rule.names
+        for name in section.matching(pattern)
         if section.has(name) or not rule.optional
         if (mismatch := limit.mismatch(section, name))
     }

@@ -19,7 +19,7 @@ from swarm_consensus.features.routes.nav2_check.limits import (
     ParameterLimit,
     Within,
 )
-from swarm_consensus.features.routes.nav2_check.sections import Nav2Part, Nav2Setup
+from swarm_consensus.features.routes.nav2_check.sections import ANY_PLUGIN, Nav2Part, Nav2Setup
 
 # The codes of the findings.
 SLOW = 'nav2-slow'
@@ -257,6 +257,14 @@ RULES = (
         'robots that have passed can stay in the costmap, and the controller stops or swerves',
         # A costmap has one of these layers, or others with ids of its own.
         optional=True,
+    ),
+    Nav2Rule(
+        Nav2Part.COSTMAP,
+        # Only a keepout filter declares this, and not in Nav2 1.3.5.
+        (f'{ANY_PLUGIN}override_lethal_cost',),
+        Exactly(True),
+        ASSUMPTION,
+        'a robot that is inside a keepout zone cannot leave it',
     ),
     Nav2Rule(
         Nav2Part.SMOOTHER,

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import Enum, auto
+import fnmatch
 from typing import Any, TypeVar
 
 from swarm_consensus.features.routes.driving import legs
@@ -18,6 +19,8 @@ NODES = (AMCL, CONTROLLER_SERVER, LOCAL_COSTMAP, VELOCITY_SMOOTHER)
 
 # The suffix of a name that means the first element of a list: the forward axis of a velocity.
 FIRST = '[0]'
+# The prefix of a name that means this parameter of every plugin that declares it.
+ANY_PLUGIN = '*.'
 # No valid value is larger, and products of such values stay finite.
 _NUMBER_MAX = 1e9
 # MPPI declares its defaults in single precision, so 0.05 arrives as 0.0500000007.
@@ -68,6 +71,13 @@ class Nav2Section:
     def has(self, name: str) -> bool:
         """Return whether the node declares a parameter."""
         return self.prefix + name in self.values
+
+    def matching(self, name: str) -> list[str]:
+        """Return the names for which a name with `ANY_PLUGIN` stands; any other name as it is."""
+        if not name.startswith(ANY_PLUGIN):
+            return [name]
+        declared = fnmatch.filter(self.values, self.prefix + name)
+        return [full_name.removeprefix(self.prefix) for full_name in declared]
 
     def get(self, name: str, kind: type[ValueT]) -> ValueT:
         """Return a value of the given type."""

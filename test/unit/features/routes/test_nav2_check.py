@@ -52,6 +52,7 @@ STOCK = {
         'velocity_timeout': 1.0,
     },
 }
+KEEPOUT = {'keepout_filter.override_lethal_cost': True, 'keepout_filter.lethal_override_cost': 200}
 CONTROLLERS = {
     MPPI: {
         'time_steps': 56,
@@ -154,7 +155,7 @@ def test_shipped_file_has_no_finding(fleet, controller):
 
 def test_shipped_file_selects_no_plugin_and_has_the_names_and_types_of_nav2(repository):
     for node, values in shipped(repository, 'fleet.yaml').items():
-        declared = stock(MPPI)[node] | stock(PURE_PURSUIT)[node]
+        declared = stock(MPPI)[node] | stock(PURE_PURSUIT)[node] | KEEPOUT
         for name, each in values.items():
             assert type(each) is type(declared[name]), name
             assert 'plugin' not in name
@@ -163,9 +164,9 @@ def test_shipped_file_selects_no_plugin_and_has_the_names_and_types_of_nav2(repo
 def test_simulation_agrees_with_the_shipped_file(repository):
     overlay = shipped(repository, 'fleet.yaml')
     for node, values in shipped(repository, 'simulation.yaml').items():
-        # The simulation has an obstacle layer in place of the voxel layer.
+        # The simulation has an obstacle layer in place of the voxel layer, and no keepout filter.
         values = {name.replace('obstacle_layer', 'voxel_layer'): x for name, x in values.items()}
-        simulated = stock(MPPI)[node] | stock(PURE_PURSUIT)[node] | values
+        simulated = stock(MPPI)[node] | stock(PURE_PURSUIT)[node] | KEEPOUT | values
         assert overlay[node].items() <= simulated.items()
 
 
@@ -201,6 +202,7 @@ CASES = [
     (MPPI, SERVER, 'progress_checker.movement_time_allowance', 3.0, ASSUMPTION, 10.0),
     (PURE_PURSUIT, COSTMAP, 'height', 2, ASSUMPTION, 3),
     (MPPI, COSTMAP, 'voxel_layer.scan.inf_is_valid', False, SLOW, True),
+    (MPPI, COSTMAP, 'zones.override_lethal_cost', False, ASSUMPTION, True),
     (MPPI, SMOOTHER, 'velocity_timeout', 2.0, ASSUMPTION, 0.3),
 ]
 
@@ -221,6 +223,12 @@ def test_manual_names_the_parameters_of_every_rule(repository):
     manual = (repository / 'docs' / 'nav2-parameters.md').read_text()
     names = {name for rule in RULES for name in rule.names if not name.startswith('alpha')}
     assert [name for name in names if f'`{name}`' not in manual] == []
+
+
+def test_keepout_filter_of_an_older_nav2_has_no_finding(fleet):
+    nodes = fleet(MPPI)
+    nodes[COSTMAP]['zones.plugin'] = 'nav2_costmap_2d::KeepoutFilter'
+    assert is_sound(nodes)
 
 
 def test_weak_braking_breaks_an_assumption(fleet):
@@ -361,6 +369,6 @@ def test_doctor_joins_only_equal_advice_and_names_what_was_not_read(fleet):
     robots['old'] = [NodeStatus('/old/route_driver: nav2', 0, '', {'findings': '[]'})]
     result = examine_nav2(robots)
     assert [each.robots for each in merged(result.findings)] == [('a', 'b'), ('c',)]
-    unread, older = result.unexamined
+    unread, older = (gap for gap in result.unexamined if 'parameters' in gap)
     assert unread == 'on a, b, c, the parameters of amcl: no response'
     assert older.startswith("on old, Nav2's parameters: ")
