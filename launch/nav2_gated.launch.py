@@ -4,13 +4,12 @@ Start Nav2's stock bringup (Jazzy, Kilted or Lyrical) with all its velocities go
     ros2 launch swarm_consensus nav2_gated.launch.py namespace:=robot_1 map:=/path/to/map.yaml
 
 Other arguments are passed on to Nav2. Start the gate with robot.launch.py; see docs/stop.md.
+Topics that would leave Nav2 blind in a namespace are corrected; see docs/nav2-launch.md.
 """
 
 from __future__ import annotations
 
-import os
-
-from launch import LaunchContext, LaunchDescription
+from launch import LaunchDescription
 from launch.actions import (
     DeclareLaunchArgument,
     GroupAction,
@@ -22,11 +21,13 @@ from launch.substitutions import LaunchConfiguration, PathJoinSubstitution, Pyth
 from launch_ros.actions import SetRemap
 from launch_ros.substitutions import FindPackageShare
 
+from swarm_consensus.cli._support.launch_nav2 import expand_home, with_corrected_topics
+
 # The nodes that publish to the base; following_server is new in Lyrical. Each rule names its node:
 # a rule for all nodes would override Nav2's own `cmd_vel:=cmd_vel_nav`, and the controller would
 # bypass the velocity smoother and the collision monitor.
 BASE_PUBLISHERS = ('collision_monitor', 'docking_server', 'following_server')
-PATH_ARGUMENTS = ('bringup', 'map', 'params_file', 'graph', 'keepout_mask', 'speed_mask')
+FOOTPRINT = 'local_costmap/published_footprint'
 
 
 def generate_launch_description() -> LaunchDescription:
@@ -46,21 +47,17 @@ def generate_launch_description() -> LaunchDescription:
             DeclareLaunchArgument(
                 'bringup', default_value=stock, description='Launch file that starts Nav2.'
             ),
-            OpaqueFunction(function=_expand_home),
+            OpaqueFunction(function=expand_home),
             *(SetRemap(f'{node}:cmd_vel', gate_input) for node in BASE_PUBLISHERS),
-            IncludeLaunchDescription(
-                PythonLaunchDescriptionSource(LaunchConfiguration('bringup')),
-                # Jazzy ignores the namespace without this argument.
-                launch_arguments={'use_namespace': has_namespace}.items(),
+            # The parameters of a component cannot be corrected, but a remapping reaches it.
+            SetRemap(f'collision_monitor:/{FOOTPRINT}', FOOTPRINT),
+            *with_corrected_topics(
+                IncludeLaunchDescription(
+                    PythonLaunchDescriptionSource(LaunchConfiguration('bringup')),
+                    # Jazzy ignores the namespace without this argument.
+                    launch_arguments={'use_namespace': has_namespace}.items(),
+                )
             ),
         ]
     )
     return LaunchDescription([group])
-
-
-def _expand_home(context: LaunchContext) -> None:
-    """Expand `~` in paths, which the shell does not do after `:=`."""
-    given = context.launch_configurations
-    given.update(
-        {name: os.path.expanduser(given[name]) for name in PATH_ARGUMENTS if name in given}
-    )

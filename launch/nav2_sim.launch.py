@@ -16,6 +16,8 @@ from launch.substitutions import LaunchConfiguration
 from launch_ros.actions import Node
 from launch_ros.parameter_descriptions import ParameterFile
 
+from swarm_consensus.cli._support.launch_nav2 import with_corrected_topics
+
 PARAMETERS = Path(__file__).parent.parent / 'config' / 'nav2' / 'simulation.yaml'
 # The package, executable and velocity output of each server, in the order of activation.
 SERVERS = (
@@ -66,4 +68,5 @@ def generate_launch_description() -> LaunchDescription:
             'params_file', default_value=str(PARAMETERS), description="Nav2's parameters."
         ),
     ]
-    return LaunchDescription([GroupAction([*arguments, *servers, manager])])
+    nav2 = with_corrected_topics(GroupAction([*servers, manager]))
+    return LaunchDescription([GroupAction([*arguments, *nav2])])

@@ -60,6 +60,22 @@ def test_only_the_publishers_to_the_base_are_remapped(repository: Path, tmp_path
     assert found == TOPICS
 
 
+def test_launch_starts_the_corrected_command_line(repository: Path, tmp_path: Path) -> None:
+    program = tmp_path / 'lib' / 'nav2_collision_monitor' / 'collision_monitor'
+    program.parent.mkdir(parents=True)
+    program.write_text('#!/bin/sh\nfor last; do :; done\ncp "$last" "$0.yaml"\n')
+    program.chmod(0o755)
+    bringup = tmp_path / 'bringup.launch.py'
+    node = f'executable="{program}", namespace="a", parameters=[{{"scan.topic": "/scan"}}]'
+    bringup.write_text(BRINGUP.replace('push, *nodes', f'Node({node})'))
+    source = PythonLaunchDescriptionSource(str(repository / 'launch' / 'nav2_gated.launch.py'))
+    example = IncludeLaunchDescription(source, launch_arguments=[('bringup', str(bringup))])
+    service = LaunchService(noninteractive=True)
+    service.include_launch_description(LaunchDescription([example]))
+    assert service.run() == 0
+    assert '"/a/scan"' in program.with_suffix('.yaml').read_text()
+
+
 @pytest.mark.usefixtures('ros_environment')
 def test_simulated_nav2_gets_the_frames_of_its_robot(repository, tmp_path, monkeypatch) -> None:
     path = repository / 'launch' / 'nav2_sim.launch.py'

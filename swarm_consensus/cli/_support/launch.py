@@ -81,7 +81,7 @@ def load(context: LaunchContext, file: str | Path) -> Swarm:
     return load_swarm(file, robots=robots if robots or guests else None, guests=guests)
 
 
-def _run_directory(context: LaunchContext) -> Path:
+def launch_directory(context: LaunchContext) -> Path:
     """Return a directory that is removed at shutdown."""
     stack = ExitStack()
     directory = stack.enter_context(run_directory())
@@ -98,7 +98,7 @@ def actions_of(
     use_sim_time: bool,
 ) -> list[Action]:
     """Return the actions that start nodes and programs, per the swarm.launch.py arguments."""
-    directory = _run_directory(context)
+    directory = launch_directory(context)
     environment = tool_environment(swarm.network, directory)
     respawn = flag(context, 'respawn')
     given = context.launch_configurations

@@ -30,7 +30,8 @@ class LaunchedProcess:
         self.environment = action.env
         is_node = '--ros-args' in self.command
         rules = self.values_of('-r') if is_node else []
-        self.remappings = dict(rule.split(':=') for rule in rules)
+        # The first rule for a name applies.
+        self.remappings = dict(rule.split(':=') for rule in reversed(rules))
         namespace = self.remappings.pop('__ns', '/')
         node = self.remappings.pop('__node', Path(self.command[0]).name)
         self.name = str(PurePosixPath(namespace, node)) if is_node else label
@@ -46,7 +47,7 @@ class LaunchedProcess:
         for file in self.values_of('--params-file'):
             # launch_ros writes lists as Python tuples, which safe_load rejects.
             for pattern, section in yaml.full_load(Path(file).read_text()).items():
-                if fnmatch(self.name, pattern):
+                if fnmatch(self.name, pattern.replace('/**', '*')):
                     values |= section['ros__parameters']
         return values
 
@@ -57,7 +58,7 @@ class DryLaunch:
     def __init__(self, directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
         self.context = LaunchContext()
         self._directory = directory
-        self._started: dict[str, LaunchedProcess] = {}
+        self._executed: list[tuple[ExecuteProcess, dict[str, Any]]] = []
         initialize = ExecuteProcess.__init__
         options_of = {}
 
@@ -67,10 +68,7 @@ class DryLaunch:
 
         def record_start(action: ExecuteProcess, context: LaunchContext) -> None:
             action.prepare(context)
-            options = options_of[action]
-            process = LaunchedProcess(action, options.get('name'), options.get('respawn', False))
-            assert process.name not in self._started, f'{process.name} starts twice'
-            self._started[process.name] = process
+            self._executed.append((action, options_of[action]))
 
         monkeypatch.setattr(ExecuteProcess, '__init__', record_options)
         monkeypatch.setattr(ExecuteProcess, 'execute', record_start)
@@ -81,11 +79,22 @@ class DryLaunch:
 
     def include(self, file: str, **arguments: str) -> dict[str, LaunchedProcess]:
         """Run `<file>.launch.py` as `ros2 launch` does, and return its processes by name."""
-        self._started = {}
+        self._executed = []
         self._visit(
             IncludeLaunchDescription(self._source(file), launch_arguments=arguments.items())
         )
-        return self._started
+        started = {}
+        for process in self.processes():
+            assert process.name not in started, f'{process.name} starts twice'
+            started[process.name] = process
+        return started
+
+    def processes(self) -> list[LaunchedProcess]:
+        """Return the processes of the last include; launch starts them even if that has failed."""
+        return [
+            LaunchedProcess(action, options.get('name'), options.get('respawn', False))
+            for action, options in self._executed
+        ]
 
     def exit(self, process: LaunchedProcess, code: int) -> list[Any]:
         """Report the exit of a process, and return the events that the handlers emit."""

@@ -9,6 +9,11 @@ ARGUMENTS = {
         'robots robot guests log_level respawn view',
     ),
     'nav2_gated': ('', 'namespace cmd_vel_in bringup'),
+    'nav2_robot': (
+        'swarm_file robot',
+        'swarm_file robot bringup params_file localization_bringup localization_params_file '
+        'initial_pose fleet_params_file',
+    ),
     'nav2_sim': ('robot', 'robot namespace cmd_vel_in params_file'),
     'robot': ('robot', SWARM_ARGUMENTS),
     'sim': ('', SWARM_ARGUMENTS),

@@ -34,7 +34,9 @@ NAV2_SERVERS = {
     'nav2_collision_monitor': 'collision_monitor',
     'nav2_bt_navigator': 'bt_navigator',
 }
+LOCALIZATION = {'nav2_amcl': 'amcl', 'nav2_map_server': 'map_server'}
 OTHER_PROGRAMS = NAV2_SERVERS | {
+    **LOCALIZATION,
     'nav2_lifecycle_manager': 'lifecycle_manager',
     'ros_gz_bridge': 'parameter_bridge',
     'tf2_ros': 'static_transform_publisher',
@@ -48,6 +50,22 @@ def generate_launch_description():
     given = [LaunchConfiguration(name) for name in ('namespace', 'use_namespace', 'map')]
     return LaunchDescription([Node(executable='nav2', arguments=given)])
 """
+# A vendor's file, with the name of its argument for parameters, and its programs by package.
+VENDOR = """\
+from launch import LaunchDescription
+from launch.actions import DeclareLaunchArgument, OpaqueFunction
+from launch_ros.actions import Node, SetRemap
+
+def nodes(context):
+    given = context.launch_configurations
+    options = dict(namespace=given['namespace'], parameters=[given['{argument}']])
+    return [Node(package=p, executable=e, **options) for p, e in {programs}.items()]
+
+def generate_launch_description():
+    file = DeclareLaunchArgument('{argument}', default_value='vendor.yaml', description='')
+    return LaunchDescription([file, SetRemap('imu', 'base/imu'), OpaqueFunction(function=nodes)])
+"""
+MAP = str(ROOT / 'worlds' / 'two_rooms' / 'map.yaml')
 SWARM = """\
 swarm: team
 robots: [a, {name: b, namespace: fleet/b}]
@@ -67,7 +85,8 @@ def forget_launch_modules() -> None:
     for name in list(sys.modules):
         if name.partition('.')[0] in ('launch', 'launch_ros'):
             del sys.modules[name]
-    for name in ('swarm_consensus.cli._support.launch', 'swarm_testing.dry_launch'):
+    support = 'swarm_consensus.cli._support'
+    for name in (f'{support}.launch', f'{support}.launch_nav2', 'swarm_testing.dry_launch'):
         sys.modules.pop(name, None)
 
 
@@ -316,6 +335,7 @@ def test_gated_nav2_gets_its_arguments_and_sends_to_the_gate(
         'collision_monitor:cmd_vel': 'cmd_vel_in',
         'docking_server:cmd_vel': 'cmd_vel_in',
         'following_server:cmd_vel': 'cmd_vel_in',
+        'collision_monitor:/local_costmap/published_footprint': 'local_costmap/published_footprint',
     }
     assert launch.context.launch_configurations.keys() == {'namespace', 'map'}
 
@@ -334,3 +354,72 @@ def test_simulated_nav2_uses_the_frames_of_its_robot_and_sends_to_the_gate(launc
     }
     assert servers['/a/bt_navigator'].parameters['robot_base_frame'] == 'a/base_link'
     assert all(node.parameters['use_sim_time'] for node in (manager, *servers.values()))
+
+
+@pytest.fixture
+def vendor(launch) -> dict[str, str]:
+    """The arguments of nav2_robot.launch.py for a robot with two launch files."""
+    controller = {'nav2_controller': 'controller_server', 'nav2_bt_navigator': 'bt_navigator'}
+    Path('nav.py').write_text(VENDOR.format(argument='params_file', programs=controller))
+    Path('amcl.py').write_text(VENDOR.format(argument='params', programs=LOCALIZATION))
+    Path('vendor.yaml').write_text('/**/bt_navigator: {ros__parameters: {odom_topic: /odom}}')
+    Path('own.yaml').write_text('/**: {ros__parameters: {alpha1: 0.4}}')
+    site = f'site: {{map: {MAP}, locations: {{bay: [3.0, 2.5, 1.0]}}}}\n'
+    Path('gated.yaml').write_text(SWARM + site + 'velocity_gate: {enabled: true}\n')
+    files = {'bringup': 'nav.py', 'localization_bringup': '~/amcl.py'}
+    return {'swarm_file': 'gated.yaml', 'robot': 'b', **files}
+
+
+def test_one_include_starts_an_adapted_nav2_and_the_robot_in_one_domain(launch, vendor):
+    started = launch.include('nav2_robot', initial_pose='bay', **vendor)
+    assert started.keys() >= {NODE_B, '/fleet/b/velocity_gate'}
+    assert NODE_A not in started
+    assert {process.environment['ROS_DOMAIN_ID'] for process in started.values()} == {'17'}
+    assert started['/fleet/b/controller_server'].remappings == {
+        '/fleet/b/cmd_vel': '/fleet/b/cmd_vel_in',
+        'imu': 'base/imu',
+    }
+    assert started['/fleet/b/bt_navigator'].parameters == {'odom_topic': '/fleet/b/odom'}
+    assert started['/fleet/b/map_server'].parameters == {'yaml_filename': MAP}
+    assert started['/fleet/b/amcl'].parameters['alpha1'] == 0.05
+    assert started['initial_pose'].command[-4:] == ['map', '3.0', '2.5', '1.0']
+    assert not started['initial_pose'].respawn
+    # Nothing of the vendor's reaches our nodes, and nothing of ours reaches later includes.
+    assert 'imu' not in started[NODE_B].remappings
+    assert 'ROS_DOMAIN_ID' not in os.environ
+    assert launch.context.launch_configurations.keys() == {'initial_pose', *vendor}
+
+
+@pytest.mark.parametrize(
+    ('argument', 'expected'),
+    [
+        ('params_file', {'controller_server', 'bt_navigator'}),
+        ('localization_params_file', {'amcl', 'map_server'}),
+    ],
+)
+def test_each_launch_file_gets_only_its_own_parameters(launch, vendor, argument, expected):
+    started = launch.include('nav2_robot', **vendor, **{argument: 'own.yaml'})
+    readers = [name for name, node in started.items() if node.parameters.get('alpha1') == 0.4]
+    assert {name.removeprefix('/fleet/b/') for name in readers} == expected
+
+
+@pytest.mark.parametrize(
+    ('arguments', 'error'),
+    [
+        ({'swarm_file': 'team.yaml'}, 'b has no velocity gate'),
+        ({'params_file': 'typo.yaml'}, 'params_file:=typo.yaml is not a file'),
+        ({'initial_pose': 'dock'}, 'The locations are: bay'),
+        ({'localization_bringup': 'nav.py'}, 'start controller_server 2 times'),
+        ({'log_level': 'loud'}, 'log_level is "loud"'),
+    ],
+)
+def test_an_error_in_the_include_starts_no_node(launch, vendor, arguments, error):
+    with pytest.raises(ValueError, match=error):
+        launch.include('nav2_robot', **vendor | arguments)
+    assert all(process.command == ['true'] for process in launch.processes())
+
+
+@pytest.mark.parametrize('file', ['nav2_gated', 'nav2_sim'])
+def test_the_released_nav2_files_correct_topics(launch, vendor, file):
+    started = launch.include(file, namespace='a', params_file='vendor.yaml', **vendor)
+    assert started['/a/bt_navigator'].parameters == {'odom_topic': '/a/odom'}

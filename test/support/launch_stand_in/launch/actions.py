@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Mapping
 import os
-from typing import TYPE_CHECKING, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 from launch._text import Text, expand
 from launch.action import Action
@@ -41,10 +41,25 @@ class GroupAction(Action):
     def describe_sub_entities(self) -> list[Action]:
         return self._actions
 
-    def execute(self, context: LaunchContext) -> Iterator[Action]:
-        outer = context.launch_configurations.copy()
-        yield from self._actions
-        context.launch_configurations = outer
+    def execute(self, context: LaunchContext) -> list[Action]:
+        configurations = context.launch_configurations.copy()
+        environment = os.environ.copy()
+
+        def restore(context: LaunchContext) -> None:
+            context.launch_configurations = configurations
+            os.environ.clear()
+            os.environ.update(environment)
+
+        return [*self._actions, OpaqueFunction(function=restore)]
+
+
+class SetEnvironmentVariable(Action):
+    def __init__(self, name: Text, value: Text) -> None:
+        self._name = name
+        self._value = value
+
+    def execute(self, context: LaunchContext) -> None:
+        os.environ[expand(context, self._name)] = expand(context, self._value)
 
 
 class IncludeLaunchDescription(Action):
@@ -123,8 +138,10 @@ class ExecuteProcess(Action):
     ) -> None:
         self.cmd = list(cmd)
         self._additional_env = additional_env or {}
+        self.process_details: dict[str, Any] | None = None
 
     def prepare(self, context: LaunchContext) -> None:
         self.cmd = [expand(context, word) for word in self.cmd]
         added = {name: expand(context, text) for name, text in self._additional_env.items()}
         self.env = os.environ | added
+        self.process_details = {'cmd': self.cmd}

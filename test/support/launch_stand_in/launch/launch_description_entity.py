@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterable
 
 from launch.launch_context import LaunchContext
@@ -13,3 +14,6 @@ class LaunchDescriptionEntity:
 
     def describe_sub_entities(self) -> Iterable[LaunchDescriptionEntity]:
         return []
+
+    def get_asyncio_future(self) -> asyncio.Future[None] | None:
+        return None

@@ -24,3 +24,7 @@ class PythonLaunchDescriptionSource:
 
     def get_launch_description(self, context: LaunchContext) -> LaunchDescription:
         return get_launch_description_from_python_launch_file(expand(context, self._path))
+
+
+class AnyLaunchDescriptionSource(PythonLaunchDescriptionSource):
+    """The real class also loads XML and YAML."""
