@@ -200,11 +200,6 @@ def environment(network: NetworkSettings, robots: int = 0) -> dict[str, str]:
     return variables
 
 
-def whole_graph_variables() -> dict[str, str]:
-    """Return the variables without which a discovery server shows a node only its own topics."""
-    return {'ROS_SUPER_CLIENT': 'TRUE'} if os.environ.get('ROS_DISCOVERY_SERVER') else {}
-
-
 def files(network: NetworkSettings, hears_itself: bool = True, robots: int = 0) -> dict[str, str]:
     """
     Return the variables that must point to a file, each with the file's content.

@@ -198,6 +198,10 @@ def test_two_robots_in_one_namespace_get_a_warning() -> None:
     assert '2 nodes are named /tb4/controller_server' in report
 
 
+def test_unfinished_discovery_gets_a_warning() -> None:
+    assert 'longer --timeout' in surveyed(snapshot(is_settled=False))[1]
+
+
 def test_one_of_several_robots_must_be_chosen() -> None:
     assert choose_robot(graph_of({'/a200': CLEARPATH}), None, 7) == '/a200'
     graph = graph_of({'': NAV2 + TURTLEBOT4, '/a200': NAV2 + CLEARPATH})
@@ -239,6 +243,12 @@ def test_graph_gets_only_an_interface_inside_the_robot(
     file, report = surveyed(snapshot(NAV2 + CLEARPATH, remote=remote))
     assert file['network'].get('graph_interface') == interface
     assert ('warning: drivers of the robot run on 192.0.2.2' in report) == (interface is None)
+
+
+@pytest.mark.parametrize('variable', ['ROS_DISCOVERY_SERVER', 'ROS_STATIC_PEERS'])
+def test_discovery_settings_that_may_leave_the_robot_get_a_warning(variable) -> None:
+    _, report = surveyed(snapshot(), {variable: '192.0.2.7'})
+    assert re.search(f'warning: .*{variable}.* on loopback and usb0', report)
 
 
 @pytest.mark.slow

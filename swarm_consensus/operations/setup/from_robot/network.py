@@ -61,8 +61,9 @@ def _discovery_warnings(environ: Mapping[str, str], interface: str) -> Iterator[
     reach = f'loopback and {interface}' if interface else 'loopback'
     if servers := environ.get('ROS_DISCOVERY_SERVER'):
         yield (
-            f'ROS_DISCOVERY_SERVER is {servers}. Keep it set on the robot, and run a server '
-            f"there: this package's nodes use only {reach}"
+            f'ROS_DISCOVERY_SERVER is "{servers}". Start the swarm with it, and with '
+            f'ROS_SUPER_CLIENT=TRUE. The server and all drivers must be reachable on {reach}; '
+            f'a second computer cannot be detected, so check network.{_INTERFACE}'
         )
     if environ.get('ROS_STATIC_PEERS'):
         yield f"this package's nodes ignore ROS_STATIC_PEERS, and look for drivers on {reach}"

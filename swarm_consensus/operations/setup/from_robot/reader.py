@@ -13,7 +13,6 @@ from rclpy.impl.implementation_singleton import rclpy_implementation
 from rclpy.qos import DurabilityPolicy, QoSProfile
 
 from swarm_consensus.core.cli.own_node import own_node
-from swarm_consensus.core.processes import middleware
 from swarm_consensus.features.driving.node.parameter_reader import ABSENT, SILENT, ParameterReader
 from swarm_consensus.features.routes.nav2_check.sections import NodeValues
 from swarm_consensus.operations.setup.from_robot.announcements import AnnouncementListener
@@ -45,19 +44,22 @@ def read_robot(
     :param timeout_s: for each of the three steps: discovery, parameters and map.
     :raises RobotUnreadableError: there is no such robot, there are several, or ROS does not start.
     """
-    os.environ.update(middleware.whole_graph_variables())
+    if os.environ.get('ROS_DISCOVERY_SERVER'):
+        # A discovery server may tell an ordinary client only about the topics that it uses.
+        os.environ['ROS_SUPER_CLIENT'] = 'TRUE'
     with ExitStack() as stack:
         try:
             reader = _Reader(stack, domain_id, timeout_s)
         except (OSError, rclpy_implementation.RCLError) as error:
             raise RobotUnreadableError(f'cannot join the ROS domain {domain_id}: {error}') from None
-        graph = reader.discover(wanted)
+        graph, is_settled = reader.discover(wanted)
         namespace = choose_robot(graph, wanted, domain_id)
         source = RobotGraph(graph, namespace).map_source() if with_map else None
         return RobotSnapshot(
             domain_id=domain_id,
             namespace=namespace,
             graph=graph,
+            is_settled=is_settled,
             parameters=reader.parameters(graph, namespace),
             map=reader.map(source.topic) if source else 'no map is published',
             remote=reader.announcements.remote,
@@ -70,7 +72,8 @@ class _Reader:
         self._node, self._executor = own_node(stack, domain_id)
         self._timeout_s = timeout_s
 
-    def discover(self, wanted: str | None) -> RosGraph:
+    def discover(self, wanted: str | None) -> tuple[RosGraph, bool]:
+        """Return the graph, and whether it stopped changing before the timeout."""
         graph = RosGraph()
         changed_s = time.monotonic()
         for now_s in self._steps():
@@ -80,8 +83,8 @@ class _Reader:
             robots = graph.robots()
             is_found = bool(robots) if wanted is None else wanted in robots
             if is_found and now_s - changed_s >= _SETTLED_S:
-                break
-        return graph
+                return graph, True
+        return graph, False
 
     def parameters(self, graph: RosGraph, namespace: str) -> dict[str, NodeValues | str]:
         group = self._node.default_callback_group

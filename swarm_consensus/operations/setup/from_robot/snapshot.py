@@ -92,6 +92,7 @@ class RobotSnapshot:
     One reading of a robot.
 
     :param namespace: fully qualified; '' for none.
+    :param is_settled: discovery was complete when the graph was read.
     :param parameters: by the relative name of a node, its values or why they are unknown.
     :param map: the map, or why it is unknown.
     :param remote: the participants that run on other computers, by GUID prefix.
@@ -100,6 +101,7 @@ class RobotSnapshot:
     domain_id: int
     namespace: str
     graph: RosGraph
+    is_settled: bool = True
     parameters: Mapping[str, NodeValues | str]
     map: LatchedMap | str
     remote: Mapping[str, RemoteHost] = field(default_factory=dict)

@@ -36,6 +36,11 @@ def with_robot(
     :param file: the future swarm.yaml.
     """
     survey = _Survey(robot)
+    if not robot.is_settled:
+        survey.report.warnings.append(
+            'discovery had not finished, so nodes and topics may be missing. If the values look '
+            'wrong, repeat this command with a longer --timeout'
+        )
     name, names = _names(new.robots, robot.namespace)
     survey.report_namespace(name, names)
     network = network_values(robot, environ, survey.report)
