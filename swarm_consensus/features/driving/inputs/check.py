@@ -130,6 +130,8 @@ class InputCheck:
             for subscription in node.inputs:
                 if subscription.match is InputMatch.UNKNOWN or self._is_exempt(subscription):
                     continue
+                if _is_spare_input(subscription, node.inputs):
+                    continue
                 if is_nav2:
                     parameters = parameters_of(subscription, node.parameters or {})
                     is_used = not parameters or any(each.enabled for each in parameters)
@@ -203,6 +205,19 @@ class InputCheck:
 
 def _is_nav2(nodes: Mapping[str, ObservedNode]) -> bool:
     return any(name != topics.GATE for name in nodes)
+
+
+def _is_spare_input(subscription: NodeInput, inputs: Sequence[NodeInput]) -> bool:
+    """Return whether this is the gate's optional input for a joystick, under any name."""
+    if subscription.node != topics.GATE or subscription.type not in topics.VELOCITIES:
+        return False
+    if subscription.topic.endswith('/cmd_vel_in_aux'):
+        return True
+    others = [x for x in inputs if x.type in topics.VELOCITIES and x.topic != subscription.topic]
+    if subscription.topic.endswith('/cmd_vel_in') or subscription.match is InputMatch.MATCHED:
+        return False
+    # The graph does not tell two renamed inputs apart, so one publisher must do.
+    return any(x.topic.endswith('/cmd_vel_in') or x.match is InputMatch.MATCHED for x in others)
 
 
 def _has_sensor(inputs: Sequence[NodeInput]) -> bool:

@@ -132,6 +132,18 @@ def test_sensor_that_is_absent_on_purpose_is_listed_as_unchecked(entry):
     assert robot.run(2) == [None, 'nav2_blind']
 
 
+@pytest.mark.parametrize('first', ['/r/cmd_vel_in', '/r/from_nav2'])
+@pytest.mark.parametrize('second', ['/r/cmd_vel_in_aux', '/r/joy'])
+def test_gate_needs_no_joystick(first, second):
+    robot = Robot()
+    robot.inputs['joystick'] = INPUTS['velocity']
+    robot.change('joystick', topic=second)
+    robot.change('velocity', InputMatch.MATCHED, topic=first)
+    assert robot.run(10) == ['starting', None]
+    robot.change('velocity')
+    assert robot.run(10)[-1] == 'nav2_blind'
+
+
 def test_disabled_source_needs_no_data_until_it_is_enabled():
     robot = Robot()
     robot.inputs['cloud'] = NodeInput(MONITOR, '/r/points', topics.CLOUD, InputMatch.NO_PUBLISHER)
