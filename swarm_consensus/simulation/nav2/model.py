@@ -46,6 +46,8 @@ CONTROLLER = 'FollowPath'
 GOAL_CHECKER = 'general_goal_checker'
 PROGRESS_CHECKER = 'progress_checker'
 GOAL_TOLERANCE_M = 0.25
+# The stock controller's top speed. Slower robots, such as the TurtleBot 4, keep it.
+CONTROLLER_MPS = 0.5
 REST: Velocity = (0.0, 0.0)
 # The period of the planner, and the time that it needs to find no path.
 PLAN_S = 1.0
@@ -148,7 +150,7 @@ class Nav2Model:
     The Nav2 of one robot. It starts active; all times are seconds on one clock.
 
     :param reached_m: the goal tolerance, with `reached_rad`.
-    :param speed_mps: the top speed of `follow_path`.
+    :param speed_mps: the top speed of `follow_path`, to which the velocity smoother limits it.
     :param controller: the controller of `follow_path`.
     :param newest_pose: returns the pose by the newest transform, which the goal checker uses. By
         default, that is the pose of the chassis.
@@ -237,9 +239,10 @@ class Nav2Model:
         return True
 
     def limit_speed(self, limit: float, *, percentage: bool) -> None:
-        """Apply a `SpeedLimit` to `follow_path`; 0 ends it. As in Nav2, it may exceed the top."""
-        limit_mps = self._top_mps * limit / 100 if percentage else limit
-        self._speed_mps = limit_mps or self._top_mps
+        """Apply a `SpeedLimit` to `follow_path`; 0 ends it."""
+        # A percentage refers to the controller's top speed, not to the smoother's.
+        limit_mps = max(CONTROLLER_MPS, self._top_mps) * limit / 100 if percentage else limit
+        self._speed_mps = min(limit_mps or math.inf, self._top_mps)
         if isinstance(self.course, GivenPath):
             self.course.speed_mps = self._speed_mps
 

@@ -56,9 +56,10 @@ RESTART_RAD = 0.3
 
 
 class SpeedCap(NamedTuple):
-    """The fields of nav2_msgs/SpeedLimit: per cent of the top speed, or m/s. 0 is no limit."""
+    """The fields of nav2_msgs/SpeedLimit. The limit is in m/s, and 0 is no limit."""
 
-    percentage: bool = True
+    # A percentage would refer to the controller's top speed, which may exceed the robot's.
+    percentage: bool = False
     speed_limit: float = 0.0
 
 
@@ -217,11 +218,8 @@ class PathController:
             self._port.limit_speed(self._speed_cap())
 
     def _speed_cap(self) -> SpeedCap:
-        lane = self._lane
-        # A limit in m/s above the top speed would make Nav2's controllers faster.
-        if lane.speed_mps < lane.speed_share * self._speed_mps:
-            return SpeedCap(percentage=False, speed_limit=lane.speed_mps)
-        return SpeedCap(speed_limit=100 * lane.speed_share) if lane.speed_share < 1 else SpeedCap()
+        limit_mps = self._lane.limited_mps(self._speed_mps)
+        return SpeedCap(speed_limit=limit_mps) if limit_mps < self._speed_mps else SpeedCap()
 
     def stop(self, now_ns: int) -> None:
         """Stand still."""

@@ -121,7 +121,7 @@ def test_speed_limit_of_the_route_graph_reaches_the_controller(
         driver.start()
         assert driver._site.roadmap.shape.half_width_m == 0.295
         probe.wait_for(lambda: limits and base.velocity[0] == pytest.approx(0.2))
-        assert (limits[-1].percentage, limits[-1].speed_limit) == (True, 40.0)
+        assert (limits[-1].percentage, limits[-1].speed_limit) == (False, 0.2)
         driver.trigger_deactivate()
         probe.wait_for(lambda: limits[-1].speed_limit == 0.0)
         driver.end()

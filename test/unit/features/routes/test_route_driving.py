@@ -23,6 +23,7 @@ from swarm_consensus.features.routes.messages import (
 from swarm_consensus.features.routes.protocol.agent_tracker import PathTracker, nearest
 from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.site.graph.grid import FloorGrid
+from swarm_consensus.features.site.graph.lanes import PLAIN_LANE, LaneRule
 from swarm_consensus.features.stop.protocol.floor_limit import FloorLimit
 from swarm_consensus.simulation.nav2.course import advance
 from swarm_consensus.simulation.nav2.model import GoalEnd, Nav2Model
@@ -107,6 +108,9 @@ class Robot:
 
     def cancel(self, goal):
         self.nav2.cancel(goal)
+
+    def limit_speed(self, limit):
+        self.nav2.limit_speed(limit.speed_limit, percentage=limit.percentage)
 
     def held(self):
         tracker = self.tracker
@@ -406,3 +410,12 @@ def test_wall_behind_a_corner_or_a_waiting_point_closes_no_edge(onward):
     robot.run(40)
     assert robot.codes and not robot.blocked
     assert robot.tracker.reached == robot.limit
+
+
+@pytest.mark.parametrize('lane', [LaneRule(speed_share=0.5), LaneRule(0.9, speed_mps=0.13)])
+def test_speed_limit_holds_for_a_robot_that_is_slower_than_its_controller(lane):
+    robot = Robot(speed=0.26)
+    for rule, speed_mps in ((lane, 0.13), (PLAIN_LANE, 0.26)):
+        robot.driver.controller.obey(rule)
+        robot.run(8)
+        assert robot.velocity[0] == pytest.approx(speed_mps)
