@@ -12,6 +12,7 @@ from swarm_consensus.core.base.values import replace
 from swarm_consensus.core.health.finding import Finding
 from swarm_consensus.core.runtime.core import Core
 from swarm_consensus.core.runtime.features import NEVER, Feature, ticks_until
+from swarm_consensus.core.runtime.formats import known_format
 from swarm_consensus.core.runtime.proposals import OperationKind
 from swarm_consensus.core.runtime_types.events import Output
 from swarm_consensus.core.transport.errors import EncodeError
@@ -66,6 +67,8 @@ RESUME_NS = 5 * SECOND
 CHECK_NS = SECOND
 # The work is only an estimate, and the table refuses a route with weeks of it.
 WORK_MAX_S = 24.0 * HOUR_S
+# The first format of release 0.6. A replay supports only the formats of the recorded release.
+QUICK_REPLAN_FORMAT = 29
 NO_GOAL = messages.RouteGoal(number=0, point=None, work_s=0.0, speed=0.5)
 OFF = 'right of way is off; set `site: {right_of_way: true}` in swarm.yaml'
 OLD = f'routes need format {FORMAT}, and a robot is absent, has `format_max` or is not updated'
@@ -332,6 +335,7 @@ class RouteFeature(Feature):
             graph=site.graph.digest[:12],
             tolerance_m=max(MARGIN_MIN_M, site.margin) / 2,
             docks=dock_lines(site.locations, self._settings.dock_distance),
+            quick_replan=known_format(self._core.config) >= QUICK_REPLAN_FORMAT,
             replays_older=self._core.replays_older,
         )
         self._pass_goal()

@@ -30,6 +30,8 @@ In each step with an active route and a position, `offered` grows to `held`, wit
 - It does not grow while a search runs (except one for a faster route), or while a proposal may yet
   be committed, even one that has timed out. The new route gives up all floor beyond `offered`. The
   robot may still drive to the end of its path.
+- It does not grow on the route of an earlier request while that to a new goal is being planned,
+  for up to `REPLAN_S`.
 - It stops before a step that doubles back, until the robot has passed the earlier part.
 - It stays 0 on a route that was prepared for the next goal, until the driver has sent that goal.
 - After a new goal it moves back, once the driver has confirmed that (agent_shortening.py).
@@ -117,6 +119,8 @@ if TYPE_CHECKING:
 HEARTBEAT_S = 1.0
 # A released robot waits this long for its next goal before it parks.
 LINGER_S = 1.0
+# A new goal halts the old route for at most this long, since other robots may wait behind it.
+REPLAN_S = 3.0
 # A robot without a goal stays this long on a poor spot before it looks for a better spot.
 CORRIDOR_S = 20.0
 # A waiting robot switches to a new route only if that saves at least this much time.
@@ -152,6 +156,7 @@ class RouteAgent:
     :param tolerance_m: a robot that is further than this from its path is somewhere else. It has
         reached a point within half of that.
     :param docks: a robot that is on one of these lines claims all of it.
+    :param quick_replan: False behaves as release 0.5, which drove further on an outdated route.
     :param replays_older: see `Core`.
     """
 
@@ -166,6 +171,7 @@ class RouteAgent:
         graph: str = '',
         tolerance_m: float = 0.1,
         docks: tuple[DockLine, ...] = (),
+        quick_replan: bool = True,
         replays_older: bool = False,
     ) -> None:
         self.robot = robot
@@ -183,6 +189,7 @@ class RouteAgent:
         self._planner = planner
         self._width = FloorWidth(robot, rule)
         self._graph = graph
+        self._quick_replan = quick_replan
         self._replays_older = replays_older
 
         self._now_s = 0.0
@@ -494,6 +501,9 @@ class RouteAgent:
                 self.leave_route()
         if self._route and row:
             return self._drive(view, row, self._route, at)
+        if self._quick_replan:
+            # Otherwise the robot would count as driving at full speed just after its claim.
+            self._shortening.observe_rest(self._now_s, at)
         if at_rest and self._may_request(view):
             self._claim(view, claim_points(), fitting_mm(), RouteKind.CLAIM)
         return ()
@@ -623,7 +633,8 @@ class RouteAgent:
         # The table may have cut the route back to what it holds.
         tracker.points = row.points
         route.take_up(self._goal)
-        if not (self._pending.freezes_path or route.prepared):
+        is_outdated = self._quick_replan and self._is_outdated(route)
+        if not (self._pending.freezes_path or route.prepared or is_outdated):
             tracker.extend(row.held)
         if route.kind is not RouteKind.ORDINARY or route.leads_to(self._goal):
             self._shortening.abandon()
@@ -645,6 +656,13 @@ class RouteAgent:
             return ()
         end = tracker.offered if shortened_end is None else shortened_end
         return tuple(map(point_to_metres, row.points[tracker.reached : end + 1]))
+
+    def _is_outdated(self, route: ActiveRoute) -> bool:
+        """Return whether the route to a new goal is about to replace this one."""
+        goal = self._goal
+        if goal.point is None or goal.failure or goal.has_lasted(REPLAN_S, self._now_s):
+            return False
+        return route.kind is RouteKind.ORDINARY and route.goal_number != goal.number
 
     def _publish_wanted(self, view: RouteView, row: RobotRoute) -> None:
         wanted = self._goal.wanted

@@ -72,10 +72,14 @@ class PathShortening:
         self._goal_is_new = False
         self._attempt = None
 
+    def observe_rest(self, now_s: float, at: PointMm) -> bool:
+        """Take a position, and return whether the robot stands."""
+        self._position.point = at
+        return self._position.observe_rest(now_s)
+
     def step(self, now_s: float, tracker: PathTracker, at: PointMm, speed_mps: float) -> None:
         """Begin, complete or abandon the shortening."""
-        self._position.point = at
-        if self._position.observe_rest(now_s):
+        if self.observe_rest(now_s, at):
             speed_mps = 0.0
         braking_m = speed_mps**2 / (2 * BRAKING_MPS2)
         if self._goal_is_new:

@@ -333,7 +333,15 @@ def test_the_jumps_of_a_stock_amcl_do_not_hide_that_mppi_sways_before_a_box(seed
     box = put_box(floor, floor.held(A).points[-1])
     body = floor.fleet.robots[A].body
     floor.run(15, lambda: math.dist(body.at[:2], box.at[:2]) < 1.1)
-    floor.run(15, lambda: closures(floor) or A in floor.ended)
+    # MPPI may creep nearer to the box. Only such a true advance restarts the driver's 8 s.
+    nearest_m = math.inf
+    while not (closures(floor) or A in floor.ended):
+        gap_m = math.dist(body.at[:2], box.at[:2])
+        if gap_m < nearest_m - 0.03:
+            nearest_m = gap_m
+            deadline_ns = floor.world.now_ns + 9 * SECOND
+        assert floor.world.now_ns < deadline_ns
+        floor.run(1)
 
 
 @pytest.mark.slow

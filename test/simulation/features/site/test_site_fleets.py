@@ -24,6 +24,7 @@ from swarm_consensus.features.routes.protocol.operations import (
     FloorClosure,
     ReopenFloor,
 )
+from swarm_consensus.features.routes.protocol.phase import RoutePhase
 from swarm_consensus.features.site.checks import site_settings
 from swarm_consensus.features.tasks.client.places import task_place
 from swarm_consensus.features.tasks.messages import TaskRequest
@@ -59,7 +60,7 @@ class BlindBody(KinematicBody):
 class OneRobot:
     """A robot with right of way; `trail` has its true position and speed."""
 
-    def __init__(self, directory, site, start, right_of_way=True):
+    def __init__(self, directory, site, start, right_of_way=True, idle_s=10):
         more = f'{SLOW_TIMERS}simulation: {{starts: {list(start)}}}'
         site = f'right_of_way: {right_of_way}, {site}'
         file = load_swarm(write_swarm(directory, site, 1, more))
@@ -69,7 +70,7 @@ class OneRobot:
         self.robot = self.fleet.robots['robot_1']
         self.body = self.robot.body
         self.trail = []
-        self.run(10)
+        self.run(idle_s)
 
     def run(self, seconds, until=lambda: False):
         for _ in range(2 * seconds):
@@ -253,3 +254,14 @@ def test_robots_whose_graphs_differ_during_an_update_share_a_door(tmp_path):
     assert not fleet.floor.robot_contacts
     (finding,) = fleet.findings()
     assert finding.code == 'settings-differ' and 'site.graph' in finding.text
+
+
+@pytest.mark.parametrize('phase', [RoutePhase.CLAIMING, RoutePhase.PARKING])
+def test_task_just_after_the_start_is_not_reached_by_way_of_the_parking_spot(tmp_path, phase):
+    write_map(tmp_path / 'map.yaml', HALL)
+    world = OneRobot(tmp_path, 'locations: {a: [7.5, 3]}', (6, 3, 0), idle_s=0)
+    assert world.run(20, lambda: world.robot.routes.held.phase is phase)
+    world.add('a')
+    assert world.run(40, world.is_done)
+    # The parking spot is at the wall, at y = 0.6.
+    assert min(y for _, y, _ in world.trail) > 2.5

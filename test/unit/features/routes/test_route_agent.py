@@ -557,3 +557,26 @@ def test_robot_that_cannot_widen_its_floor_gives_up_a_prepared_leg(monkeypatch):
     world.run(36)
     assert row(world).points == (point_to_mm(DOOR),)
     assert phase(world) == RoutePhase.ARRIVED
+
+
+@pytest.mark.parametrize('delay_s', [0.0, 0.2])
+def test_goal_replaces_a_parking_route_that_is_being_committed(delay_s):
+    world = fleet(WEST, log=LogModel(latency=0.5, jitter=0.0))
+    robot = world.robots[0]
+    run_until(world, lambda: phase(world) == RoutePhase.PARKED)
+    world.run(world.now + delay_s)
+    world.send(0, EAST)
+    run_until(world, lambda: phase(world) == RoutePhase.DRIVING)
+    assert robot.at == pytest.approx(WEST, abs=0.1)
+    assert robot.agent.remaining_m < math.dist(WEST, EAST) + 0.3
+
+
+def test_robot_that_has_stood_since_its_claim_needs_no_braking_distance():
+    world = fleet(WEST)
+    agent = world.robots[0].agent
+    agent.confirm_path()
+    world.stall(0, 10)
+    run_until(world, lambda: agent.path)
+    world.send(0, EAST)
+    run_until(world, lambda: phase(world) == RoutePhase.DRIVING)
+    assert agent.remaining_m < math.dist(WEST, EAST) + 0.3
