@@ -43,7 +43,7 @@ from swarm_consensus.msg import GateState, HeldPath, RoutePose, StopState
 PERIOD_S = 0.05
 # Future is generic only in Kilted and later, where Nav2 sends TwistStamped.
 STAMPED = hasattr(Future, '__class_getitem__')
-# Periods between two checks of the velocity types.
+# Periods between two checks of the velocity types, and of multiplexers behind the gate.
 FOLLOW_TICKS = 5
 # The gate repeats its last zero for this long before it exits.
 LEAVE_S = 1.0
@@ -69,6 +69,7 @@ class VelocityGateNode(ManagedNode):
         self._ticks = 0
         self._order_reason = ''
         self._bypass = ''
+        self._side_inputs = ''
         # The reason that was logged last.
         self._told = ''
 
@@ -230,6 +231,7 @@ class VelocityGateNode(ManagedNode):
             return
         if not self._ticks % FOLLOW_TICKS:
             self._follow_types()
+            self._check_side_inputs()
         if self._gate is not None and self._gate.input_ended(_now_ms()):
             self._halt()
         if self._floor and not self._reason() and (slower := self._floor.recheck()) is not None:
@@ -244,7 +246,7 @@ class VelocityGateNode(ManagedNode):
         if self._active and self._gate is not None:
             order = self._gate.order
             motion = self._gate.motion(_now_ms())
-            if motion is Motion.AT_REST and self._bypass:
+            if motion is Motion.AT_REST and (self._bypass or self._side_inputs):
                 # AT_REST promises that the robot stays at rest, which the gate cannot enforce now.
                 motion = Motion.UNKNOWN
             self._holds.publish(String(data=self._fault()))
@@ -256,6 +258,15 @@ class VelocityGateNode(ManagedNode):
                     silence=self._silence,
                 )
             )
+
+    def _check_side_inputs(self) -> None:
+        found = self._velocities.side_inputs()
+        if found and found != self._side_inputs:
+            self.get_logger().warning(
+                f'a stop cannot keep the robot at rest: {found}. '
+                'Route these velocities through the gate; see docs/stop.md'
+            )
+        self._side_inputs = found
 
     def _follow_types(self) -> None:
         known = self._velocities.mismatches

@@ -1,28 +1,30 @@
 """
-The two velocity topics of velocity_gate, each as `Twist` or `TwistStamped`.
+The velocity topics of velocity_gate, each as `Twist` or `TwistStamped`.
 
-The input adopts the type of its publishers, and the output that of its subscribers. Fast DDS allows
-one type per topic in a process, so the preferred type wins if both are in use.
+An input adopts the type of its publishers, and the output that of its subscribers. Fast DDS allows
+one type per topic in a process, so the preferred type wins if both are in use. Publishers of the
+other type need the second input.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import suppress
 from typing import Any
 
 from geometry_msgs.msg import Twist, TwistStamped
 from rclpy.impl.implementation_singleton import rclpy_implementation
-from rclpy.node import Node
+from rclpy.node import Node, NodeNameNonExistentError
 from rclpy.qos import QoSCompatibility, QoSProfile, ReliabilityPolicy, qos_check_compatible
 from rclpy.qos_overriding_options import QoSOverridingOptions
 
 _NAMES = {Twist: 'geometry_msgs/msg/Twist', TwistStamped: 'geometry_msgs/msg/TwistStamped'}
+_INPUTS = ('cmd_vel_in', 'cmd_vel_in_aux')
 
 
 class VelocityTopics:
     """
-    The subscription to `cmd_vel_in` and the publisher of `cmd_vel`.
+    The subscriptions to the inputs, and the publisher of `cmd_vel`.
 
     :param preferred: type to use initially, and if both types are in use.
     :param fixed: the output always has the preferred type.
@@ -37,18 +39,19 @@ class VelocityTopics:
         self._preferred = preferred
         self._fixed = fixed
         self._receive = receive
-        # For log messages only: a graph query would remap these names a second time.
-        self._in_topic = node.resolve_topic_name('cmd_vel_in')
+        # A query for the endpoints of a topic would remap these names a second time.
+        self._in_topics: dict[str, str] = {name: node.resolve_topic_name(name) for name in _INPUTS}
         self._out_topic = node.resolve_topic_name('cmd_vel')
         # Each is None while its type is being changed.
         self._output: Any = self._advertise(preferred)
-        self._input: Any = self._subscribe(preferred)
+        self._inputs = {name: self._subscribe(name, preferred) for name in _INPUTS}
         self.mismatches: list[str] = []
         self.broken = ''
 
     def destroy(self) -> None:
-        """Destroy the subscription and the publisher."""
-        self._node.destroy_subscription(self._input)
+        """Destroy the subscriptions and the publisher."""
+        for subscription in self._inputs.values():
+            self._node.destroy_subscription(subscription)
         self._node.destroy_publisher(self._output)
 
     def send(self, message: Twist | TwistStamped) -> None:
@@ -63,29 +66,69 @@ class VelocityTopics:
         self._output.publish(message)
 
     def bypass(self) -> str:
-        """Return a message naming other publishers to the base, or '' if there are none."""
+        """Return which other nodes publish to the base, and the fix; '' if there are none."""
         found = self._node.get_publishers_info_by_topic('cmd_vel')
-        others = sorted({*map(_node_name, found)} - {self._node.get_fully_qualified_name()})
+        others = {_node_name(peer): peer for peer in found}
+        others.pop(self._node.get_fully_qualified_name(), None)
         if not others:
             return ''
-        return (
-            f'{", ".join(others)} also publishes on {self._out_topic}, behind the gate: '
-            f'have it publish on {self._in_topic}'
+        # The reason of a hold may be truncated, so one complete fix comes first.
+        first, *rest = sorted(others)
+        peer = others[first]
+        text = (
+            f'{first} also publishes on {self._out_topic}, behind the gate: '
+            f'remap it with -r {peer.node_name}:{self._out_topic}:={self._input_for(peer)}'
         )
+        return f'{text} (also remap {", ".join(rest)})' if rest else text
+
+    def _input_for(self, publisher: Any) -> str:
+        """Return the first input, unless it is in use with another type than a publisher's."""
+        first, second = _INPUTS
+        used = {peer.topic_type for peer in self._node.get_publishers_info_by_topic(first)}
+        return self._in_topics[first if used <= {publisher.topic_type} else second]
+
+    def side_inputs(self) -> str:
+        """Return which multiplexers behind the gate have other inputs in use; '' if none has."""
+        found = {
+            f'{_node_name(peer)} also takes velocities from {topic}'
+            for peer in self._node.get_subscriptions_info_by_topic('cmd_vel')
+            for topic in self._relayed_topics(peer)
+            if topic != self._out_topic and self._node.count_publishers(topic)
+        }
+        return '; '.join(sorted(found))
+
+    def _relayed_topics(self, peer: Any) -> set[str]:
+        """Return the velocity inputs of a node that also sends velocities, unlike a recorder."""
+        node = self._node
+        name = peer.node_name, peer.node_namespace
+        try:
+            inputs = set(_velocity_topics(node.get_subscriber_names_and_types_by_node(*name)))
+            outputs = set(_velocity_topics(node.get_publisher_names_and_types_by_node(*name)))
+        except (NodeNameNonExistentError, rclpy_implementation.RCLError) as error:
+            # The node has just left, is not discovered yet, or is not a ROS node.
+            node.get_logger().debug(f'cannot examine {_node_name(peer)}: {error}')
+            return set()
+        if outputs <= set(self._in_topics.values()):
+            return set()
+        robot = f'{node.get_namespace().rstrip("/")}/'
+        if _node_name(peer).startswith(robot):
+            return inputs
+        # A simulator also takes the velocities of the other robots.
+        return {topic for topic in inputs if topic.startswith(robot)}
 
     def follow(self) -> None:
         """Adopt the types in the ROS graph, and update `mismatches` and `broken`."""
-        controllers = self._node.get_publishers_info_by_topic('cmd_vel_in')
+        ends = []
+        for name in _INPUTS:
+            controllers = self._node.get_publishers_info_by_topic(name)
+            self._retype_input(name, self._choose(controllers, self._inputs[name]))
+            ends.append((controllers, 'publishes', self._inputs[name]))
         bases = self._node.get_subscriptions_info_by_topic('cmd_vel')
-        in_kind = self._choose(controllers, self._input)
-        out_kind = self._preferred if self._fixed else self._choose(bases, self._output)
-        self._retype(in_kind, out_kind)
+        self._retype_output(self._preferred if self._fixed else self._choose(bases, self._output))
+        ends.append((bases, 'subscribes to', self._output))
         self.mismatches = []
         self.broken = ''
-        for peers, verb, entity in (
-            (controllers, 'publishes', self._input),
-            (bases, 'subscribes to', self._output),
-        ):
+        for peers, verb, entity in ends:
             found = sorted(
                 f'{_node_name(peer)} {verb} {entity.topic_name} {problem}'
                 for peer in peers
@@ -100,16 +143,18 @@ class VelocityTopics:
         current = self._preferred if entity is None else entity.msg_type
         return next((kind for kind in (self._preferred, *_NAMES) if _NAMES[kind] in used), current)
 
-    def _retype(self, in_kind: type, out_kind: type) -> None:
+    def _retype_input(self, name: str, kind: type) -> None:
         # The executor holds a destroyed entity, and thus its type, until its next iteration. A
         # later call therefore creates the new one.
-        if self._input is None:
+        if self._inputs[name] is None:
             with suppress(rclpy_implementation.RCLError):
-                self._input = self._subscribe(in_kind)
-        elif self._input.msg_type is not in_kind:
-            self._announce(self._in_topic, in_kind)
-            self._node.destroy_subscription(self._input)
-            self._input = None
+                self._inputs[name] = self._subscribe(name, kind)
+        elif self._inputs[name].msg_type is not kind:
+            self._announce(self._in_topics[name], kind)
+            self._node.destroy_subscription(self._inputs[name])
+            self._inputs[name] = None
+
+    def _retype_output(self, out_kind: type) -> None:
         if self._output is None:
             with suppress(rclpy_implementation.RCLError):
                 self._output = self._advertise(out_kind)
@@ -125,9 +170,12 @@ class VelocityTopics:
 
     def _mismatch(self, peer: Any, entity: Any) -> str:
         if peer.topic_type != _NAMES[entity.msg_type]:
-            return f'as {peer.topic_type}, but the gate uses {_NAMES[entity.msg_type]}'
-        # The input is best effort and volatile, which matches every publisher.
-        if entity is self._input:
+            text = f'as {peer.topic_type}, but the gate uses {_NAMES[entity.msg_type]}'
+            if entity is not self._output and peer.topic_type in _NAMES.values():
+                text += f': use one type on each of {" and ".join(self._in_topics.values())}'
+            return text
+        # An input is best effort and volatile, which matches every publisher.
+        if entity is not self._output:
             return ''
         # Only the graph has the gate's own QoS with its defaults resolved, like that of the peer.
         for own in self._node.get_publishers_info_by_topic('cmd_vel'):
@@ -137,9 +185,9 @@ class VelocityTopics:
                     return f'with incompatible QoS ({reason})'
         return ''
 
-    def _subscribe(self, kind: type) -> Any:
+    def _subscribe(self, name: str, kind: type) -> Any:
         qos = QoSProfile(depth=1, reliability=ReliabilityPolicy.BEST_EFFORT)
-        return self._node.create_subscription(kind, 'cmd_vel_in', self._receive, qos)
+        return self._node.create_subscription(kind, name, self._receive, qos)
 
     def _advertise(self, kind: type) -> Any:
         qos = QoSProfile(depth=1, reliability=ReliabilityPolicy.RELIABLE)
@@ -150,6 +198,10 @@ class VelocityTopics:
 def twist_of(message: Twist | TwistStamped) -> Twist:
     """Return a velocity without its header."""
     return message.twist if isinstance(message, TwistStamped) else message
+
+
+def _velocity_topics(topics: Sequence[tuple[str, list[str]]]) -> Iterator[str]:
+    return (topic for topic, types in topics if set(types) & set(_NAMES.values()))
 
 
 def _node_name(endpoint: Any) -> str:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
 import sys
 import time
 
 from geometry_msgs.msg import Twist, TwistStamped
 from nav_msgs.msg import Odometry
 import pytest
+import rclpy
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 from std_msgs.msg import Bool, String
 from swarm_testing.node_probe import NodeProbe
@@ -127,6 +129,65 @@ def test_gate_reads_the_pose_and_reports_unknown_motion_when_bypassed(processes,
     robot.wait_for(lambda: reports(RobotMotion.STOPPING, 0.1))
     robot.publisher(Twist, 'cmd_vel')
     robot.wait_for(lambda: reports(RobotMotion.UNKNOWN))
+
+
+@pytest.mark.parametrize('nav2_type', [Twist, TwistStamped])
+@pytest.mark.parametrize('joystick_type', [Twist, TwistStamped])
+def test_joystick_with_the_advised_remapping_works_beside_nav2(
+    processes, robot, nav2_type, joystick_type
+):
+    start_gate(processes, '-p', 'silence:=0.0')
+    stops = robot.publisher(StopState, 'stop_state', LATCHED)
+    stops.publish(StopState(incarnation=1))
+    nav2 = robot.publisher(nav2_type, 'cmd_vel_in')
+    base = robot.collect(joystick_type, 'cmd_vel')
+    faults = robot.collect(String, 'gate_hold')
+
+    def drives(publisher, sent_mps, passed_mps):
+        message = publisher.msg_type()
+        twist_of(message).linear.x = sent_mps
+        publisher.publish(message)
+        return [twist_of(each).linear.x for each in base[-10:]] == [passed_mps] * 10
+
+    robot.wait_for(lambda: drives(nav2, 0.5, 0.5))
+    options = {'namespace': '/robot_1', 'context': robot.context}
+    node = rclpy.create_node('joy', **options)
+    node.create_publisher(joystick_type, 'cmd_vel', 1)
+    advice = robot.wait_for(lambda: faults and re.search(r'/joy .* -r (\S+)', faults[-1].data))
+    node.destroy_node()
+    node = rclpy.create_node('joy', cli_args=['--ros-args', '-r', advice[1]], **options)
+    joystick = node.create_publisher(joystick_type, 'cmd_vel', 1)
+    assert (joystick.topic_name == nav2.topic_name) == (joystick_type is nav2_type)
+    robot.wait_for(lambda: drives(joystick, 0.2, 0.2))
+    robot.wait_for(lambda: drives(nav2, 0.5, 0.5))
+    stops.publish(StopState(incarnation=1, hold=1, held=True))
+    robot.wait_for(lambda: drives(joystick, 0.2, 0.0))
+    node.destroy_node()
+
+
+def test_rest_is_not_promised_while_a_multiplexer_behind_the_gate_has_a_joystick(processes, robot):
+    gate = start_gate(processes)
+    states = robot.collect(GateState, 'gate_state')
+    odometry = robot.publisher(Odometry, 'odom')
+
+    def reports(motion: int) -> bool:
+        odometry.publish(Odometry())
+        return [each.motion for each in states[-10:]] == [motion] * 10
+
+    with NodeProbe('/robot_1', 'twist_mux') as mux, NodeProbe('/', 'simulator') as simulator:
+        simulator.collect(Twist, 'robot_1/cmd_vel')
+        simulator.collect(Twist, 'robot_2/cmd_vel')
+        simulator.publisher(Twist, 'robot_2/cmd_vel')
+        mux.collect(Twist, 'cmd_vel')
+        mux.collect(Twist, 'joy_teleop/cmd_vel')
+        joystick = robot.publisher(Twist, 'joy_teleop/cmd_vel')
+        # Without an output, the node is only a recorder.
+        robot.wait_for(lambda: reports(RobotMotion.AT_REST))
+        mux.publisher(Twist, 'platform/cmd_vel')
+        robot.wait_for(lambda: reports(RobotMotion.UNKNOWN))
+        gate.wait_for_output('twist_mux also takes velocities from /robot_1/joy_teleop/cmd_vel')
+        robot.node.destroy_publisher(joystick)
+        robot.wait_for(lambda: reports(RobotMotion.AT_REST))
 
 
 def test_gate_wiring_faults_are_reported_to_the_worker_and_the_views(processes, robot):
