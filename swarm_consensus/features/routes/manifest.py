@@ -30,6 +30,8 @@ NEW_DISK_KEY = 'floor_unchecked'
 
 # The names of route_driver stay on the robot.
 _DRIVER: dict[str, Any] = {'ends': (), 'overridable': False, 'stations': LOCAL}
+# consensus_node also reads these, for tracks and searches.
+_SENSOR = {**_DRIVER, 'ends': IN}
 _DRIVER_NAMES = (
     action(
         'navigate_on_route',
@@ -48,7 +50,7 @@ _DRIVER_NAMES = (
         'amcl_pose',
         'geometry_msgs/msg/PoseWithCovarianceStamped',
         'The pose uncertainty.',
-        **_DRIVER,
+        **_SENSOR,
     ),
     topic(
         'pose',
@@ -57,7 +59,7 @@ _DRIVER_NAMES = (
         **_DRIVER,
     ),
     topic(
-        'scan', 'sensor_msgs/msg/LaserScan', 'Shows the floor that an obstacle takes.', **_DRIVER
+        'scan', 'sensor_msgs/msg/LaserScan', 'Shows the floor that an obstacle takes.', **_SENSOR
     ),
     topic('map', 'nav_msgs/msg/OccupancyGrid', "Nav2's map, to compare with the site.", **_DRIVER),
     topic('speed_limit', 'nav2_msgs/msg/SpeedLimit', 'The limit of the present edge.', **_DRIVER),

@@ -114,9 +114,11 @@ MANIFEST = Manifest(
                 'drive_status',
                 'tf',
                 'tf_static',
+                'local_channel',
             ),
             services=(
                 *('range', 'key_value', 'explain_work', 'list_routes', 'report_task'),
+                *('propose', 'read'),
                 *('navigate_to_pose', 'navigate_on_route', 'dock_robot', 'undock_robot'),
             ),
         ),

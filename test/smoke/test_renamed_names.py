@@ -1,0 +1,120 @@
+"""The real endpoints of each node match its manifest, so it follows `topics` in swarm.yaml."""
+
+from __future__ import annotations
+
+import socket
+
+import numpy as np
+import pytest
+from swarm_testing.node_probe import NodeProbe
+from swarm_testing.onnx_models import linear_model
+from swarm_testing.polling import wait_until
+from swarm_testing.swarm_processes import shared_processes
+import yaml
+
+from swarm_consensus.core.graph.name import CONSENSUS_NODE
+from swarm_consensus.core.graph.topics import NAMES
+from swarm_consensus.core.manifest import executables
+from swarm_consensus.core.processes.node_commands import node_commands
+from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.simulation.node.simulated import simulated
+from swarm_consensus.views.view_spec import compose_view
+
+SWARM = """
+swarm: renamed
+robots: 1
+velocity_gate: {enabled: true}
+worker: {type: nav2, docking: nav2}
+site:
+  map: MAP
+  right_of_way: true
+  dock_distance: 0.3
+  locations: {charger: {at: [1.0, 7.0], heading: 180 deg, charger: true}}
+consensus: {objects: true, memory: true}
+subjects:
+  door: {labels: [open, closed]}
+  hatch: {labels: [open, closed], evidence_age_max: 0}
+inference:
+  - task: detection
+    model: package://swarm_consensus/models/object_detector.onnx
+    places: depth
+  - {subject: door, model: door.onnx, input: tensor, exchange: door}
+judges:
+  - {subject: hatch, question: Open, endpoint: 'http://127.0.0.1:PORT/v1', input: image, recall: 1}
+simulation: {localization: amcl}
+"""
+RENAMED = {name.key: name.name.removeprefix('~/') + '_renamed' for name in NAMES}
+# The nodes of Gazebo get the rules of sim_node. station_node takes the names as parameters, and
+# the clients of http_node ignore remappings.
+NOT_STARTED = {'gazebo_node', 'gazebo_bridge', 'http_node', 'station_node'}
+# These endpoints need a first request, keys, or `map_from_objects`.
+NOT_CREATED = {
+    'consensus_node': {
+        ('publisher', 'tf'),
+        ('publisher', 'localization_pose'),
+        ('service', 'list_keys'),
+        ('service', 'change_keys'),
+    },
+    'agent_node': {('service', 'recall'), ('subscription', 'local_channel')},
+    'nav_worker': {('service', 'report_task'), ('subscription', 'local_channel')},
+    'view_node': {('service', 'explain_work')},
+}
+
+
+def declared(executable):
+    """Return the pairs of endpoint and key in the manifest."""
+    if executable == CONSENSUS_NODE:
+        return {(end, name.key) for name in NAMES for end in name.ends}
+    _, node = executables()[executable]
+    keys = {'publisher': node.publishes, 'subscription': node.subscribes, 'service': node.services}
+    return {(end, key) for end in keys for key in keys[end]}
+
+
+def endpoints(node, spec):
+    """Yield the kind and the name of each endpoint. An action counts as a service."""
+    if (spec.name, spec.namespace) not in node.get_node_names_and_namespaces():
+        return
+    for end, query in (
+        ('publisher', node.get_publisher_names_and_types_by_node),
+        ('subscription', node.get_subscriber_names_and_types_by_node),
+        ('service', node.get_service_names_and_types_by_node),
+        ('service', node.get_client_names_and_types_by_node),
+    ):
+        for full_name, _ in query(spec.name, spec.namespace):
+            name, is_action, _ = full_name.partition('/_action/')
+            name = name.removeprefix(f'{spec.full_name}/').removeprefix('/robot_1/')
+            yield 'service' if is_action else end, name
+
+
+def test_every_node_follows_every_renamed_name(tmp_path, repository):
+    pytest.importorskip('mujoco')
+    linear_model(tmp_path / 'door.onnx', [1, 2], np.eye(2, dtype=np.float32))
+    with (
+        socket.create_server(('127.0.0.1', 0)) as language_model,
+        shared_processes(tmp_path) as processes,
+        NodeProbe('/') as probe,
+    ):
+        text = SWARM.replace('PORT', str(language_model.getsockname()[1]))
+        text = text.replace('MAP', str(repository / 'worlds' / 'two_rooms' / 'map.yaml'))
+        (tmp_path / 'swarm.yaml').write_text(text + yaml.dump({'topics': RENAMED}))
+        swarm = load_swarm(tmp_path / 'swarm.yaml')
+        specs = [*simulated(swarm), compose_view(swarm)]
+        started = {spec.executable for spec in specs}
+        assert executables().keys() - started == NOT_STARTED
+        for command in node_commands(specs, tmp_path):
+            processes.start(list(command.arguments), command.label)
+
+        expected = {
+            (executable, end, RENAMED[key])
+            for executable in started
+            for end, key in declared(executable) - NOT_CREATED.get(executable, set())
+        }
+        old_names = {name.name.removeprefix('~/') for name in NAMES}
+
+        def missing():
+            found = {(x.executable, *end) for x in specs for end in endpoints(probe.node, x)}
+            undeclared = [(node, end, name) for node, end, name in found if name in old_names]
+            assert not undeclared, f'add these to the manifests: {undeclared}'
+            return expected - found
+
+        wait_until(missing, lambda rest: not rest)
