@@ -150,6 +150,7 @@ class Executable:
         refuse them. It must not need ROS.
     :param publishes: the `Name.key` of each topic that it publishes; likewise `subscribes`.
     :param services: the keys of the services and actions that it serves or calls.
+    :param is_client: whether it may use any name of consensus_node, and so follows all renames.
     :param shared_memory: whether it receives messages large enough to use shared memory.
     :param hosted: the node class that may run in the process of consensus_node; '' if none may.
     """
@@ -162,6 +163,7 @@ class Executable:
     services: tuple[str, ...] = ()
     shared_memory: bool = False
     hosted: str = ''
+    is_client: bool = False
 
 
 @dataclass(frozen=True)

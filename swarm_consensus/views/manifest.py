@@ -28,7 +28,9 @@ MANIFEST = Manifest(
                 'list_fleet',
             ),
         ),
-        Executable(HTTP_NODE, 'http.node', validator='http.settings:validate_server'),
+        Executable(
+            HTTP_NODE, 'http.node', validator='http.settings:validate_server', is_client=True
+        ),
     ),
     names=(
         topic(

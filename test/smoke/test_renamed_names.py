@@ -6,6 +6,8 @@ import socket
 
 import numpy as np
 import pytest
+from swarm_testing.http_api import POINT, Api
+from swarm_testing.monitoring import free_ports
 from swarm_testing.node_probe import NodeProbe
 from swarm_testing.onnx_models import linear_model
 from swarm_testing.polling import wait_until
@@ -41,12 +43,12 @@ inference:
   - {subject: door, model: door.onnx, input: tensor, exchange: door}
 judges:
   - {subject: hatch, question: Open, endpoint: 'http://127.0.0.1:PORT/v1', input: image, recall: 1}
+http: {port: HTTP, tokens: ['orders:orders.token']}
 simulation: {localization: amcl}
 """
 RENAMED = {name.key: name.name.removeprefix('~/') + '_renamed' for name in NAMES}
-# The nodes of Gazebo get the rules of sim_node. station_node takes the names as parameters, and
-# the clients of http_node ignore remappings.
-NOT_STARTED = {'gazebo_node', 'gazebo_bridge', 'http_node', 'station_node'}
+# The nodes of Gazebo get the rules of sim_node. station_node takes the names as parameters.
+NOT_STARTED = {'gazebo_node', 'gazebo_bridge', 'station_node'}
 # These endpoints need a first request, keys, or `map_from_objects`.
 NOT_CREATED = {
     'consensus_node': {
@@ -96,13 +98,16 @@ def test_every_node_follows_every_renamed_name(tmp_path, repository):
     ):
         text = SWARM.replace('PORT', str(language_model.getsockname()[1]))
         text = text.replace('MAP', str(repository / 'worlds' / 'two_rooms' / 'map.yaml'))
+        port = free_ports(1)
+        text = text.replace('HTTP', str(port))
         (tmp_path / 'swarm.yaml').write_text(text + yaml.dump({'topics': RENAMED}))
         swarm = load_swarm(tmp_path / 'swarm.yaml')
         specs = [*simulated(swarm), compose_view(swarm)]
         started = {spec.executable for spec in specs}
         assert executables().keys() - started == NOT_STARTED
+        running = {}
         for command in node_commands(specs, tmp_path):
-            processes.start(list(command.arguments), command.label)
+            running[command.label] = processes.start(list(command.arguments), command.label)
 
         expected = {
             (executable, end, RENAMED[key])
@@ -118,3 +123,9 @@ def test_every_node_follows_every_renamed_name(tmp_path, repository):
             return expected - found
 
         wait_until(missing, lambda rest: not rest)
+
+        # http_node creates its clients for a request.
+        running['robot_1/http_node'].wait_for_output('serving http')
+        token = (tmp_path / 'orders.token').read_text().strip()
+        with Api(f'http://127.0.0.1:{port}', token) as api:
+            wait_until(lambda: api.put('tasks/box', json={'at': POINT}).is_success)

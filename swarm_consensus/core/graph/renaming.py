@@ -7,7 +7,7 @@ declare for their topics.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Annotated, Literal
 
 from swarm_consensus.core.base.parameter import Option, SettingsGroup, Value
@@ -62,6 +62,8 @@ def remappings(executable: str, settings: TopicSettings) -> tuple[tuple[str, str
 
     :param settings: values of `TOPIC_PARAMETERS` by `Name.key`.
     """
+    if executable != CONSENSUS_NODE and executables()[executable][1].is_client:
+        return remappings(CONSENSUS_NODE, settings)
     rules: list[tuple[str, str]] = []
     for name, values in _used(executable, settings):
         new = str(values.get('name', ''))
@@ -69,6 +71,22 @@ def remappings(executable: str, settings: TopicSettings) -> tuple[tuple[str, str
             new = f'~/{new}'
         parts = _ACTION_PARTS if name.kind is InterfaceKind.ACTION else ('',)
         rules += [(name.name + part, new + part) for part in parts if new]
+    return tuple(rules)
+
+
+def client_remappings(namespace: str, resolve: Callable[[str], str]) -> tuple[tuple[str, str], ...]:
+    """
+    Return the rules that a robot's node has for the names of consensus_node, valid for any robot.
+
+    :param resolve: returns a full name after the remappings of that node, which is in `namespace`.
+    """
+    rules: list[tuple[str, str]] = []
+    for name in NAMES:
+        parts = _ACTION_PARTS if name.kind is InterfaceKind.ACTION else ('',)
+        for old in (name.name + part for part in parts if name.ends):
+            new = resolve(old).removeprefix(namespace.rstrip('/') + '/')
+            if new != old and not old.startswith('/'):
+                rules.append((old, new))
     return tuple(rules)
 
 

@@ -57,17 +57,24 @@ class PanelContext:
     The services that all panels share.
 
     :param in_process: whether the source is an in-process simulation, which has no ROS graph.
+    :param remappings: see `ClientPool`.
     :ivar watched: whether a page is open.
     :ivar scene: the newest state of the in-process simulation; None for a live swarm.
     """
 
-    def __init__(self, source: ViewSource, access: Access, in_process: bool = False) -> None:
+    def __init__(
+        self,
+        source: ViewSource,
+        access: Access,
+        in_process: bool = False,
+        remappings: tuple[tuple[str, str], ...] = (),
+    ) -> None:
         self.source = source
         self.access = access
         self.in_process = in_process
-        self.clients = ClientPool()
+        self.clients = ClientPool(remappings)
         # The stop button has its own clients, so slow or large requests cannot delay or break it.
-        self.stop_clients = ClientPool()
+        self.stop_clients = ClientPool(remappings)
         self.map_options = FleetMapOptions()
         self.watched = False
         self.scene = SimulationScene() if in_process else None

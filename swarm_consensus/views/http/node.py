@@ -8,6 +8,7 @@ from importlib.util import find_spec
 import sys
 from typing import Any
 
+from swarm_consensus.core.graph.renaming import client_remappings
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import ManagedNode, StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
@@ -56,7 +57,9 @@ class HttpNode(ManagedNode):
 
         http = self._http
         hosts = LOOPBACK_HOSTS if is_loopback(http.address) else ()
-        settings = Settings(hosts=hosts, page=False, http=http)
+        # Each client is a node in a context of its own, which does not inherit the remappings.
+        remappings = client_remappings(self.get_namespace(), self.resolve_topic_name)
+        settings = Settings(hosts=hosts, page=False, http=http, remappings=remappings)
         with ExitStack() as server:
             observer = SwarmObserver(self, http.swarm, follows_work=False)
             server.callback(observer.close)

@@ -7,7 +7,8 @@ A request waits only for its own robot, and a client is never closed while in us
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
+from posixpath import join
 from typing import TypeVar
 
 from swarm_consensus.client import AsyncioSwarmClient, RobotNotFoundError
@@ -21,8 +22,10 @@ CLIENTS_MAX = 4
 class _Entry:
     """A client, and the number of requests that use it."""
 
-    def __init__(self, namespace: str) -> None:
-        self.client = AsyncioSwarmClient(namespace=namespace)
+    def __init__(self, namespace: str, remappings: Sequence[tuple[str, str]]) -> None:
+        rules = [f'{join(namespace, old)}:={join(namespace, new)}' for old, new in remappings]
+        arguments = [word for rule in rules for word in ('-r', rule)]
+        self.client = AsyncioSwarmClient(namespace=namespace, ros_arguments=arguments)
         self.opening = asyncio.create_task(self.client.__aenter__())
         self.users = 0
 
@@ -38,9 +41,14 @@ class _Entry:
 
 
 class ClientPool:
-    """Client pool for use in one event loop; `close()` shuts it down."""
+    """
+    Client pool for use in one event loop; `close()` shuts it down.
 
-    def __init__(self) -> None:
+    :param remappings: pairs of old and new names; a relative name is in each robot's namespace.
+    """
+
+    def __init__(self, remappings: Sequence[tuple[str, str]] = ()) -> None:
+        self._remappings = remappings
         self._entries: dict[str, _Entry] = {}
         self._closing: set[asyncio.Task[None]] = set()
 
@@ -53,7 +61,7 @@ class ClientPool:
         idle = [name for name, each in self._entries.items() if not each.users]
         for name in idle[: max(0, len(self._entries) + 1 - CLIENTS_MAX)]:
             self._close(self._entries.pop(name))
-        self._entries[namespace] = entry or _Entry(namespace)
+        self._entries[namespace] = entry or _Entry(namespace, self._remappings)
 
     async def ask(
         self, namespace: str, question: Callable[[AsyncioSwarmClient], Awaitable[T]]

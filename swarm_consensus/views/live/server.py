@@ -78,6 +78,7 @@ class Settings:
     :param map_options: sources and frame of the map.
     :param page: whether to serve the page and /api/ besides /v1/.
     :param http: the settings of /v1/.
+    :param remappings: the renamed services and topics of the robots; see `ClientPool`.
     """
 
     period_s: float = 0.5
@@ -85,6 +86,7 @@ class Settings:
     map_options: FleetMapOptions = FleetMapOptions()
     page: bool = True
     http: HttpSettings = HttpSettings()
+    remappings: tuple[tuple[str, str], ...] = ()
 
 
 def plotly_file() -> Path | None:
@@ -119,7 +121,7 @@ class Dashboard:
         log: Callable[[str], object] = _LOGGER.info,
     ) -> None:
         self._settings = settings
-        self._context = PanelContext(listener, access, in_process)
+        self._context = PanelContext(listener, access, in_process, settings.remappings)
         self._context.map_options = settings.map_options
         self.panels = tuple(kind(self._context) for kind in PANELS if settings.page)
         self._api = HttpApi(self._context, settings.http, public=settings.page, log=log)

@@ -19,7 +19,7 @@ def run(scenario: Callable[[ClientPool], Awaitable[None]]) -> None:
     made = []
 
     class Client:
-        def __init__(self, namespace: str) -> None:
+        def __init__(self, namespace: str, ros_arguments: list[str]) -> None:
             self.namespace, self.is_open = namespace, True
             made.append(self)
 
