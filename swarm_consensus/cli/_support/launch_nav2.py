@@ -59,7 +59,7 @@ def expand_home(context: LaunchContext) -> None:
 def _report(changes: Iterable[str]) -> None:
     """Log changes to Nav2."""
     for change in changes:
-        get_logger('swarm_consensus.nav2').info(change)
+        get_logger('swarm_consensus').info(change)
 
 
 class _Watched(Action):
