@@ -24,15 +24,13 @@ from swarm_consensus.features.driving.inputs.report import (
     short_name,
 )
 from swarm_consensus.features.driving.inputs.sources import has_no_sensor, parameters_of
-from swarm_consensus.features.driving.inputs.topics import InputMatch, NodeInput
+from swarm_consensus.features.driving.inputs.topics import InputMatch, NavigatorKind, NodeInput
 
 # The time for discovery, the first message and the parameters, before their lack counts.
 DISCOVERY_NS = 5 * SECOND
 # After a stall of this process, a poll may run before the waiting messages. So silence needs
 # several polls, as well as the timeout.
 SILENT_POLLS = 3
-# The nodes of a navigator may be discovered a little later than its action.
-SETTLE_POLLS = 2
 
 
 @value
@@ -55,7 +53,7 @@ class _History:
 
 class InputCheck:
     """
-    The check of one robot. Its tables have only the nodes and subscriptions of the last poll.
+    The check of one robot. Its table has only the subscriptions of the last poll.
 
     :param timeout_ns: the longest silence of a sensor.
     :param unchecked: the names of nodes, and of topics in full or relative to `namespace`.
@@ -66,9 +64,8 @@ class InputCheck:
         self._timeout_ns = timeout_ns
         self._unchecked = unchecked
         self._histories: dict[tuple[str, str], _History] = {}
-        # Since when each node has been seen together with an available navigator.
-        self._seen_ns: dict[str, int] = {}
-        self._settle_polls = SETTLE_POLLS
+        # Since when the navigator has been available; None while it is not.
+        self._available_ns: int | None = None
 
     def streams(self, nodes: Mapping[str, ObservedNode]) -> dict[str, str]:
         """Return the topics whose messages `poll` needs, with their types."""
@@ -84,14 +81,15 @@ class InputCheck:
         nodes: Mapping[str, ObservedNode],
         received: Collection[str],
         *,
-        navigator_available: bool,
+        navigator: NavigatorKind,
         at_dock: bool,
     ) -> InputReport:
         """Return the state; `received` are the topics with a message since the last poll."""
         # While Nav2 starts, its nodes do not yet publish for each other.
-        used = [x for x in self._used(nodes) if navigator_available or x.type in topics.SENSORS]
+        is_available = navigator is not NavigatorKind.UNAVAILABLE
+        used = [x for x in self._used(nodes) if is_available or x.type in topics.SENSORS]
         self._record(now_ns, used, received)
-        is_starting = self._is_starting(now_ns, nodes, navigator_available)
+        is_starting = self._is_starting(now_ns, nodes, navigator)
         verdicts = {subscription: self._verdict(now_ns, subscription) for subscription in used}
         dead = [
             _dead_input(subscription, nodes[subscription.node])
@@ -164,20 +162,21 @@ class InputCheck:
         return InputState.LIVE if history.was_live else InputState.CHECKING
 
     def _is_starting(
-        self, now_ns: int, nodes: Mapping[str, ObservedNode], navigator_available: bool
+        self, now_ns: int, nodes: Mapping[str, ObservedNode], navigator: NavigatorKind
     ) -> bool:
-        """Update the timers, and return whether the graph or the parameters may be incomplete."""
-        if not navigator_available:
-            self._seen_ns = {}
-            return self._settle_polls > 0 or _is_nav2(nodes)
-        self._seen_ns = {name: self._seen_ns.get(name, now_ns) for name in nodes}
-        if self._settle_polls > 0:
-            self._settle_polls -= 1
+        """Update the timer, and return whether the graph or the parameters may be incomplete."""
+        if navigator is NavigatorKind.UNAVAILABLE:
+            self._available_ns = None
             return True
-        costmap = nodes.get(topics.LOCAL_COSTMAP)
-        if costmap is None or now_ns - self._seen_ns[topics.LOCAL_COSTMAP] >= DISCOVERY_NS:
+        if self._available_ns is None:
+            self._available_ns = now_ns
+        is_other = navigator is NavigatorKind.OTHER and not _is_nav2(nodes)
+        if is_other or now_ns - self._available_ns >= DISCOVERY_NS:
             return False
+        if any(name not in nodes for name in _expected(nodes)):
+            return True
         # A costmap subscribes to its sensors only when it is activated.
+        costmap = nodes[topics.LOCAL_COSTMAP]
         return costmap.parameters is None or not _has_sensor(costmap.inputs)
 
     def _is_sensorless(self, nodes: Mapping[str, ObservedNode]) -> bool:
@@ -188,8 +187,7 @@ class InputCheck:
 
     def _gaps(self, nodes: Mapping[str, ObservedNode]) -> Iterator[str]:
         """Yield what is not checked, and why."""
-        localization = topics.SLAM_TOOLBOX if topics.SLAM_TOOLBOX in nodes else topics.AMCL
-        expected = topics.LOCAL_COSTMAP, topics.COLLISION_MONITOR, localization
+        expected = _expected(nodes)
         if missing := [short_name(name) for name in expected if name not in nodes]:
             yield f"the inputs of {', '.join(missing)}: not found in the robot's namespace"
         for name, node in nodes.items():
@@ -201,6 +199,12 @@ class InputCheck:
                     yield f'{what}: it is in unchecked_inputs'
                 elif subscription.match is InputMatch.UNKNOWN:
                     yield f'{what}: {subscription.detail}'
+
+
+def _expected(nodes: Mapping[str, ObservedNode]) -> tuple[str, ...]:
+    """Return the nodes that a complete Nav2 has."""
+    localization = topics.SLAM_TOOLBOX if topics.SLAM_TOOLBOX in nodes else topics.AMCL
+    return topics.LOCAL_COSTMAP, topics.COLLISION_MONITOR, localization
 
 
 def _is_nav2(nodes: Mapping[str, ObservedNode]) -> bool:

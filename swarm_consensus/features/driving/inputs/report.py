@@ -105,6 +105,8 @@ def dead_input_findings(dead: Sequence[DeadInput], severity: Severity) -> Iterat
         subscription = entries[0].subscription
         if subscription.match is InputMatch.NO_PUBLISHER and not subscription.candidate:
             fixes.append(_ON_PURPOSE.format(subscription.topic))
+        elif subscription.candidate and subscription.type == topics.SCAN and topics.AMCL in nodes:
+            fixes.append('with nav2_robot.launch.py, set only topics.scan in swarm.yaml instead')
         yield input_finding(f'{", ".join(nodes)} {verb} {cause}', '; '.join(fixes), severity)
 
 

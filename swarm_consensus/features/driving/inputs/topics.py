@@ -35,6 +35,15 @@ INPUT_TYPES = {
 }
 
 
+class NavigatorKind(Enum):
+    """What serves the action to which the robot sends its goals."""
+
+    UNAVAILABLE = auto()
+    # A server of Nav2, or a node whose name is not discovered yet. More nodes may appear.
+    NAV2 = auto()
+    OTHER = auto()
+
+
 class InputMatch(Enum):
     """Whether the ROS graph has a publisher for a subscription."""
 

@@ -9,15 +9,36 @@ from rclpy.qos import QoSCompatibility, qos_check_compatible
 
 from swarm_consensus.core.ros.silent_topics import nearest_topics
 from swarm_consensus.features.driving.inputs import topics
-from swarm_consensus.features.driving.inputs.topics import InputMatch, NodeInput
+from swarm_consensus.features.driving.inputs.topics import InputMatch, NavigatorKind, NodeInput
+
+# Discovery tells an endpoint before the name of its node; until then, rmw gives the last name.
+_NAV2_SERVERS = {'controller_server', 'bt_navigator', '_NODE_NAME_UNKNOWN_'}
 
 
 class InputGraph:
-    """The graph as one node of the robot sees it."""
+    """
+    The graph as one node of the robot sees it.
 
-    def __init__(self, node: Node) -> None:
+    :param action: the action of Nav2 that the node calls. Nav2's nodes are in its namespace.
+    """
+
+    def __init__(self, node: Node, action: str) -> None:
         self._node = node
         self._prefix = node.get_namespace().rstrip('/') + '/'
+        # A remapping applies either to the action, or to each of its topics and services.
+        self._status_topic = f'{node.resolve_topic_name(action)}/_action/status'
+        status = node.resolve_topic_name(self._status_topic)
+        self._nav2_prefix = status.partition('/_action/')[0].rpartition('/')[0] + '/'
+
+    def full_name(self, name: str) -> str:
+        """Return the full name of a checked node."""
+        return (self._prefix if name == topics.GATE else self._nav2_prefix) + name
+
+    def navigator(self) -> NavigatorKind:
+        """Return the kind of the action's server, which must be available."""
+        servers = self._node.get_publishers_info_by_topic(self._status_topic)
+        is_other = bool(servers) and _NAV2_SERVERS.isdisjoint(each.node_name for each in servers)
+        return NavigatorKind.OTHER if is_other else NavigatorKind.NAV2
 
     def read(self) -> dict[str, list[NodeInput]]:
         """Return the inputs of each checked node that runs."""
@@ -37,8 +58,8 @@ class InputGraph:
         return inputs
 
     def _address(self, name: str) -> tuple[str, str]:
-        """Return the name and the namespace of one of the robot's nodes."""
-        namespace, _, short = (self._prefix + name).rpartition('/')
+        """Return the name and the namespace of a checked node."""
+        namespace, _, short = self.full_name(name).rpartition('/')
         return short, namespace or '/'
 
     def _examine(self, subscription: NodeInput) -> NodeInput:
@@ -67,7 +88,7 @@ class InputGraph:
                 if all(verdict == QoSCompatibility.ERROR for verdict, _ in results):
                     _, reason = results[0]
                     return InputMatch.OTHER_QOS, reason.replace('ERROR: ', '').strip('; ')
-            elif address == self._address(node.get_name()):
+            elif address == (node.get_name(), node.get_namespace()):
                 # Fast DDS allows one type for a topic in a process.
                 if reader.topic_type != subscription.type:
                     return InputMatch.UNKNOWN, f'{node.get_name()} reads it as another type'
@@ -86,7 +107,7 @@ class InputGraph:
         ]
         for name, _ in nearest_topics(subscription.topic, fitting, self._prefix):
             # Another robot's sensor would pass the check, and show the wrong obstacles.
-            if name.startswith(self._prefix) and node.count_publishers(name):
+            if name.startswith((self._prefix, self._nav2_prefix)) and node.count_publishers(name):
                 # swarm.yaml, which sets the gate's topics, serves all robots.
                 return name.removeprefix(self._prefix) if subscription.node == topics.GATE else name
         return ''

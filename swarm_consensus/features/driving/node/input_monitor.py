@@ -24,7 +24,7 @@ from swarm_consensus.features.driving.inputs.report import (
     InputState,
 )
 from swarm_consensus.features.driving.inputs.sources import source_parameter_names
-from swarm_consensus.features.driving.inputs.topics import NodeInput
+from swarm_consensus.features.driving.inputs.topics import NavigatorKind, NodeInput
 from swarm_consensus.features.driving.node.goal_client import NEWEST
 from swarm_consensus.features.driving.node.input_graph import InputGraph
 from swarm_consensus.features.driving.node.localization import RobotLocator
@@ -46,6 +46,7 @@ class InputMonitor:
     Subscribes to the sensors that Nav2 reads. Without a Nav2, it creates no ROS entity.
 
     :param values: the node's parameters `sensor_timeout` and `unchecked_inputs`.
+    :param action: the action of Nav2 that the node calls.
     """
 
     def __init__(
@@ -54,6 +55,7 @@ class InputMonitor:
         group: CallbackGroup,
         values: Mapping[str, Any],
         *,
+        action: str,
         now_ns: Callable[[], int],
         locator: RobotLocator,
     ) -> None:
@@ -64,10 +66,10 @@ class InputMonitor:
         timeout_ns = round(values['sensor_timeout'] * SECOND)
         self._check = InputCheck(node.get_namespace(), timeout_ns, values['unchecked_inputs'])
         self._report = CHECKING
-        self._graph = InputGraph(node)
+        self._graph = InputGraph(node, action)
         self._inputs: dict[str, list[NodeInput]] = {}
         self._graph_due_s = 0.0
-        self._was_available = False
+        self._navigator = NavigatorKind.UNAVAILABLE
         self._readers: dict[str, ParameterReader] = {}
         # The last parameters of each node. They outlast a request that times out.
         self._parameters: dict[str, Mapping[str, object]] = {}
@@ -89,9 +91,13 @@ class InputMonitor:
     def poll(self, *, navigator_available: bool) -> None:
         """Update the verdict; call this about twice a second."""
         now_s = time.monotonic()
-        is_unsettled = self._report.state is InputState.CHECKING or not self._was_available
-        self._was_available = navigator_available
-        if now_s >= self._graph_due_s or (navigator_available and is_unsettled):
+        was_available = self._navigator is not NavigatorKind.UNAVAILABLE
+        if not navigator_available:
+            self._navigator = NavigatorKind.UNAVAILABLE
+        elif not was_available or self._report.state is InputState.CHECKING:
+            self._navigator = self._graph.navigator()
+            self._graph_due_s = now_s
+        if now_s >= self._graph_due_s:
             self._graph_due_s = now_s + GRAPH_S
             self._inputs = self._graph.read()
         self._read_parameters(now_s)
@@ -105,7 +111,7 @@ class InputMonitor:
             self._now_ns(),
             nodes,
             self._received,
-            navigator_available=navigator_available,
+            navigator=self._navigator,
             at_dock=self._locator.odometry.at_dock,
         )
         self._received.clear()
@@ -135,7 +141,7 @@ class InputMonitor:
     def _read_parameters(self, now_s: float) -> None:
         for name in self._inputs.keys() - self._readers.keys() - {topics.GATE}:
             self._readers[name] = ParameterReader(
-                self._node, self._group, name, select=source_parameter_names
+                self._node, self._group, self._graph.full_name(name), select=source_parameter_names
             )
         for name, reader in self._readers.items():
             reader.step(now_s)

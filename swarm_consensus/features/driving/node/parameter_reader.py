@@ -42,7 +42,7 @@ class ParameterReader:
 
     The list comes first because rclcpp returns no value at all if one name is not declared.
 
-    :param target: the name of the node, relative to the namespace of `node`.
+    :param target: the name of the node, in full or relative to the namespace of `node`.
     :param select: returns the names to get, given those that the node has declared.
     :ivar reading: the newest values, or the reason why they are unknown.
     """

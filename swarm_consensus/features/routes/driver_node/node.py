@@ -119,7 +119,14 @@ class RouteDriverNode(ManagedNode):
         docks = dock_areas(locations, values['site_dock_distance'])
         self._locator = RobotLocator(self, group, values, docks)
         self._entities.append(self._locator.destroy)
-        self._inputs = InputMonitor(self, group, values, now_ns=self._now_ns, locator=self._locator)
+        self._inputs = InputMonitor(
+            self,
+            group,
+            values,
+            action=PathFollower.action,
+            now_ns=self._now_ns,
+            locator=self._locator,
+        )
         self._entities.append(self._inputs.destroy)
         self._follower = PathFollower(self, group, self._now_ns, values)
         self._entities.append(self._follower.destroy)

@@ -122,7 +122,12 @@ class NavWorker(ManagedNode):
         self._inputs: InputMonitor | None = None
         if not values['site_right_of_way']:
             self._inputs = InputMonitor(
-                self, group, values, now_ns=self._now_ns, locator=self._localization
+                self,
+                group,
+                values,
+                action=Navigator.action,
+                now_ns=self._now_ns,
+                locator=self._localization,
             )
             self._entities.append(self._inputs.destroy)
         navigator = RouteNavigator if values['site_right_of_way'] else Navigator

@@ -56,8 +56,12 @@ def test_each_mismatch_is_found_and_only_own_topics_are_suggested(ros_environmen
         remappings = ['--ros-args', '-r', 'scan:=lidar', '-r', 'rear:=lidar']
         checker = Node('checker', cli_args=remappings, **options)
         nav2.wait_for(lambda: all(map(checker.count_publishers, PUBLISHERS)))
-        found = {x.topic: x for inputs in InputGraph(checker).read().values() for x in inputs}
-        for node in (*nodes, checker):
+        graph = InputGraph(checker, 'follow_path')
+        found = {x.topic: x for inputs in graph.read().values() for x in inputs}
+        rule = 'follow_path/_action/status:=/robot_1/follow_path/_action/status'
+        outside = Node('outside', cli_args=['--ros-args', '-r', rule], context=nav2.context)
+        assert InputGraph(outside, 'follow_path').read().keys() == {'amcl', 'collision_monitor'}
+        for node in (*nodes, checker, outside):
             node.destroy_node()
     assert {topic: each.match for topic, each in found.items()} == EXPECTED
     assert found['/robot_1/points'].detail == 'sensor_msgs/msg/PointCloud2'

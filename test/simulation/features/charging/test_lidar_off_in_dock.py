@@ -45,7 +45,11 @@ class PowerSaver:
             assert math.dist((at.x_m, at.y_m), robot.body.position) < 0.2
         received = ['/scan'] if is_on else []
         report = self._check.poll(
-            now_ns, NODES, received, navigator_available=True, at_dock=self._odometry.at_dock
+            now_ns,
+            NODES,
+            received,
+            navigator=topics.NavigatorKind.NAV2,
+            at_dock=self._odometry.at_dock,
         )
         self.states.add(report.state)
         robot.routes.input_refusal = report.refusal(by_odometry=False)

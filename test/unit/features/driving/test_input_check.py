@@ -12,7 +12,9 @@ from swarm_consensus.core.health.symptoms import without_symptoms
 from swarm_consensus.features.driving.inputs import topics
 from swarm_consensus.features.driving.inputs.check import InputCheck, ObservedNode
 from swarm_consensus.features.driving.inputs.report import InputState
-from swarm_consensus.features.driving.inputs.topics import InputMatch, NodeInput
+from swarm_consensus.features.driving.inputs.topics import InputMatch, NavigatorKind, NodeInput
+from swarm_consensus.operations.doctor.nav2 import examine_nav2
+from swarm_consensus.operations.doctor.statuses import NodeStatus
 
 COSTMAP = topics.LOCAL_COSTMAP
 MONITOR = topics.COLLISION_MONITOR
@@ -32,6 +34,7 @@ class Robot:
     def __init__(self, unchecked=()):
         self.check = InputCheck('/r', 2 * SECOND, unchecked)
         self.now_ns = 0
+        self.navigator = NavigatorKind.NAV2
         self.inputs = dict(INPUTS)
         self.silent = set()
         self.parameters = {
@@ -51,6 +54,7 @@ class Robot:
 
     def run(self, seconds, available=True, at_dock=False):
         """Return the distinct codes of the refusals in order; None means that it may drive."""
+        navigator = self.navigator if available else NavigatorKind.UNAVAILABLE
         codes = []
         for _ in range(round(2 * seconds)):
             self.now_ns += SECOND // 2
@@ -60,7 +64,7 @@ class Robot:
             }
             received = self.check.streams(nodes).keys() - self.silent
             self.report = self.check.poll(
-                self.now_ns, nodes, received, navigator_available=available, at_dock=at_dock
+                self.now_ns, nodes, received, navigator=navigator, at_dock=at_dock
             )
             refusal = self.report.refusal(by_odometry=False)
             codes.append(refusal and refusal.code)
@@ -69,7 +73,7 @@ class Robot:
 
 def test_healthy_robot_drives_and_nothing_is_left_unchecked():
     robot = Robot()
-    assert robot.run(2) == ['starting', None]
+    assert robot.run(2) == [None]
     assert (robot.report.state, robot.report.unchecked) == (InputState.LIVE, ())
 
 
@@ -126,7 +130,7 @@ def test_stall_of_the_checking_process_is_no_silence():
 def test_sensor_that_is_absent_on_purpose_is_listed_as_unchecked(entry):
     robot = Robot([entry])
     robot.change('monitor', topic='/r/points')
-    assert robot.run(10) == ['starting', None]
+    assert robot.run(10) == [None]
     assert '/r/points of collision_monitor: it is in unchecked_inputs' in robot.report.unchecked[0]
     robot.silent = {'/r/scan'}
     assert robot.run(2) == [None, 'nav2_blind']
@@ -139,7 +143,7 @@ def test_gate_needs_no_joystick(first, second):
     robot.inputs['joystick'] = INPUTS['velocity']
     robot.change('joystick', topic=second)
     robot.change('velocity', InputMatch.MATCHED, topic=first)
-    assert robot.run(10) == ['starting', None]
+    assert robot.run(10) == [None]
     robot.change('velocity')
     assert robot.run(10)[-1] == 'nav2_blind'
 
@@ -148,7 +152,7 @@ def test_disabled_source_needs_no_data_until_it_is_enabled():
     robot = Robot()
     robot.inputs['cloud'] = NodeInput(MONITOR, '/r/points', topics.CLOUD, InputMatch.NO_PUBLISHER)
     robot.parameters[MONITOR] |= {'cloud.topic': 'points', 'cloud.enabled': False}
-    assert robot.run(10) == ['starting', None]
+    assert robot.run(10) == [None]
     robot.parameters[MONITOR]['cloud.enabled'] = True
     assert robot.run(10) == ['starting', 'nav2_blind']
 
@@ -175,13 +179,37 @@ def test_other_navigator_drives_unchecked_and_a_gate_without_odometry_is_a_warni
     robot = Robot()
     robot.parameters = {topics.GATE: None}
     robot.change('velocity')
-    assert robot.run(10) == ['starting', None]
+    robot.navigator = NavigatorKind.OTHER
+    assert robot.run(10) == [None]
     assert robot.report.text.startswith('unchecked') and robot.report.unchecked
     robot.change('odometry', candidate='platform/odom')
     assert robot.run(10) == [None]
     (finding,) = robot.report.findings
     assert finding.severity is Severity.WARNING
     assert finding.fix == 'set topics.odom in swarm.yaml to platform/odom'
+
+
+def test_doctor_lists_unchecked_inputs_and_robots_of_older_releases():
+    robots = {
+        'checked': [NodeStatus('/checked/nav_worker: inputs', 0, '', {'unchecked': ''})],
+        'other': [NodeStatus('/other/nav_worker: inputs', 0, '', {'unchecked': 'amcl: not found'})],
+        'old': [NodeStatus('/old/nav_worker: worker', 0, 'takes tasks', {'task': ''})],
+        'desk': [],
+    }
+    other, old = examine_nav2(robots).unexamined
+    assert other == 'on other, amcl: not found'
+    assert old.startswith("on old, Nav2's inputs: the robot does not check them")
+
+
+def test_blind_robot_does_not_drive_while_its_nodes_are_being_discovered():
+    robot = Robot()
+    robot.change('shape')
+    nodes = robot.parameters
+    robot.parameters = {}
+    for name in (COSTMAP, topics.AMCL, MONITOR):
+        assert robot.run(1.5) == ['starting']
+        robot.parameters[name] = nodes[name]
+    assert robot.run(10) == ['starting', 'nav2_blind']
 
 
 def test_nav2_that_restarts_with_a_wrong_topic_does_not_drive_in_between():
