@@ -20,7 +20,9 @@ from swarm_consensus.operations.doctor.examination import Examination
 from swarm_consensus.operations.doctor.statuses import NodeStatus
 
 _NO_REPORT = "Nav2's parameters: route_driver does not report them; its release may be older"
-_NO_CHECK = "Nav2's inputs: the robot does not check them; its release may be older"
+_NO_CHECK = "Nav2's inputs: no report has arrived; the robot's release may be older"
+# route_driver may be discovered later than nav_worker, which reports twice a second.
+_REPORTS_MAX = 16
 
 
 def examine_nav2(statuses: Mapping[str, Sequence[NodeStatus]]) -> Examination:
@@ -44,9 +46,21 @@ def examine_nav2(statuses: Mapping[str, Sequence[NodeStatus]]) -> Examination:
     return Examination(tuple(findings), tuple(unexamined))
 
 
-def _unchecked_inputs(statuses: Sequence[NodeStatus]) -> list[str]:
+def awaits_inputs(statuses: Sequence[NodeStatus]) -> bool:
+    """Return whether the report about one robot's inputs is missing, and may still arrive."""
+    driving = _driving_statuses(statuses)
+    return bool(driving) and all(
+        status.subject != INPUTS_SUBJECT and status.count < _REPORTS_MAX for status in driving
+    )
+
+
+def _driving_statuses(statuses: Sequence[NodeStatus]) -> list[NodeStatus]:
     nodes = f'/{ROUTE_DRIVER}', f'/{NAV_WORKER}'
-    driving = [status for status in statuses if status.name.partition(': ')[0].endswith(nodes)]
+    return [status for status in statuses if status.name.partition(': ')[0].endswith(nodes)]
+
+
+def _unchecked_inputs(statuses: Sequence[NodeStatus]) -> list[str]:
+    driving = _driving_statuses(statuses)
     for status in driving:
         if status.subject == INPUTS_SUBJECT:
             return status.values.get(UNCHECKED_KEY, _NO_CHECK).splitlines()

@@ -13,6 +13,7 @@ from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.features.tuning.listing import PolicyListing
 from swarm_consensus.operations.doctor.examination import LISTEN_MIN_S, Scope, absent_robots
 from swarm_consensus.operations.doctor.machines import LocalStorage, observe_storage
+from swarm_consensus.operations.doctor.nav2 import awaits_inputs
 from swarm_consensus.operations.doctor.network.examine import NetworkObservation, observe_network
 from swarm_consensus.operations.doctor.nodes import is_of_swarm, silent_nodes, waiting_robots
 from swarm_consensus.operations.doctor.policies import PolicyCollector
@@ -122,7 +123,10 @@ def _is_complete(
         for found in statuses.values()
     )
     pending = (
-        absent_robots(swarm, view) or silent_nodes(swarm, statuses) or waiting_robots(statuses)
+        absent_robots(swarm, view)
+        or silent_nodes(swarm, statuses)
+        or waiting_robots(statuses)
+        or any(map(awaits_inputs, statuses.values()))
     )
     # An election may end this within the time of the doctor.
     passing = any(each.code == 'no-quorum' for each in view.findings)

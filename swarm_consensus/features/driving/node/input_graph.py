@@ -24,11 +24,11 @@ class InputGraph:
 
     def __init__(self, node: Node, action: str) -> None:
         self._node = node
-        self._prefix = node.get_namespace().rstrip('/') + '/'
+        self._prefix: str = node.get_namespace().rstrip('/') + '/'
         # A remapping applies either to the action, or to each of its topics and services.
         self._status_topic = f'{node.resolve_topic_name(action)}/_action/status'
         status = node.resolve_topic_name(self._status_topic)
-        self._nav2_prefix = status.partition('/_action/')[0].rpartition('/')[0] + '/'
+        self._nav2_prefix: str = status.partition('/_action/')[0].rpartition('/')[0] + '/'
 
     def full_name(self, name: str) -> str:
         """Return the full name of a checked node."""

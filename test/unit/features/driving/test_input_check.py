@@ -13,7 +13,7 @@ from swarm_consensus.features.driving.inputs import topics
 from swarm_consensus.features.driving.inputs.check import InputCheck, ObservedNode
 from swarm_consensus.features.driving.inputs.report import InputState
 from swarm_consensus.features.driving.inputs.topics import InputMatch, NavigatorKind, NodeInput
-from swarm_consensus.operations.doctor.nav2 import examine_nav2
+from swarm_consensus.operations.doctor.nav2 import awaits_inputs, examine_nav2
 from swarm_consensus.operations.doctor.statuses import NodeStatus
 
 COSTMAP = topics.LOCAL_COSTMAP
@@ -198,7 +198,9 @@ def test_doctor_lists_unchecked_inputs_and_robots_of_older_releases():
     }
     other, old = examine_nav2(robots).unexamined
     assert other == 'on other, amcl: not found'
-    assert old.startswith("on old, Nav2's inputs: the robot does not check them")
+    assert old.startswith("on old, Nav2's inputs: no report has arrived")
+    assert [robot for robot in robots if awaits_inputs(robots[robot])] == ['old']
+    assert not awaits_inputs([replace(robots['old'][0], count=20)])
 
 
 def test_blind_robot_does_not_drive_while_its_nodes_are_being_discovered():
