@@ -84,7 +84,7 @@ class VideoFile:
         with _opened(self._name) as container:
             for frame in container.decode(video=0):
                 time_ns = end_ns
-                if frame.pts is not None:
+                if frame.time is not None:
                     first_s = frame.time if first_s is None else first_s
                     time_ns = round((frame.time - first_s) * SECOND)
                 shown_ns = round((frame.duration or 0) * (frame.time_base or 0) * SECOND)
