@@ -104,7 +104,7 @@ def test_simulate_cameras_counts_the_checked_answers(capsys: pytest.CaptureFixtu
 def test_simulate_cameras_failure_prints_the_policy_and_the_replay_command(
     capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(BeliefHistory, 'confidence_max', lambda *_: 0.0)
+    monkeypatch.setattr(BeliefHistory, 'confidence_max', lambda *_, **__: 0.0)
     assert main(['simulate', '--cameras', '--seed', '29']) == 1
     said = capsys.readouterr().err
     assert 'InvariantBroken: age' in said and 'committed, log_linear' in said
