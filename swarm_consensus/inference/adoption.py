@@ -87,7 +87,8 @@ class Adoption:
 
         :param parameters_hash: expected hex hash; '' accepts any.
         """
-        vector, found = None, ''
+        vector = None
+        found = ''
         try:
             vector = self.read(file)
             found = digest(vector)

@@ -54,7 +54,8 @@ def fit_temperature(logits: ArrayLike, labels: ArrayLike) -> Calibration:
     values = np.asarray(logits, np.float64)
     truth = np.asarray(labels)
     _check(values, truth)
-    low, high = math.log(1 / TEMPERATURE_MAX), math.log(1 / TEMPERATURE_MIN)
+    low = math.log(1 / TEMPERATURE_MAX)
+    high = math.log(1 / TEMPERATURE_MIN)
     log_b = 0.0
     for _ in range(STEPS_MAX):
         slope, curvature = _derivatives(values, truth, math.exp(log_b))
@@ -66,7 +67,8 @@ def fit_temperature(logits: ArrayLike, labels: ArrayLike) -> Calibration:
         following = log_b + step
         if not low < following < high:
             following = (low + high) / 2  # Newton overshot: halve the bracket instead
-        moved, log_b = abs(following - log_b), following
+        moved = abs(following - log_b)
+        log_b = following
         if moved < TOLERANCE:
             break
     temperature = math.exp(-log_b)

@@ -56,7 +56,8 @@ def with_model_labels(draft: SwarmDraft, state: ReadingState) -> SwarmDraft:
 
 
 def _from_models(state: ReadingState, draft: SwarmDraft, subject: EntryDraft) -> EntryDraft:
-    path, line = f'{subject.path}.labels', subject.name.line
+    path = f'{subject.path}.labels'
+    line = subject.name.line
     if 'labels' in subject.settings or path in draft.unread:
         return subject
     try:
@@ -75,7 +76,8 @@ def _classifiers(state: ReadingState, draft: SwarmDraft, subject: EntryDraft) ->
     names = {text(each.name) for each in draft.subjects}
     files = []
     for node in (node for robot in draft.robots for node in robot.nodes['inference']):
-        about, model = node.settings.get('subject'), node.settings.get('model')
+        about = node.settings.get('subject')
+        model = node.settings.get('model')
         if detects(node) or about is None or model is None:
             continue
         if serving(names, text(about)) == text(subject.name):

@@ -81,7 +81,8 @@ def _encodings(format_: str) -> tuple[str, str]:
     original, separator, rest = format_.lower().partition(';')
     if not separator:
         return '', ''
-    original, stored = original.strip(), rest.partition('compressed')[2].strip()
+    original = original.strip()
+    stored = rest.partition('compressed')[2].strip()
     return original, stored or (original if original.startswith('bayer_') else '')
 
 

@@ -219,14 +219,19 @@ def _choose(
         if view is not None:
             return view
     if spec.resize is Resize.NEAREST or (rows, columns) == (height, width):
-        y, x = _nearest(height, rows) + top, _nearest(width, columns) + left
+        y = _nearest(height, rows) + top
+        x = _nearest(width, columns) + left
         return Nearest(_table(geometry, channels, y, x, shape), dtype)
     if spec.resize in ANTIALIASED:
         box = (0.0, 0.0, float(columns), float(rows))
         if _crops_centre(spec):
-            top, left, rows, columns = 0, 0, geometry.height, geometry.width
+            top = 0
+            left = 0
+            rows = geometry.height
+            columns = geometry.width
             box = _centre_box(spec, rows, columns, height, width)
-        first, strides = top * geometry.row + left * geometry.pixel, (geometry.row, geometry.pixel)
+        first = top * geometry.row + left * geometry.pixel
+        strides = (geometry.row, geometry.pixel)
         views = [WindowSampler((rows, columns), first + offset, strides) for offset in channels]
         return Antialiased(views, box, (width, height), ANTIALIASED[spec.resize], len(shape) == 2)
     y, weight_y = _bilinear(height, rows)
@@ -245,12 +250,17 @@ def crop_window(
 
     :return: top, left, rows, columns.
     """
-    top, left, bottom, right = 0, 0, rows, columns
+    top = 0
+    left = 0
+    bottom = rows
+    right = columns
     if spec.crop:
         left, right = _span(columns, spec.crop[0], spec.crop[2])
         top, bottom = _span(rows, spec.crop[1], spec.crop[3])
-    rows, columns = bottom - top, right - left
-    kept_rows, kept_columns = float(rows), float(columns)
+    rows = bottom - top
+    columns = right - left
+    kept_rows = float(rows)
+    kept_columns = float(columns)
     if spec.fit is Fit.CROP:
         kept_rows = min(rows, columns * height / width)
         kept_columns = min(columns, rows * width / height)
@@ -277,11 +287,13 @@ def _centre_box(
     are fractional.
     """
     centre = spec.centre_crop
-    down, across = height / rows / centre.fraction, width / columns / centre.fraction
+    down = height / rows / centre.fraction
+    across = width / columns / centre.fraction
     if spec.fit is Fit.CROP:
         down = across = max(down, across)
     # The addend keeps 234.99999 from becoming 234.
-    resized_rows, resized_columns = int(rows * down + 1e-6), int(columns * across + 1e-6)
+    resized_rows = int(rows * down + 1e-6)
+    resized_columns = int(columns * across + 1e-6)
     margins = resized_rows - height, resized_columns - width
     top, left = (margin // 2 if centre.rounds_down else round(margin / 2) for margin in margins)
     return (
@@ -370,7 +382,9 @@ def _channels(wanted: Color, geometry: Geometry) -> tuple[tuple[int, ...], tuple
     given = geometry.color
     if given is Color.GRAY:
         return (0,) * wanted.channels, ()
-    first, second, third = 0, geometry.channel, 2 * geometry.channel
+    first = 0
+    second = geometry.channel
+    third = 2 * geometry.channel
     if wanted is Color.GRAY:
         return (first, second, third), LUMA[given]
     if given is wanted:

@@ -19,7 +19,8 @@ from swarm_consensus.inference.metadata import Metadata, PixelRange
 from swarm_consensus.inference.shapes import Sides
 from swarm_consensus.inference.spec import Activation, CentreCrop, Color, Fit, ModelTask, Resize
 
-CONFIG, PREPROCESSOR = 'config.json', 'preprocessor_config.json'
+CONFIG = 'config.json'
+PREPROCESSOR = 'preprocessor_config.json'
 # Exports for the browser keep the model in this subdirectory.
 SUBDIRECTORY = 'onnx'
 BYTES_MAX = 10_000_000
@@ -145,7 +146,8 @@ def _from_transformers(metadata: Metadata, config: Mapping[str, Any], task: Mode
 
 def _classifier_size(metadata: Metadata, config: Mapping[str, Any]) -> Metadata:
     """Add the input size and the centre crop of a classifier."""
-    size, share = config['size'], config.get('crop_pct')
+    size = config['size']
+    share = config.get('crop_pct')
     crop = config.get('crop_size') if config.get('do_center_crop', True) else None
     processor = str(config.get('image_processor_type') or config.get('feature_extractor_type'))
     if isinstance(size, dict):

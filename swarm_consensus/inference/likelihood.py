@@ -65,7 +65,8 @@ def as_logits(output: NDArray[Any], kind: OutputKind) -> NDArray[np.float64]:
     else:
         # Values far above 0 are invalid anyway, and exp would overflow.
         probabilities = np.exp(np.minimum(values, 100.0))
-    total, lowest = float(probabilities.sum()), float(probabilities.min())
+    total = float(probabilities.sum())
+    lowest = float(probabilities.min())
     if lowest < -SUM_TOLERANCE or abs(total - 1.0) > SUM_TOLERANCE:
         scores = kind is OutputKind.PROBABILITIES and lowest >= 0.0 < total
         if scores and float(probabilities.max()) <= 1.0:
@@ -82,7 +83,8 @@ def as_logits(output: NDArray[Any], kind: OutputKind) -> NDArray[np.float64]:
 
 
 def _log_odds(scores: NDArray[np.float64]) -> NDArray[np.float64]:
-    lowest, highest = float(scores.min()), float(scores.max())
+    lowest = float(scores.min())
+    highest = float(scores.max())
     if lowest < 0.0 or highest > 1.0:
         raise InvalidOutputError(
             f'the answer is not scores: they range from {lowest:.4g} to {highest:.4g}, and scores '

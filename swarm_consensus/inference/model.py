@@ -53,13 +53,15 @@ class LoadedModel:
 
     def __init__(self, spec: Spec, content: bytes | None = None) -> None:
         opened = self._opened = OpenedModel(spec, content)
-        self._session, source = opened.session, opened.source
+        self._session = opened.session
+        source = opened.source
         metadata, warnings = _checked_metadata(spec, opened)
         spec = with_size(spec, source.shape, metadata)
         spec = with_preprocessing(spec, metadata, opened.input_dtype == np.uint8)
         if metadata.output_kind is not None and 'output_kind' in spec.auto:
             spec = replace(spec, output_kind=metadata.output_kind)
-        self.spec, self._metadata = spec, metadata
+        self.spec = spec
+        self._metadata = metadata
         shape = input_shape(spec, source.name, source.shape)
         output = _choose_output(spec, opened.path, self._session.get_outputs())
         check_output(spec, output.name, output.shape)

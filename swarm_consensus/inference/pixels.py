@@ -74,7 +74,8 @@ def _rgb(luma: Items, blue: Items, red: Items) -> Items:
     height, width = luma.shape
     tall = 1 if blue.shape[0] == height else 2
     result = np.empty((3, *luma.shape), np.uint8)
-    blues, reds = blue.astype(np.float32) - 128, red.astype(np.float32) - 128
+    blues = blue.astype(np.float32) - 128
+    reds = red.astype(np.float32) - 128
     # Fixed point in 1/32, the most that fits 16 bits: twice as fast as floats, accurate to 1/255.
     shares = [
         np.rint(share * np.float32(32)).astype(np.int16)
@@ -224,7 +225,9 @@ def view_pixels(
     """
     raw = RAW_ENCODINGS.get(encoding)
     if raw is not None:
-        kind, pixel, color = raw.kind, raw.pixel, Color.RGB
+        kind = raw.kind
+        pixel = raw.pixel
+        color = Color.RGB
     elif encoding in ENCODINGS:
         kind, pixel, color = ENCODINGS[encoding]
     else:
@@ -260,7 +263,8 @@ def view_pixels(
     if step % itemsize:
         # Rows that are not aligned to the item size cannot be indexed, so pack them.
         rows = np.ndarray((height, row_bytes), np.uint8, flat, strides=(step, 1))
-        flat, step = np.ascontiguousarray(rows).reshape(-1), row_bytes
+        flat = np.ascontiguousarray(rows).reshape(-1)
+        step = row_bytes
         needed = row_bytes * height
     items = flat[:needed].view(dtype)
     geometry = Geometry(height, width, step // itemsize, pixel, color, dtype.str)

@@ -100,7 +100,8 @@ class ImagePreprocessor:
 
     def _set_size(self, height: int, width: int) -> None:
         if (height, width) != (self._height, self._width):
-            self._height, self._width = height, width
+            self._height = height
+            self._width = width
             self.buffer = np.zeros((*self.buffer.shape[:-2], height, width), self.buffer.dtype)
             # The cached plans still refer to the old buffer.
             self._plans.clear()
@@ -125,7 +126,8 @@ class ImagePreprocessor:
     def _parts(self, gather: Gather, placement: Placement) -> tuple[NDArray[Any], NDArray[Any]]:
         """Return the buffer and the image's region of it, in the sampler's plane layout."""
         rows = slice(placement.to_top, placement.to_top + placement.to_rows)
-        left, right = placement.to_left, placement.to_left + placement.to_columns
+        left = placement.to_left
+        right = placement.to_left + placement.to_columns
         if gather.luma or len(gather.shape) == 3:
             planes = self.buffer.reshape(-1, self._height, self._width)
             whole = planes[0] if gather.luma else planes
@@ -180,7 +182,8 @@ class _Plan:
 
     def write(self, items: NDArray[Any]) -> None:
         """Fill the image's region of the input."""
-        planes, result = self._sampler.planes(items), self._result
+        planes = self._sampler.planes(items)
+        result = self._result
         if self._luma:
             self._mix(planes)
             planes = result
@@ -202,7 +205,8 @@ class _Plan:
 
     def _mix(self, planes: NDArray[Any]) -> None:
         # Avoid a matrix product: BLAS would wake its threads for very little work.
-        result, scratch = self._result, self._scratch
+        result = self._result
+        scratch = self._scratch
         for number, (plane, weight) in enumerate(zip(planes, self._luma, strict=True)):
             share = scratch if number else result
             np.multiply(plane, np.float32(weight), out=share, dtype=np.float32)

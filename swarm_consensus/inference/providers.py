@@ -10,7 +10,8 @@ import re
 from swarm_consensus.core.base.values import value
 from swarm_consensus.inference.errors import ModelError
 
-CPU, TENSORRT = 'CPUExecutionProvider', 'TensorrtExecutionProvider'
+CPU = 'CPUExecutionProvider'
+TENSORRT = 'TensorrtExecutionProvider'
 OPENVINO = 'OpenVINOExecutionProvider'
 # The builds of onnxruntime on PyPI that have an accelerator.
 PACKAGES = {
@@ -19,7 +20,8 @@ PACKAGES = {
     OPENVINO: 'onnxruntime-openvino',
 }
 _OPTION = re.compile(r'(\w+)\.([\w.]+)\s*=\s*(\S.*)')
-_CACHE, _CACHE_PATH = 'trt_engine_cache_enable', 'trt_engine_cache_path'
+_CACHE = 'trt_engine_cache_enable'
+_CACHE_PATH = 'trt_engine_cache_path'
 _OPENVINO_DEVICE = re.compile(r'(CPU|GPU|NPU|AUTO|HETERO|MULTI)([.:_].+)?')
 # onnxruntime prefixes errors with the C++ file and function that raised them.
 _ERROR_ORIGIN = re.compile(r'^/\S+:\d+ .*?\) (?=[A-Z\[])')

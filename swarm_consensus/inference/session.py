@@ -42,7 +42,8 @@ INPUT_TYPES: dict[str, type] = {
     'tensor(uint8)': np.uint8,
 }
 # Extra detector inputs: the image size (RT-DETR, D-FINE) and the mask of valid pixels (DETR).
-SIZE_INPUT, MASK_INPUT = 'orig_target_sizes', 'pixel_mask'
+SIZE_INPUT = 'orig_target_sizes'
+MASK_INPUT = 'pixel_mask'
 # Magic bytes of formats that are often mistaken for ONNX.
 _OTHER_FORMATS = {
     b'PK\x03\x04': 'it is a PyTorch, Keras or zip file: export it with torch.onnx.export',

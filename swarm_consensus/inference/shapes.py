@@ -32,9 +32,11 @@ class Sides:
     def size_for(self, rows: int, columns: int) -> tuple[int, int]:
         """Return height and width of the input for an image."""
         low, high = sorted((rows, columns))
-        short, long = self.shortest, self.shortest * high // low
+        short = self.shortest
+        long = self.shortest * high // low
         if long > self.longest:
-            short, long = max(1, round(self.longest * low / high)), self.longest
+            short = max(1, round(self.longest * low / high))
+            long = self.longest
         return (short, long) if rows <= columns else (long, short)
 
 

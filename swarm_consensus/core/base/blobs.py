@@ -49,9 +49,11 @@ class Blob:
     @property
     def whole(self) -> BlobPart:
         """Return the root part, which covers the whole blob."""
-        height, span = 0, CHUNK_BYTES
+        height = 0
+        span = CHUNK_BYTES
         while span < self.size:
-            height, span = height + 1, span * FANOUT
+            height = height + 1
+            span = span * FANOUT
         return BlobPart(self.root, self.size, height)
 
 
@@ -109,7 +111,8 @@ def cut(data: bytes) -> tuple[Blob, dict[bytes, bytes]]:
     chunks: dict[bytes, bytes] = {}
     if not data or len(data) > BLOB_BYTES_MAX:
         raise ParametersError(f'the blob has {len(data)} bytes; a blob holds 1 to {BLOB_BYTES_MAX}')
-    level, leaf = data, True
+    level = data
+    leaf = True
     while True:
         hashes = []
         for at in range(0, len(level), CHUNK_BYTES):
@@ -118,7 +121,8 @@ def cut(data: bytes) -> tuple[Blob, dict[bytes, bytes]]:
             chunks[hashes[-1]] = chunk
         if len(hashes) == 1:
             return Blob(len(data), hashes[0]), chunks
-        level, leaf = b''.join(hashes), False
+        level = b''.join(hashes)
+        leaf = False
 
 
 def join(blob: Blob, read: Read) -> bytes | None:

@@ -12,7 +12,8 @@ import gc
 # each robot. The oldest generation is almost never collected.
 GARBAGE_THRESHOLDS = (50_000, 10, 1_000)
 # Parameters of glibc's mallopt.
-_M_TRIM_THRESHOLD, _M_MMAP_THRESHOLD = -1, -3
+_M_TRIM_THRESHOLD = -1
+_M_MMAP_THRESHOLD = -3
 # Above a camera image, whose buffer is faster to reuse than to map.
 _LARGE_BYTES = 8 << 20
 

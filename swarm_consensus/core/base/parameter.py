@@ -151,7 +151,8 @@ class SettingsGroup(msgspec.Struct, frozen=True):
         """Return the values that running robots compare, with lists as tuples."""
         found = {}
         for each in (each for each in cls._fields() if each.key in values):
-            option, given = each.option, values[each.key]
+            option = each.option
+            given = values[each.key]
             if option.compared or option.alike:
                 found[each.key] = sorted(given) if option.entries else given
             if option.entries:
@@ -214,13 +215,15 @@ class _Field:
 
     def parameter(self, default: Any, description: str) -> Parameter:
         option = self.option
-        choices, element = option.words, str
+        choices = option.words
+        element = str
         if self.name.endswith('_ns'):
             default /= SECOND
         elif option.words:
             default = option.words[default]
         elif get_origin(self.hint) is tuple:
-            default, element = list(default), get_args(self.hint)[0]
+            default = list(default)
+            element = get_args(self.hint)[0]
         elif get_origin(self.hint) is Literal:
             choices = get_args(self.hint)
         elif isinstance(default, Enum):

@@ -68,7 +68,8 @@ def read_quantity(text: str, unit: str) -> Decimal | None:
         return _decimal(text)
     is_duration = unit in ('s', 'ms')
     if is_duration and (clock := _CLOCK.fullmatch(rest)):
-        first, second = int(clock[1]), int(clock[2])
+        first = int(clock[1])
+        second = int(clock[2])
         if clock[3] is None:
             raise ValueError(f'which may be {first}h{second}min or {first}min{second}s; write one')
         rest = f'{first}h{second}min{clock[3]}s'
@@ -80,14 +81,16 @@ def read_quantity(text: str, unit: str) -> Decimal | None:
         raise ValueError(f'but {rest} has no unit; write it like 1h30min')
     if rest or not terms or (len(terms) > 1 and not is_duration):
         return None
-    total, previous = Decimal(0), Decimal('inf')
+    total = Decimal(0)
+    previous = Decimal('inf')
     for number, written in terms:
         if number is None:
             return None
         factor = _factor(written, unit)
         if factor >= previous:
             raise ValueError('but each unit must be smaller than the one before, as in 1h30min')
-        total, previous = total + number * factor, factor
+        total = total + number * factor
+        previous = factor
     return sign * total
 
 

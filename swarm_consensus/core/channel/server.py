@@ -85,7 +85,9 @@ class ChannelServer:
             dict(services),
             LARGE_REQUEST_BYTES_MAX,
         )
-        self._handle, self._warn, self._failed = handle, warn, failed
+        self._handle = handle
+        self._warn = warn
+        self._failed = failed
         self._listener = socket.socket(socket.AF_UNIX, socket.SOCK_SEQPACKET)
         self._listener.bind(f'\0{self.offer.address}')
         self._listener.listen()

@@ -132,7 +132,8 @@ class AdministrationMethods(ClientMethods):
         """
         from swarm_consensus.core.membership.messages import VoterChangeRequest
 
-        voters, learners = tuple(voters), tuple(learners)
+        voters = tuple(voters)
+        learners = tuple(learners)
         return self._connection.ask(
             ChangeMembership,
             'change_membership',

@@ -85,7 +85,8 @@ class Bridge:
 
     async def close(self) -> None:
         """Abort pending calls and stop the thread; idempotent."""
-        thread, self._thread = self._thread, None
+        thread = self._thread
+        self._thread = None
         if thread is not None and thread.pid != os.getpid():
             # The thread, the event loop and the sockets are those of the parent process.
             return
@@ -133,7 +134,8 @@ class Bridge:
 
     async def result_of(self, call: PollingFuture[T]) -> T:
         """Return the result of a call that was started in the event loop."""
-        thread, returns = self._thread, self._returns
+        thread = self._thread
+        returns = self._returns
         assert thread is not None and returns is not None
         waiter: asyncio.Future[T] = asyncio.get_running_loop().create_future()
         call.add_done_callback(partial(returns.put, waiter))
@@ -162,7 +164,8 @@ class Bridge:
         self, start: Callable[[Any], PollingFuture[T]]
     ) -> tuple[asyncio.Future[T], Callable[[], None]]:
         """Start a call; return the future of its result, and a function that cancels it."""
-        thread, returns = self._running(), self._returns
+        thread = self._running()
+        returns = self._returns
         assert returns is not None
         loop = asyncio.get_running_loop()
         waiter: asyncio.Future[T] = loop.create_future()
@@ -288,7 +291,8 @@ class _Inbox(Generic[T]):
 
     async def __anext__(self) -> T:
         while not self._held:
-            error, self._error = self._error, None
+            error = self._error
+            self._error = None
             if error is not None:
                 raise error
             if self._ended:

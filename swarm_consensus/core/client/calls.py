@@ -238,7 +238,8 @@ class GoalCall(Call[T]):
         client = self._client if self._choose is None else self._choose()
         if client is not self._client and not self.ended:
             # Resend the goal after a failover; the previous robot may be gone.
-            self._client, self._handle = client, None
+            self._client = client
+            self._handle = None
             self.heard(0.0)
         super().advance(now)
 
@@ -278,7 +279,8 @@ class GoalCall(Call[T]):
             self.finish(lambda: self._convert(result.result().result))
 
     def _cancel(self) -> None:
-        handle, self._handle = self._handle, None
+        handle = self._handle
+        self._handle = None
         if handle is not None:
             handle.cancel_goal_async()
 
@@ -402,6 +404,7 @@ class FirstMessageCall(Call[T]):
         return self._otherwise()
 
     def drop(self) -> None:
-        unsubscribe, self._unsubscribe = self._unsubscribe, None
+        unsubscribe = self._unsubscribe
+        self._unsubscribe = None
         if unsubscribe is not None:
             unsubscribe()

@@ -116,7 +116,8 @@ class ChannelSocket:
         :raises MalformedError: the packet is invalid.
         """
         if self._ends:
-            ends, self._ends = self._ends, []
+            ends = self._ends
+            self._ends = []
             return ends
         try:
             packet = self._socket.recv(PACKET_BYTES_MAX)

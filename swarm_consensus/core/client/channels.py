@@ -96,7 +96,8 @@ class Channels:
 
     def use_loop(self, loop: asyncio.AbstractEventLoop, thread: int) -> None:
         """Let the program's event loop, which runs in this thread, watch the sockets."""
-        self._loop, self.loop_thread = loop, thread
+        self._loop = loop
+        self.loop_thread = thread
 
     def look_for_offers(self) -> None:
         """Subscribe to the offers; idempotent."""
@@ -166,7 +167,8 @@ class Channels:
     def _disconnect(self, robot: RobotChannel) -> None:
         if robot.socket is not None:
             robot.socket.close()
-        robot.socket, robot.services = None, {}
+        robot.socket = None
+        robot.services = {}
 
     def _pump(self, robot: RobotChannel, in_loop: bool) -> bool:
         """Write and read once; return whether anything arrived."""

@@ -92,13 +92,15 @@ class FromNow:
         if self._log is not None:
             if not self._log.done():
                 return []
-            request, self._log = self._log, None
+            request = self._log
+            self._log = None
             reading = request.result() if request.exception() is None else None
             if reading is not None and reading.status is Status.DECIDED:
                 self._past_index = reading.applied_index
                 # Decisions in a reading are stamped with the time of the read.
                 self._begun_ns = max((each.stamp_ns for each in reading.decisions), default=0)
-        held, self._held = self._held, []
+        held = self._held
+        self._held = []
         return [decision for decision in held if self._is_new(decision)]
 
     def _is_new(self, decision: Decision) -> bool:
@@ -119,7 +121,8 @@ class _ProposalFailover:
     """
 
     def __init__(self, connection: RobotConnection, subject: str) -> None:
-        self._connection, self._subject = connection, subject
+        self._connection = connection
+        self._subject = subject
         self._level = 0
 
     def __call__(self, resend: Callable[[], None]) -> bool:

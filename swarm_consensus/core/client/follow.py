@@ -73,7 +73,8 @@ class Follower(Generic[T]):
 
     def see_status(self, status: Any) -> None:
         """Reread all states if the status shows that the robot has restarted."""
-        before, self._incarnation = self._incarnation, status.incarnation
+        before = self._incarnation
+        self._incarnation = status.incarnation
         if before not in (0, status.incarnation):
             self.read_again()
 
@@ -115,7 +116,8 @@ class Follower(Generic[T]):
 
     async def _read_all(self, read: Read[T], first: bool) -> set[str] | None:
         names: set[str] = set()
-        last, more = '', True
+        last = ''
+        more = True
         while more:
             page = await read(last)
             if page is None:

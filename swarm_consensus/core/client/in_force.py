@@ -250,8 +250,10 @@ class InForce:
             return
         if self._status is not None and not self._status.done():
             return
-        request, self._log = self._log, None
-        status, self._status = self._status, None
+        request = self._log
+        self._log = None
+        status = self._status
+        self._status = None
         behind = status is not None and not _knows_the_log(status)
         reading = self._read(request)
         if behind or isinstance(request.exception(), RobotNotFoundError):
@@ -424,7 +426,8 @@ def watch_chosen(
             for decision in looked():
                 await callback(decision)
 
-        receive, look = receive_async, look_async
+        receive = receive_async
+        look = look_async
     else:
 
         def receive_plain(message: DecisionMessage) -> None:
@@ -435,7 +438,8 @@ def watch_chosen(
             for decision in looked():
                 callback(decision)
 
-        receive, look = receive_plain, guarded(look_plain)
+        receive = receive_plain
+        look = guarded(look_plain)
 
     # Poll with a timer: responses arrive in the client's group, but `callback` runs in its own.
     timer = node.create_timer(

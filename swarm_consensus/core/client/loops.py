@@ -226,8 +226,10 @@ class NodeJob(PollingFuture[T]):
                 if after != self._steps or self.done():
                     return
                 self._steps += 1
-                cancel, self._cancel_asked = self._cancel_asked, False
-            before, _running.job = getattr(_running, 'job', None), self
+                cancel = self._cancel_asked
+                self._cancel_asked = False
+            before = getattr(_running, 'job', None)
+            _running.job = self
             try:
                 if cancel:
                     awaited = self._coroutine.throw(asyncio.CancelledError())

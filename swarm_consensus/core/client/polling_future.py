@@ -109,7 +109,9 @@ class PollingFuture(Future, Generic[T]):
         return self.result()
 
     def _polled(self) -> Generator[Any, None, None]:
-        who, since_s, stirred = object(), time.monotonic(), _turns.stirred
+        who = object()
+        since_s = time.monotonic()
+        stirred = _turns.stirred
         # Another thread may set the result while this one sleeps.
         self.add_done_callback(lambda _: stirred.set())
         try:

@@ -28,7 +28,8 @@ class TopicRefusals:
     """
 
     def __init__(self, node: Node, group: CallbackGroup) -> None:
-        self._node, self._group = node, group
+        self._node = node
+        self._group = group
         self._subscription: Subscription | None = None
         self._watchers: dict[object, tuple[str, Callable[[Exception], object]]] = {}
 

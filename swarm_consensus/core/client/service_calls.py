@@ -130,7 +130,8 @@ class ServiceCall(Call[T]):
         self._routes = routes
         self._convert = convert
         # Builds the request for the channel; if None, only the ROS service is used.
-        self._value = self._runtime_request = value
+        self._value = value
+        self._runtime_request = value
         self._result = result
         self._otherwise = otherwise
         self._retry = retry
@@ -167,7 +168,8 @@ class ServiceCall(Call[T]):
 
     def _measured(self, message: Any) -> list[Measure]:
         if self._measure is not None:
-            self._measures, self._measure = list(self._measure(message)), None
+            self._measures = list(self._measure(message))
+            self._measure = None
         return self._measures
 
     def _built_message(self) -> Any:
@@ -197,7 +199,8 @@ class ServiceCall(Call[T]):
 
     def _next_robot(self) -> RobotChannel | None:
         """Return the robot for the next attempt, or None if none is to be made now."""
-        routes, robots = self._routes, self._robots
+        routes = self._routes
+        robots = self._robots
         if not robots:
             robots.append(routes.choose(0))
             return robots[0]
@@ -239,8 +242,10 @@ class ServiceCall(Call[T]):
 
     def _send_to(self, robot: RobotChannel, left: float) -> Step | None:
         """Send under the lock of the channels; return the step that must run without it."""
-        routes, endpoint = self._routes, self._routes.endpoint
-        payload, self._first_payload = self._first_payload, None
+        routes = self._routes
+        endpoint = self._routes.endpoint
+        payload = self._first_payload
+        self._first_payload = None
         if endpoint is None or not routes.has_channel(robot):
             return self._send_to_service(robot, left)
         assert robot.socket is not None
@@ -333,7 +338,8 @@ class ServiceCall(Call[T]):
                 if final is None:
                     return
                 # No further attempt may start between here and the end of the call.
-                self._concluded, result = True, final
+                self._concluded = True
+                result = final
         self.finish(lambda: result)
 
     def _is_invalid(self) -> bool:

@@ -141,12 +141,14 @@ class WatchIterator(Watch, AsyncIterator[T], Generic[T]):
         self, receive: Callable[[T], object], failed: Callable[[Exception], object] | None = None
     ) -> None:
         """Redirect all values and any later error to callbacks; call in the executor's thread."""
-        self._receive, self._failed = receive, failed
+        self._receive = receive
+        self._failed = failed
         while self._held:
             receive(self._held.popleft())
 
     def _wake(self) -> None:
-        waiting, self._waiting = self._waiting, None
+        waiting = self._waiting
+        self._waiting = None
         if waiting is not None and not waiting.done():
             waiting.set_result(None)
 

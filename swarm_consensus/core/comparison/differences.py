@@ -101,7 +101,8 @@ def _versions(
 def _change(value: object, usual: object) -> str:
     if not (isinstance(value, tuple) and isinstance(usual, tuple)):
         return f'is {_shown(value)}, not {_shown(usual)}'
-    more, fewer = set(value) - set(usual), set(usual) - set(value)
+    more = set(value) - set(usual)
+    fewer = set(usual) - set(value)
     found = [
         f'{verb} {listed([_shown(item) for item in items])}'
         for verb, items in (('also has', more), ('lacks', fewer))

@@ -40,7 +40,8 @@ from swarm_consensus.core.subjects.belief_health import listed
 from swarm_consensus.core.transport.guard import Receipt
 
 # A question is repeated after a quarter of the time that it has been open, within these limits.
-RETRY_NS, RETRY_NS_MAX = 100 * MILLISECOND, 5 * SECOND
+RETRY_NS = 100 * MILLISECOND
+RETRY_NS_MAX = 5 * SECOND
 # A robot in range that has not answered for this long may run a release that cannot answer.
 ANSWER_NS = SECOND
 
@@ -134,7 +135,8 @@ class ProfileExchange(Feature):
         if peer.digest is not None:
             return
         peer.digest = digest
-        peer.since_ns = peer.ask_ns = now_ns
+        peer.since_ns = now_ns
+        peer.ask_ns = now_ns
         if digest.policies == self._digest.policies:
             peer.policies = self._policies
         if digest.profile == self._digest.profile:
@@ -161,7 +163,8 @@ class ProfileExchange(Feature):
         if len(peer.data) < part.size:
             self._fetch(robot, peer, now_ns)
             return
-        data, peer.data = bytes(peer.data), bytearray()
+        data = bytes(peer.data)
+        peer.data = bytearray()
         if profile_digest(data) != peer.digest.profile:
             self._deciding.dropped['WRONG_PROFILE'] += 1
             return
@@ -181,7 +184,8 @@ class ProfileExchange(Feature):
         self._deciding.policies_differ |= not same
         policies = self._policies if same else Policies(profile.policies)
         for peer in peers:
-            peer.profile, peer.policies = profile, policies
+            peer.profile = profile
+            peer.policies = policies
 
     def _fetch(self, robot: str, peer: _Peer, now_ns: int) -> None:
         assert peer.digest is not None
@@ -207,7 +211,8 @@ class ProfileExchange(Feature):
         """Ask for the missing digests and profiles."""
         self._now_ns = now_ns
         alive = self._members.alive(now_ns)
-        waiting, ask = [], []
+        waiting = []
+        ask = []
         # At the level agreed, every robot votes.
         voters = self._raft.membership.voters
         for robot in dict.fromkeys((*voters, *self._config.robots)) if self._agrees else voters:
@@ -217,7 +222,8 @@ class ProfileExchange(Feature):
             if peer.digest is not None:
                 continue
             if robot not in alive or self._is_older(robot, peer):
-                peer.since_ns = peer.ask_ns = now_ns
+                peer.since_ns = now_ns
+                peer.ask_ns = now_ns
                 continue
             waiting.append(peer)
             if now_ns >= peer.ask_ns:
@@ -247,11 +253,13 @@ class ProfileExchange(Feature):
 
     def electorate(self, level: Level, now_ns: int) -> Electorate:
         """Return the policies of the robots that vote at a level."""
-        own, fused = self._config.robot, level is Level.FUSED
+        own = self._config.robot
+        fused = level is Level.FUSED
         voters = self._config.robots if level is Level.AGREED else self._raft.membership.voters
         alive = self._members.alive(now_ns)
         known: Counter[Policies] = Counter()
-        silent = pending = 0
+        silent = 0
+        pending = 0
         for robot in voters:
             if robot == own:
                 known[self._policies] += 1
@@ -299,7 +307,8 @@ class ProfileExchange(Feature):
         if self.dormant:
             text = f'`format_max` is below {PROFILE_FORMAT}, so this robot compares no settings'
             return {'findings': (Finding('settings-not-compared', text, 'leave it out'),)}
-        own, now_ns = self._config.robot, self._now_ns
+        own = self._config.robot
+        now_ns = self._now_ns
         peers = {r: self._peer(r, now_ns) for r in self._members.alive(now_ns) if r != own}
         findings = []
         unknown = [

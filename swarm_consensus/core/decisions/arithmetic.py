@@ -73,7 +73,8 @@ def median(ordered: Sequence[float]) -> float:
     half = len(ordered) // 2
     if len(ordered) % 2:
         return ordered[half]
-    low, high = ordered[half - 1], ordered[half]
+    low = ordered[half - 1]
+    high = ordered[half]
     total = low + high
     # The sum of two very large numbers with the same sign can overflow.
     return total / 2 if math.isfinite(total) else low / 2 + high / 2

@@ -28,7 +28,8 @@ from swarm_consensus.core.subjects.coordinator import DecisionCoordinator
 # The count is stable if, over this many rounds, it varies by less than the absolute or relative
 # limit.
 STEADY_ROUNDS = 3
-STEADY_ROBOTS, STEADY_SHARE = 0.05, 0.0005
+STEADY_ROBOTS = 0.05
+STEADY_SHARE = 0.0005
 # Number of rounds without any evidence after which this robot closes a subject.
 EMPTY_ROUNDS = 50
 

@@ -135,7 +135,9 @@ class EvidenceExchange(Feature):
     messages = EVIDENCE_MESSAGES
 
     def __init__(self, core: Core, *, swarm: int, signer: Signer | None) -> None:
-        config, incarnation, deciding = core.config, core.incarnation, core.deciding
+        config = core.config
+        incarnation = core.incarnation
+        deciding = core.deciding
         random = core.random_for('evidence')
         self._config = config
         self._swarm = swarm

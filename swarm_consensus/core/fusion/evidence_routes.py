@@ -43,7 +43,8 @@ class EvidenceRoutes:
 
     def update(self) -> None:
         """Adapt the routing to the swarm size and this robot's role."""
-        overlay, core = self._sender.overlay, self._core
+        overlay = self._sender.overlay
+        core = self._core
         large = overlay.large and not self._needs_range
         self._relay.for_voters = self._for_voters if large and overlay.audience else None
         core.deciding.partial = large and self._robot not in core.raft.membership.voters
@@ -62,12 +63,15 @@ class EvidenceRoutes:
 
     def send(self, send: FusionSend) -> None:
         """Queue a message of the relay."""
-        message, sender, relay = send.message, self._sender, self._relay
+        message = send.message
+        sender = self._sender
+        relay = self._relay
         urgent = isinstance(message, Items) and any(
             self._core.carried.taker(item.topic) is None for item in message.items
         )
         if isinstance(message, Hello) and not (send.to or self._needs_range):
-            changed, self._digests = message.digests != self._digests, message.digests
+            changed = message.digests != self._digests
+            self._digests = message.digests
             (sender.gossip if changed else sender.gossip_later)(message, send.key)
         elif relay.for_voters is None or send.to:
             sender.offer(message, send.to, send.key, urgent=urgent)
@@ -118,7 +122,8 @@ class EvidenceRoutes:
             self._pull()
 
     def _pull(self) -> None:
-        core, relay = self._core, self._relay
+        core = self._core
+        relay = self._relay
         awaited = core.requests.waited_for()
         undecided = {each for each in core.deciding.subjects.pending if core.deciding.waits(each)}
         pulls = {}

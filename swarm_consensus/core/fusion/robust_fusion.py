@@ -36,7 +36,8 @@ from swarm_consensus.core.transport.codec import Codec
 from swarm_consensus.core.transport.errors import MalformedError
 
 # An estimate is stable if no probability changed by more than STEADY_STEP in STEADY_ROUNDS rounds.
-STEADY_ROUNDS, STEADY_STEP = 4, 0.01
+STEADY_ROUNDS = 4
+STEADY_STEP = 0.01
 
 
 @value

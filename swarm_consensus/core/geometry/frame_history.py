@@ -21,13 +21,15 @@ from swarm_consensus.core.geometry.rigid import Quaternion, Transform, matrix, s
 # This many consecutive outdated stamps mean that a simulation or recording has restarted.
 BEHIND_MAX = 10
 # Smaller differences between two poses count as localization noise.
-NOISE_M, NOISE_RAD = 0.25, 0.25
+NOISE_M = 0.25
+NOISE_RAD = 0.25
 # Jump threshold in multiples of the noise per second: 3 m/s or 3 rad/s.
 JUMP_RATE = 12.0
 # A jump counts as a return if it ends within this fraction of its length from an earlier pose.
 RETURN_SHARE = 1 / 3
 # Search limits for the earlier pose. The time is also the longest pause within one conflict.
-RETURN_NS, RETURN_SAMPLES = 3 * SECOND, 64
+RETURN_NS = 3 * SECOND
+RETURN_SAMPLES = 64
 CONFLICTS_MAX = 16
 
 
@@ -96,12 +98,15 @@ class FrameHistory:
     def add(self, stamp_ns: int, sample: Sample) -> None:
         """Add a transform."""
         if self.static:
-            self.stamps, self.samples = [stamp_ns], {stamp_ns: sample}
+            self.stamps = [stamp_ns]
+            self.samples = {stamp_ns: sample}
             return
         if self.stamps and stamp_ns < self.stamps[-1]:
             self._behind += 1
             if self._behind >= BEHIND_MAX:
-                self.stamps, self.samples, self._behind = [], {}, 0
+                self.stamps = []
+                self.samples = {}
+                self._behind = 0
                 self._conflicts.clear()
             elif stamp_ns < self.stamps[-1] - self._window_ns:
                 return
@@ -129,8 +134,10 @@ class FrameHistory:
         index = bisect_left(self.stamps, stamp_ns)
         if index in (0, len(self.stamps)):
             return None
-        before, after = self.stamps[index - 1], self.stamps[index]
-        one, two = self.samples[before], self.samples[after]
+        before = self.stamps[index - 1]
+        after = self.stamps[index]
+        one = self.samples[before]
+        two = self.samples[after]
         if one.parent != two.parent:
             return one  # same as tf2
         ratio = (stamp_ns - before) / (after - before)
@@ -165,7 +172,8 @@ class FrameHistory:
         repeated = bool(self._conflicts) and abs(back_ns - self._conflicts[-1].last_ns) <= RETURN_NS
         if repeated:
             ongoing = self._conflicts.pop()
-            left_ns, back_ns = min(left_ns, ongoing.first_ns), max(back_ns, ongoing.last_ns)
+            left_ns = min(left_ns, ongoing.first_ns)
+            back_ns = max(back_ns, ongoing.last_ns)
         self._conflicts.append(Conflict(left_ns, back_ns, poses, repeated))
 
     def _trim(self) -> None:

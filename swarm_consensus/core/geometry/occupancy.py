@@ -8,8 +8,11 @@ import math
 import numpy as np
 from numpy.typing import NDArray
 
-UNKNOWN, FREE, OCCUPIED = -1, 0, 100
-CELL_MIN_M, SIDE_MAX = 0.025, 1000
+UNKNOWN = -1
+FREE = 0
+OCCUPIED = 100
+CELL_MIN_M = 0.025
+SIDE_MAX = 1000
 
 # Left, bottom, right and top, in m.
 Rectangle = tuple[float, float, float, float]
@@ -24,7 +27,8 @@ def grid_of_walls(
 
     def span(low_m: float, high_m: float) -> slice:
         # A wall occupies every cell that it enters; rounding errors must not add one.
-        first, end = math.floor(low_m / cell_m + 1e-6), math.ceil(high_m / cell_m - 1e-6)
+        first = math.floor(low_m / cell_m + 1e-6)
+        end = math.ceil(high_m / cell_m - 1e-6)
         return slice(max(0, first), max(0, end))
 
     cells = np.full((span(0, top - bottom).stop, span(0, right - left).stop), FREE, np.int8)

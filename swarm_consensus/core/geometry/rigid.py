@@ -92,7 +92,8 @@ def slerp(one: Quaternion, two: Quaternion, ratio: float) -> Quaternion:
     sign = 1.0 if cosine >= 0 else -1.0
     cosine = abs(cosine)
     if cosine > SAME_COSINE:
-        first, second = 1.0 - ratio, ratio * sign
+        first = 1.0 - ratio
+        second = ratio * sign
     else:
         angle = math.acos(cosine)
         first = math.sin((1.0 - ratio) * angle) / math.sin(angle)

@@ -81,7 +81,8 @@ class TransformBuffer:
         :raises PerceptionError: the transform is invalid or does not fit the tree, and is ignored.
         """
         # Strip the leading slash that drivers ported from ROS 1 use.
-        parent, child = parent.lstrip('/'), child.lstrip('/')
+        parent = parent.lstrip('/')
+        child = child.lstrip('/')
         square = sum(each * each for each in rotation)
         is_near = all(abs(each) <= TRANSLATION_MAX_M for each in translation)
         if not (is_near and abs(square - 1.0) <= LENGTH_TOLERANCE):
@@ -114,11 +115,13 @@ class TransformBuffer:
         :raises NoTransformError: a transform is missing; the message names it.
         :raises PerceptionError: transforms between the two frames conflict.
         """
-        target, source = target.lstrip('/'), source.lstrip('/')
+        target = target.lstrip('/')
+        source = source.lstrip('/')
         if target == source:
             return IDENTITY
         title = f'no transform from {source} to {target}'
-        up, down = self.above(source, stamp_ns), self.above(target, stamp_ns)
+        up = self.above(source, stamp_ns)
+        down = self.above(target, stamp_ns)
         if up[-1] != down[-1]:
             # A frame that alternates between two parents is in the wrong tree half of the time.
             for frame in (*up[:-1], *down[:-1]):
@@ -179,11 +182,16 @@ class TransformBuffer:
                 self._refuse(frame, conflict, result)
             step = link.at(stamp_ns)
             if step is None:
-                newest, oldest = link.stamps[-1], link.stamps[0]
+                newest = link.stamps[-1]
+                oldest = link.stamps[0]
                 if stamp_ns > newest:
-                    which, by_ns, how = 'newest', stamp_ns - newest, 'older'
+                    which = 'newest'
+                    by_ns = stamp_ns - newest
+                    how = 'older'
                 else:
-                    which, by_ns, how = 'oldest', oldest - stamp_ns, 'newer'
+                    which = 'oldest'
+                    by_ns = oldest - stamp_ns
+                    how = 'newer'
                 raise NoTransformError(
                     f'{title}: the {which} of {link.parent_at(stamp_ns)} -> {frame} is '
                     f'{by_ns / 1e9:.3g} s {how}, on {self.topics}',
@@ -206,7 +214,8 @@ class TransformBuffer:
             what = f'{frame} has two parents, {" and ".join(sorted((one.parent, two.parent)))}'
         else:
             here, there = (each.transform().apply(below.translation) for each in (one, two))
-            distance, angle = math.dist(here, there), one.angle_to(two)
+            distance = math.dist(here, there)
+            angle = one.angle_to(two)
             if distance <= NOISE_M and angle <= NOISE_RAD:
                 return
             what = (

@@ -37,7 +37,8 @@ class _TimedStorage(StorageWrapper):
         self._writes = writes
 
     def _around(self, write: Callable[[*Arguments], None], *arguments: *Arguments) -> None:
-        writes, start_s = self._writes, time.monotonic()
+        writes = self._writes
+        start_s = time.monotonic()
         writes.under_way = True
         try:
             write(*arguments)

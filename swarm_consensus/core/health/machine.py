@@ -21,9 +21,11 @@ from swarm_consensus.core.health.finding import Finding, Severity
 # Key of the report among the diagnostic values of consensus_node.
 MACHINE = 'machine'
 # A log grows to 16 MiB by default, and a snapshot is written before the old one is removed.
-FREE_BYTES_LOW, FREE_BYTES_NONE = 100_000_000, 1_000_000
+FREE_BYTES_LOW = 100_000_000
+FREE_BYTES_NONE = 1_000_000
 # A disk is slow if those of its last writes that ended within `RECENT_S` took `SLOW_S` in total.
-RECENT_S, SLOW_S = 60.0, 2.0
+RECENT_S = 60.0
+SLOW_S = 2.0
 _IN_MEMORY = ('tmpfs', 'ramfs')
 _CLEANED = ('/tmp', '/var/tmp')
 
@@ -117,7 +119,8 @@ def slow_disk(write_s: float, bound: str) -> Finding:
 def why_temporary(path: Path, mounts: Path = Path('/proc/self/mounts')) -> str:
     """Return why the files at a path do not last, or '' if no reason is known."""
     path = path.resolve()
-    point, kind = '/', ''
+    point = '/'
+    kind = ''
     try:
         lines = mounts.read_text(errors='surrogateescape').splitlines()
     except OSError:
@@ -125,7 +128,8 @@ def why_temporary(path: Path, mounts: Path = Path('/proc/self/mounts')) -> str:
     for _, escaped, found, *_ in (line.split(' ') for line in lines):
         mounted = re.sub(r'\\([0-7]{3})', lambda code: chr(int(code[1], 8)), escaped)
         if path.is_relative_to(mounted) and len(mounted) >= len(point):
-            point, kind = mounted, found
+            point = mounted
+            kind = found
     if kind in _IN_MEMORY:
         return f'is in memory ({kind}), and is lost at a reboot'
     if kind == 'overlay' and point == '/':

@@ -42,7 +42,8 @@ START_S = 20.0
 END_S = 2.0
 # A relay that takes no frames for this long is replaced.
 STUCK_S = 5.0
-RETRY_S_MIN, RETRY_S_MAX = 0.5, 8.0
+RETRY_S_MIN = 0.5
+RETRY_S_MAX = 8.0
 
 
 class DdsLink:
@@ -68,7 +69,8 @@ class DdsLink:
         self._problem = 'the DDS link has not started yet'
         # The reason of the last restart, until `problems` has returned it.
         self._unreported: deque[str] = deque(maxlen=1)
-        self._started, self._closed = threading.Event(), threading.Event()
+        self._started = threading.Event()
+        self._closed = threading.Event()
         self._relay: subprocess.Popen[bytes] | None = None
         self._keeper = threading.Thread(target=self._keep, name='link', daemon=True)
         self._keeper.start()
@@ -86,7 +88,8 @@ class DdsLink:
                 self._full_since_s = None
 
     def _overflow(self) -> None:
-        now_s, relay = time.monotonic(), self._relay
+        now_s = time.monotonic()
+        relay = self._relay
         if self._full_since_s is None or self._problem:
             self._full_since_s = now_s
         elif now_s - self._full_since_s > STUCK_S and relay is not None:
@@ -110,7 +113,8 @@ class DdsLink:
     def take(self, count_max: int) -> list[Arrival]:
         """Return the available frames, most urgent first."""
         taken: list[bytes] = []
-        readable, self._readable = self._readable, self._queues
+        readable = self._readable
+        self._readable = self._queues
         for queue in readable:
             try:
                 while len(taken) < count_max:
@@ -152,7 +156,8 @@ class DdsLink:
             try:
                 code, reason = self._run_relay()
             except OSError as error:
-                code, reason = 1, str(error)
+                code = 1
+                reason = str(error)
             self._problem = f'the DDS link is down and restarts: {reason}'
             # A restart may be over before the next status, and must be reported all the same.
             self._unreported.append(self._problem)
@@ -181,7 +186,8 @@ class DdsLink:
             for line in relay.stdout:
                 reason = line.decode(errors='replace').strip()
                 if reason == READY:
-                    reason = self._problem = ''
+                    reason = ''
+                    self._problem = ''
                     self._started.set()
         code = relay.returncode
         how = f'was terminated by signal {-code}' if code < 0 else f'has exited with code {code}'

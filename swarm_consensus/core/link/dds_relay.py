@@ -144,7 +144,8 @@ def _receive(
         if watches and now_s >= look_at_s:
             look_at_s = now_s + LOOK_S
             # A DHCP client may still change the address, so it must be seen twice.
-            before, seen = seen, host_addresses()
+            before = seen
+            seen = host_addresses()
             # A further address does not interrupt a link that works. Otherwise frames prove
             # nothing, because they may come from this host.
             works = bool(known) and known <= seen and now_s - heard_at_s < LOOK_S
@@ -162,7 +163,8 @@ def main() -> int:
     outgoing, *queues = (socket.socket(fileno=int(each)) for each in sys.argv[1:])
     import_type_support_alone()
     retry_writes()
-    known, context = host_addresses(), Context()
+    known = host_addresses()
+    context = Context()
     try:
         topics = _join(settings, context)
     except (_rclpy.RCLError, OSError) as error:

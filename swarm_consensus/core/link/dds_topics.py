@@ -88,7 +88,9 @@ class DdsTopics:
             self._advertise(settings)
 
     def _advertise(self, settings: LinkSettings) -> None:
-        node, qos, others = self._node, self._qos, set(settings.robots) - {settings.name}
+        node = self._node
+        qos = self._qos
+        others = set(settings.robots) - {settings.name}
         receivers = sorted(others)
         if settings.role == 'robot':
             receivers = expected_receivers(settings.name, settings.robots, settings.voters_max)

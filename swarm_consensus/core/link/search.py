@@ -23,7 +23,8 @@ from swarm_consensus.core.transport.hashes import same_swarm, swarm_hash
 
 # A robot is searched for after it has been missing for this long.
 MISSING_S = 10.0
-PAUSE_S_MIN, PAUSE_S_MAX = 30.0, 600.0
+PAUSE_S_MIN = 30.0
+PAUSE_S_MAX = 600.0
 # Long enough for discovery, and for a few presence messages.
 LISTEN_S = 4.0
 _STEP_S = 0.1
@@ -96,7 +97,8 @@ class LinkSearch:
 
         :param heard: the members that are reachable on the own link.
         """
-        settings, now_s = self._settings, self._clock()
+        settings = self._settings
+        now_s = self._clock()
         heard = {*heard, settings.name}
         self._missing_since_s = {
             robot: self._missing_since_s.get(robot, now_s)

@@ -223,7 +223,8 @@ class Driver:
             disk.writing.clear()
             if self._ended.is_set():
                 return
-            number, waited_s = disk.write_number, 0.0
+            number = disk.write_number
+            waited_s = 0.0
             while waited_s < STAND_IN_S_MAX:
                 # Wait even if the write has finished; otherwise every fast write would wake this
                 # thread.
@@ -239,7 +240,8 @@ class Driver:
                 self._stalled_s = waited_s
 
     def _tell_stall(self) -> list[Output]:
-        stalled_s, self._stalled_s = self._stalled_s, 0.0
+        stalled_s = self._stalled_s
+        self._stalled_s = 0.0
         if stalled_s < STALL_TOLD_S:
             return []
         text = f'a disk write took {stalled_s:.1f} s; this robot made no decisions during that time'

@@ -149,7 +149,8 @@ class FeatureSet:
         """Load the feature that takes a request; also return whether it does so at boot."""
         for place, (manifest, part) in enumerate(self._parts):
             if manifest is None:
-                later, at_boot = self.all[place].requests, self.all[place].requests_at_boot
+                later = self.all[place].requests
+                at_boot = self.all[place].requests_at_boot
             elif manifest.owns(kind):
                 later = tuple(request_types(manifest, part.requests))
                 at_boot = tuple(request_types(manifest, part.requests_at_boot))

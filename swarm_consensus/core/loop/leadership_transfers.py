@@ -101,16 +101,19 @@ class LeadershipTransfers(Feature):
         for request_id, wish in tuple(self._wishes.items()):
             if now_ns >= wish.deadline_ns:
                 del self._wishes[request_id]
-                status, reason = Status.UNKNOWN, 'the leader did not answer in time'
+                status = Status.UNKNOWN
+                reason = 'the leader did not answer in time'
                 if not leader:
-                    status, reason = Status.NO_QUORUM, 'no leader with a quorum was found in time'
+                    status = Status.NO_QUORUM
+                    reason = 'no leader with a quorum was found in time'
                 outputs.append(TransferResponse(wish.request.key, status, reason, leader))
             elif leader and self._is_fulfilled(wish, leader):
                 # The new leader is known before the old leader's reply has arrived.
                 del self._wishes[request_id]
                 outputs.append(TransferResponse(wish.request.key, Status.DECIDED, '', leader))
             elif leader and (leader != wish.sent_to or now_ns - wish.sent_ns >= self._retry_ns):
-                wish.sent_to, wish.sent_ns = leader, now_ns
+                wish.sent_to = leader
+                wish.sent_ns = now_ns
                 self._forward(leader, HandoverRequest(self._robot, request_id, wish.request.target))
 
     @staticmethod

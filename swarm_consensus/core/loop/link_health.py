@@ -62,7 +62,8 @@ class LinkHealth:
 
     def status(self, alive: Collection[str], now_ns: int, outputs: list[Output]) -> RadioStatus:
         """Return the status and log any new problems."""
-        own, radio = self._config.robot, self._sender.radio
+        own = self._config.robot
+        radio = self._sender.radio
         regular = {*self._sender.overlay.ring, self._raft.leader, *self._raft.followers}
         regular = regular.intersection(alive) - {own} if self._peers.direct else set()
         self._since_ns = {robot: self._since_ns.get(robot, now_ns) for robot in regular}

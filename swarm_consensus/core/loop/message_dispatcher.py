@@ -55,7 +55,9 @@ if TYPE_CHECKING:
     from swarm_consensus.core.recovery.fence import Fence
 
 # Enum member lookup is slow, and this code runs for every frame.
-_ACCEPTED, _NOT_FOR_US, _REBOOTED = FrameVerdict.ACCEPTED, FrameVerdict.NOT_FOR_US, Contact.REBOOTED
+_ACCEPTED = FrameVerdict.ACCEPTED
+_NOT_FOR_US = FrameVerdict.NOT_FOR_US
+_REBOOTED = Contact.REBOOTED
 _SAME = Contact.SAME
 _UNPROVEN = (FrameVerdict.STRANGER, FrameVerdict.FORGED)
 # The fence takes no part in a step; it is a feature only to report its findings.
@@ -257,10 +259,12 @@ class MessageDispatcher:
 
     def _remind(self, frame: FrameArrived) -> None:
         """Send a robot that is probing its name what we remember of its earlier state."""
-        robot, nonce = frame.header.sender, frame.header.nonce
+        robot = frame.header.sender
+        nonce = frame.header.nonce
         if self._members.probing or robot not in self._log_members.robots:
             return
-        promise, audience = self._raft.promise_of(robot), self._sender.overlay.audience
+        promise = self._raft.promise_of(robot)
+        audience = self._sender.overlay.audience
         if audience and robot not in audience and not promise.term:
             if self._config.robot not in self._raft.membership.voters:
                 # The voters and the robot's neighbours have the same information.

@@ -115,7 +115,8 @@ class RaftDriver:
         features.add(_FEATURES_ORDER, self._limits, self._snapshots, self._forgetting)
         self._features = features.all
         self._needs_time = features.having('needs_time')
-        self._asked_index, self._time_needed = -1, False
+        self._asked_index = -1
+        self._time_needed = False
         self._applied = features.having('applied')
         self._caught_up = features.having('caught_up')
         self._formats = formats
@@ -137,7 +138,8 @@ class RaftDriver:
         self._applied_bytes = 0
         self._linger_ns = linger_ns
         self._in_log_order = in_log_order
-        self._series_until_ns = self.notice_due_ns = 0
+        self._series_until_ns = 0
+        self.notice_due_ns = 0
 
     @property
     def held(self) -> bool:
@@ -161,7 +163,8 @@ class RaftDriver:
 
     def _let_missed_time_pass(self) -> None:
         """With leases, give Raft the ticks missed during a full disk; otherwise drop them."""
-        missed, self._missed_ticks = self._missed_ticks, 0
+        missed = self._missed_ticks
+        self._missed_ticks = 0
         if self._leases:
             self._raft.pass_time(min(missed, self._lease_ticks_max))
 
@@ -263,7 +266,8 @@ class RaftDriver:
             for feature in self._features:
                 feature.read_confirmed(read.request_id, read.index)
             return
-        status, reason = _status(read.reason), REFUSALS[read.reason]
+        status = _status(read.reason)
+        reason = REFUSALS[read.reason]
         for feature in self._features:
             feature.read_failed(read.request_id, status, reason, outputs)
 
@@ -324,12 +328,15 @@ class RaftDriver:
         """Apply entries, take any due snapshots and return the key changes."""
         # All robots snapshot at the same entries, so a transfer can resume with another leader's
         # chunks.
-        every, bytes_max = self._config.snapshot_entries, self._config.snapshot_log_bytes
-        state, known = self._state, self._commands
+        every = self._config.snapshot_entries
+        bytes_max = self._config.snapshot_log_bytes
+        state = self._state
+        known = self._commands
         changed: list[Event] = []
         all_local = bool(known)
         for entry in entries:
-            data, in_force = entry.data, state.format
+            data = entry.data
+            in_force = state.format
             self._applied_bytes += len(data)
             self._limits.log_bytes += len(data)
             command = None
@@ -363,7 +370,8 @@ class RaftDriver:
 
     def _tell(self, entry: Entry, applied: Applied, now_ns: int, outputs: list[Output]) -> None:
         """Report the outcome of an entry to its callers."""
-        request_id, outcome = applied.request_id, applied.outcome
+        request_id = applied.request_id
+        outcome = applied.outcome
         if request_id in self._under_way:
             self._raft.settle(request_id, entry.index, entry.term)
         if outcome is not None:

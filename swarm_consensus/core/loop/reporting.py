@@ -141,7 +141,9 @@ class Reporter:
         self._last: tuple[object, ...] = ()
         self._alive: tuple[str, ...] = (config.robot,)
         self._leader = ''
-        self._had_quorum = self._handover = self._in_contact = False
+        self._had_quorum = False
+        self._handover = False
+        self._in_contact = False
         election_ns = config.election_ticks * config.tick_ns
         self._watch = HandoverWatch(core.raft, election_ns) if handovers else None
         self._membership: Membership | None = None
@@ -171,7 +173,9 @@ class Reporter:
 
     def report(self, outputs: list[Output], now_ns: int, ticked: bool) -> None:
         """Append notices and a status if something changed or the period has elapsed."""
-        raft, members, swim = self._raft, self._members, self._swim
+        raft = self._raft
+        members = self._members
+        swim = self._swim
         changed = (raft.role, raft.leader, raft.term) != self._last
         if not changed and not ticked:
             return
@@ -354,12 +358,14 @@ class Reporter:
             outputs.append(Notice(text, warning=True))
         elif in_contact and not self._in_contact:
             outputs.append(Notice('in contact with a quorum'))
-        self._had_quorum, self._in_contact = status.has_quorum, in_contact
+        self._had_quorum = status.has_quorum
+        self._in_contact = in_contact
         self._notices_of_members(status, outputs)
 
     def _notices_of_members(self, status: RaftStatus, outputs: list[Output]) -> None:
         """Report membership changes, and this robot's loss of its log or readmission."""
-        new, old = status.membership, self._membership
+        new = status.membership
+        old = self._membership
         self._membership = new
         if old is not None and (new.voters, new.learners) != (old.voters, old.learners):
             learners = f'; learners: {", ".join(new.learners)}' if new.learners else ''

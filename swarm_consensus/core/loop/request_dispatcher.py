@@ -66,6 +66,7 @@ class RequestDispatcher:
 
     def take_waiting(self, now_ns: int, outputs: list[Output]) -> None:
         """Dispatch the requests queued during the name probe."""
-        waiting, self._waiting = self._waiting, []
+        waiting = self._waiting
+        self._waiting = []
         for request in waiting:
             self.take(request, now_ns, outputs)

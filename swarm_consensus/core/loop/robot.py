@@ -92,7 +92,8 @@ FeatureT = TypeVar('FeatureT', bound=Feature)
 # Enum member lookup is slow, and this code runs for every request.
 _AGREEMENT = TrafficClass.AGREEMENT
 # Places of the core's own features in the step order (`RuntimePart.order`).
-SUBJECTS_ORDER, MEMBERSHIP_ORDER = 0, 20
+SUBJECTS_ORDER = 0
+MEMBERSHIP_ORDER = 20
 # Recordings of earlier releases must replay. Those do all work in every step and tick, wait for
 # every live robot's evidence, never delay a commit notice, and may refuse a repeated request.
 LEAN_STEPS_FORMAT = 17
@@ -174,7 +175,9 @@ class RobotRuntime:
         name_hash = swarm_hash(config.swarm)
         swarm = name_hash ^ kept.mark if kept else name_hash
         self.keyring = keyring = None if keys is None else keyring or keys.keyring()
-        signer = verifier = macs = None
+        signer = None
+        verifier = None
+        macs = None
         if keys is not None and keyring is not None:
             signer, verifier, macs = keys.authentication(keyring)
         self._allowances = Allowances()
@@ -308,7 +311,8 @@ class RobotRuntime:
         self._subjects = SubjectRequests(
             core, self._agreed, self._evidence, self._admission, flow, lean
         )
-        self._transfers, voter_changes = LeadershipTransfers(core), VoterChanges(core)
+        self._transfers = LeadershipTransfers(core)
+        voter_changes = VoterChanges(core)
         features.add(SUBJECTS_ORDER, self._subjects, self._evidence)
         self._profiles = ProfileExchange(core, self._formats, self._swim)
         features.add(MEMBERSHIP_ORDER, self._profiles, voter_changes, self._transfers)
@@ -364,7 +368,8 @@ class RobotRuntime:
             self._members,
         )
         self._origin_ns = now_ns
-        self._ticks_done = self._worked_tick = 0
+        self._ticks_done = 0
+        self._worked_tick = 0
         self._skipped_ticks_max = config.heartbeat_ticks - 2 if lean else 0
         self._planned_ticks = 1
         # Cached next wake-up time; None if it must be recomputed.
@@ -466,13 +471,15 @@ class RobotRuntime:
         for feature in self._stepping:
             if feature.dormant:
                 continue
-            made, rounds = proposals.made, 1
+            made = proposals.made
+            rounds = 1
             feature.step(ticked, now_ns, outputs)
             while proposals.made != made:
                 self._work.carry_out(now_ns, outputs)
                 if rounds == feature.rounds_max:
                     break
-                made, rounds = proposals.made, rounds + 1
+                made = proposals.made
+                rounds = rounds + 1
                 feature.step(ticked, now_ns, outputs)
 
     def sleep_ns(self) -> int:
@@ -623,7 +630,8 @@ class RobotRuntime:
     def _announce_format(self, known: KnownFormat) -> None:
         """Tell the neighbours. In a large swarm, each robot and the leader also tell each other."""
         self._sender.gossip_later(known)
-        leader, neighbours = self._raft.leader, self._sender.overlay.audience
+        leader = self._raft.leader
+        neighbours = self._sender.overlay.audience
         # Releases before this format told only their neighbours, and their recordings must replay.
         if leader and neighbours and leader not in neighbours and known.newest >= MAC_FORMAT:
             self._sender.offer(known, () if leader == self._config.robot else (leader,))

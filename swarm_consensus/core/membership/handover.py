@@ -41,7 +41,8 @@ class HandoverWatch:
         """Return whether a handover is under way; call it at every tick and change of the term."""
         raft = self._raft
         if raft.has_quorum:
-            self._contact, self._began_ns = (raft.term, raft.leader), None
+            self._contact = (raft.term, raft.leader)
+            self._began_ns = None
             return False
         if self._contact is not None:
             (term, leader), self._contact = self._contact, None

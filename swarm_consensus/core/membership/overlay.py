@@ -29,12 +29,14 @@ SMALL_SWARM = 2 * SIDE + 1
 IN_RANGE_MAX = 24
 SEARCHERS_MAX = 8
 # Duration of a search, and how long a robot counts as in range after a frame, in peer timeouts.
-SEARCH_TIMEOUTS, IN_RANGE_TIMEOUTS = 5, 15
+SEARCH_TIMEOUTS = 5
+IN_RANGE_TIMEOUTS = 15
 # Repeats that every robot must receive keep their configured period up to this many robots.
 STRETCH_ROBOTS = 10
 # The rate limit of the whole swarm, and the approximate sizes that count against it.
 NEWS_BYTES_PER_SECOND = 600_000
-FRAME_BYTES, CLAIM_BYTES = 200, 30
+FRAME_BYTES = 200
+CLAIM_BYTES = 30
 # Burst size of one robot: enough to broadcast a suspicion and then its outcome.
 BURST_BROADCASTS = 2
 
@@ -89,7 +91,8 @@ class Overlay:
 
     def update(self, now_ns: int) -> None:
         """Update the ring after a membership change."""
-        peers, robot = self._peers, self._config.robot
+        peers = self._peers
+        robot = self._config.robot
         alive = peers.alive(now_ns)
         basis = (peers.direct, alive, peers.suspects)
         if basis == self._basis:
@@ -119,7 +122,8 @@ class Overlay:
 
     def beat(self, now_ns: int) -> tuple[bool, Reachability | None]:
         """Start a heartbeat; return whether to broadcast it, and any Reachability to attach."""
-        peers, timeout_ns = self._peers, self._config.peer_timeout_ns
+        peers = self._peers
+        timeout_ns = self._config.peer_timeout_ns
         if self.large and any(self._out_of_range(each, now_ns) for each in self.ring):
             self._search_until_ns = now_ns + SEARCH_TIMEOUTS * timeout_ns
         self._searchers = {r: at for r, at in self._searchers.items() if now_ns - at <= timeout_ns}
@@ -131,7 +135,8 @@ class Overlay:
         self._beats += 1
         searching = self.large and now_ns < self._search_until_ns
         isolated = peers.isolated(now_ns)
-        reported, self._reported = self._reported, searching or isolated
+        reported = self._reported
+        self._reported = searching or isolated
         to_all = (isolated or self._beats % every == 0) and not self.throttled(now_ns)
         if to_all:
             # An isolated robot also broadcasts Reachability and its gossip: about three frames.
@@ -143,7 +148,8 @@ class Overlay:
     def _out_of_range(self, robot: str, now_ns: int) -> bool:
         """Return whether a neighbour is silent although a dead one would be suspected by now."""
         silence_ns, _ = self._peers.silence(robot, now_ns)
-        watched_ns, limit_ns = now_ns - self._since_ns[robot], self._config.peer_timeout_ns
+        watched_ns = now_ns - self._since_ns[robot]
+        limit_ns = self._config.peer_timeout_ns
         if silence_ns < 0:
             # This robot knows the neighbour only through gossip.
             return watched_ns > limit_ns // 2

@@ -47,7 +47,9 @@ def remembered(
     newest = NameInUse('', incarnation, nonce)
     if not promise.term:
         return (newest,)
-    term, index, index_term = promise.term, promise.index, promise.index_term
+    term = promise.term
+    index = promise.index
+    index_term = promise.index_term
     if promise.vote == robot:
         return newest, VoteRequest(term, robot, index, index_term, pre=False)
     reply = AppendReply(term, robot, False, index, hint_term=index_term)

@@ -39,7 +39,8 @@ IMPOSTOR_FRAMES = 2
 PROBES = 8
 # Name probes are broadcasts. Robots that start together share a rate of one probe per
 # PROBE_SPACING_NS, as in RTCP (RFC 3550, 6.3). Each still sends at least PROBES_MIN.
-PROBE_SPACING_NS, PROBES_MIN = 20_000_000, 3
+PROBE_SPACING_NS = 20_000_000
+PROBES_MIN = 3
 # Probe time multiplier for a robot that has heard no peer, and so cannot have been warned yet.
 LONELY_PROBES = 4
 # First number of the pings sent to the holder of a name; reach.py uses smaller numbers.
@@ -155,7 +156,8 @@ class PeerTracker:
         self.probing = config.name_probe_ns > 0
         self._in_contact = alone
         self._probes: dict[str, _Probe] = {}
-        self._probes_sent = self._probed_ns = 0
+        self._probes_sent = 0
+        self._probed_ns = 0
         self._told_in_use = 0
         self._tellers: set[str] = set()
         self.presence_due_ns = now_ns
@@ -214,7 +216,8 @@ class PeerTracker:
             # An isolated robot that is already suspected or dead gets no grace period.
             deaf = frozenset(lasting | (said.keys() - self.certain))
             self._changes += deaf != self.deaf
-            self._isolation, self.deaf = said, deaf
+            self._isolation = said
+            self.deaf = deaf
 
     def heard(self, robot: str, incarnation: int, now_ns: int) -> bool:
         """Record a peer's frame and return whether the peer was absent until now."""
@@ -224,7 +227,8 @@ class PeerTracker:
             self._changes += 1
             return True
         was_gone = now_ns - heard.at_ns > self._config.peer_timeout_ns
-        heard.at_ns, heard.incarnation = now_ns, incarnation
+        heard.at_ns = now_ns
+        heard.incarnation = incarnation
         if was_gone:
             self._changes += 1
         # With direct frames, most members are silent here most of the time.
@@ -319,7 +323,8 @@ class PeerTracker:
             if self._probes_sent < PROBES_MIN:
                 self._probe_until_ns = max(self._probe_until_ns, self.presence_due_ns + period_ns)
             return False
-        self._probes_sent, self._probed_ns = self._probes_sent + 1, now_ns
+        self._probes_sent = self._probes_sent + 1
+        self._probed_ns = now_ns
         if self._probes_sent <= PROBES_MIN:
             self._probe_until_ns = max(self._probe_until_ns, now_ns + 2 * period_ns)
         return True

@@ -226,5 +226,6 @@ class Reach:
         for voter, reached in survey.reached.items():
             # The voter replied, so it also reaches this robot.
             if len(reached) + 1 >= least and has_quorum(membership, {voter, self._robot, *reached}):
-                best, least = voter, len(reached) + 2
+                best = voter
+                least = len(reached) + 2
         return best

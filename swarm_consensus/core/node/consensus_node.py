@@ -249,7 +249,9 @@ class ConsensusNode(ManagedNode):
 
     def activate(self) -> None:
         """Open the storage and join the swarm."""
-        config, frames, simulation = self._config, self._frames, self._simulation
+        config = self._config
+        frames = self._frames
+        simulation = self._simulation
         assert config is not None and frames is not None
         assert simulation is not None and self._name_conflicts is not None
         try:
@@ -372,7 +374,8 @@ class ConsensusNode(ManagedNode):
         left = self._leave(heard=False)
         while not left():
             time.sleep(LEAVE_PERIOD_S)
-        driver, self._driver = self._driver, None
+        driver = self._driver
+        self._driver = None
         if driver is not None:
             driver.stop()
         self._end_parts()

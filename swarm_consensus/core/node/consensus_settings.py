@@ -88,7 +88,8 @@ def policy_from(name: str, given: SubjectSettings, robots: int) -> Policy:
 
     :raises ValueError: a setting is invalid; the message names the subject and suggests a fix.
     """
-    place, labels = SUBJECT_PREFIX + name, given.labels
+    place = SUBJECT_PREFIX + name
+    labels = given.labels
     if len(set(labels)) != len(labels):
         raise ValueError(f'{place}.labels has a duplicate label: {", ".join(labels)}')
     if len(labels) == 1:

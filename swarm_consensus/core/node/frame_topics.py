@@ -28,7 +28,8 @@ from swarm_consensus.core.runtime_types.events import Arrival, FrameArrived, Fra
 from swarm_consensus.core.transport.frame import Frame, FrameHeader, TrafficClass, direct_receiver
 from swarm_consensus.msg import Frame as FrameMessage
 
-_CONTROL, _BULK = FRAME_TOPICS[TrafficClass.ELECTION], FRAME_TOPICS[TrafficClass.BULK]
+_CONTROL = FRAME_TOPICS[TrafficClass.ELECTION]
+_BULK = FRAME_TOPICS[TrafficClass.BULK]
 # Topics for direct frames below each shared topic. Beliefs use the bulk inbox.
 _DIRECT_TOPICS = {_CONTROL: (group_topic, inbox_topic), _BULK: (inbox_topic,)}
 # A leader receives responses from all robots concurrently, so queue depth scales with their number.
@@ -79,7 +80,8 @@ class FrameTopics:
             self.subscriptions.append(shared)
             for name_of in _DIRECT_TOPICS.get(topic, ()):
                 # An inbox follows the remapping and the QoS overrides of its shared topic.
-                name, deeper = name_of(shared.topic_name, robot), copy(shared.qos_profile)
+                name = name_of(shared.topic_name, robot)
+                deeper = copy(shared.qos_profile)
                 deeper.depth += _INBOX_DEPTH_PER_ROBOT * len(robots)
                 self.subscriptions.append(
                     node.create_subscription(FrameMessage, name, _never, deeper, raw=True)
@@ -173,7 +175,8 @@ class FrameTopics:
         """
         taken: list[Arrival] = []
         out_of_reach = 0
-        readable, self._readable = self._readable, self._handles
+        readable = self._readable
+        self._readable = self._handles
         for handle in readable:
             if handle in self._watched:
                 _drain(*self._watched[handle])

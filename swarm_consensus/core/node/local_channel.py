@@ -74,7 +74,8 @@ class LocalChannel:
         """Close the socket; the clients repeat their open calls at the services."""
         if self._server is not None:
             self._server.close()
-        self._server, self._runtime_thread = None, 0
+        self._server = None
+        self._runtime_thread = 0
 
     def destroy(self) -> None:
         """Destroy the publisher."""
@@ -92,7 +93,8 @@ class LocalChannel:
     # -- in the channel's thread -------------------------------------------------------------------
 
     def _handle(self, call: IncomingCall, number: int, payload: memoryview) -> None:
-        server, endpoint = self._server, self._endpoints.get(number)
+        server = self._server
+        endpoint = self._endpoints.get(number)
         assert server is not None
         reason = self._name_conflicts.conflict or self._name_conflicts.fenced
         if endpoint is None or reason:

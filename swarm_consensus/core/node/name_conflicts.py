@@ -76,7 +76,8 @@ class NameConflicts:
         self._node = node
         self._own = (swarm, robot)
         self._topic = node.resolve_topic_name(STATUS)
-        self._checked_at = self._cleared_at = 0.0
+        self._checked_at = 0.0
+        self._cleared_at = 0.0
         self._writers = 1
         self._subscription: Subscription | None = None
         # Completes once other publishers are identified; None if no identification is pending.

@@ -88,7 +88,8 @@ class NodeThread:
                 code, reason = self._run_node()
             except Exception as error:  # noqa: BLE001 -- reported; consensus_node must go on
                 self._report(traceback.format_exc().rstrip())
-                code, reason = 1, type(error).__name__
+                code = 1
+                reason = type(error).__name__
             reason = ' '.join(reason.split())
             if self._stopping.is_set():
                 return

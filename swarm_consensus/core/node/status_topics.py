@@ -106,13 +106,15 @@ class StatusTopics(NodePart):
         if of_parts := [each for found in self._findings_of_parts for each in found()]:
             findings = (*output.status.findings, *of_parts)
             output = StatusReport(replace(output.status, findings=findings))
-        before, self._status = self._status, output.status
+        before = self._status
+        self._status = output.status
         message = convert.status_to_message(output.status, stamp)
         if output.status.radio is not None:
             # Published first: views need it to interpret the silence of peers.
             self._radio.publish(convert.radio_to_message(output.status.radio, message))
         self._statuses.publish(message)
-        name_conflicts, executor = self._name_conflicts, self._node.executor
+        name_conflicts = self._name_conflicts
+        executor = self._node.executor
         if name_conflicts.changed and executor is not None:
             executor.create_task(name_conflicts.check)
         known = {each.identity for each in before.findings} if before else set()

@@ -67,7 +67,8 @@ class TopicTaps:
         takers = self._takers.pop(topic, None)
         if takers is None:
             return publisher
-        publish, listeners = publisher.publish, publisher.get_subscription_count
+        publish = publisher.publish
+        listeners = publisher.get_subscription_count
 
         def publish_and_tell(message: Any) -> None:
             # Taps come first: a subscriber may read the event log as soon as it has the message.

@@ -186,7 +186,8 @@ class ChildProcess:
     def close_output(self) -> list[str]:
         """Close the output and return any incomplete last line."""
         self._pipe.close()
-        rest, self._partial = self._partial, b''
+        rest = self._partial
+        self._partial = b''
         return [_decoded(rest)] if rest else []
 
     def release(self) -> None:

@@ -386,7 +386,8 @@ class Supervisor:
             self._pass_on(slot, process.close_output())
 
     def _pass_on(self, slot: _Slot, lines: list[str]) -> None:
-        host, shared = slot.command.label, slot.shared_output
+        host = slot.command.label
+        shared = slot.shared_output
         for line in lines:
             for each in [HostedOutput(host, line)] if shared is None else shared.read(line):
                 if each.kind is None:

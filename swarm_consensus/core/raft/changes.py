@@ -99,7 +99,8 @@ def fault(membership: Membership, voters: Iterable[str], learners: Iterable[str]
 
     :param membership: the current membership.
     """
-    voters, learners = list(voters), list(learners)
+    voters = list(voters)
+    learners = list(learners)
     if membership.joint:
         return 'a change is under way: the membership is joint'
     if not voters:
@@ -133,7 +134,8 @@ def begin(
     :param readmitted: log-loss tokens (HardState.lost) that the change handles. Each robot's newest
         token is kept until the robot becomes a voter again.
     """
-    voters, learners = tuple(sorted(voters)), tuple(sorted(learners))
+    voters = tuple(sorted(voters))
+    learners = tuple(sorted(learners))
     tokens = {robot_of(token): token for token in (*membership.readmitted, *readmitted)}
     kept = tuple(sorted(token for robot, token in tokens.items() if robot not in voters))
     old = membership.voters

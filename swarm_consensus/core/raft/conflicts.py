@@ -49,7 +49,8 @@ class ConflictTracker:
         :param index: index of the contradiction.
         :param term: term of the leader's entry at that index; 0 if unknown.
         """
-        state, log = self._state, self._state.log
+        state = self._state
+        log = self._state.log
         self._record(leader, index, term)
         self.shunned.add(leader)
         state.drop(Drop.BELOW_COMMIT)

@@ -40,7 +40,9 @@ class Elector:
     """
 
     def __init__(self, state: RaftState, outsiders: Outsiders, random: Random) -> None:
-        self._state, self._config, self._log = state, state.config, state.log
+        self._state = state
+        self._config = state.config
+        self._log = state.log
         self._outsiders = outsiders
         self._random = random
         self.timeout = self._draw_timeout()
@@ -66,7 +68,8 @@ class Elector:
 
     def _draw_timeout(self) -> int:
         """Return a random timeout, so that robots do not campaign simultaneously."""
-        ticks, grace = self._config.election_ticks, self._config.grace_ticks
+        ticks = self._config.election_ticks
+        grace = self._config.grace_ticks
         return ticks + grace + self._random.randrange(ticks - grace)
 
     # -- campaigning --------------------------------------------------------------------------
@@ -171,7 +174,8 @@ class Elector:
     def on_vote_request(self, message: VoteRequest) -> None:
         """Grant, deny or ignore a request for a vote."""
         state = self._state
-        term, candidate = message.term, message.candidate
+        term = message.term
+        candidate = message.candidate
         if not state.is_peer(candidate) or not state.is_term(term):
             return
         if (
@@ -201,7 +205,8 @@ class Elector:
 
     def _would_vote(self, message: VoteRequest) -> bool:
         """Return whether the vote is still available and the candidate is eligible."""
-        state, log = self._state, self._log
+        state = self._state
+        log = self._log
         if state.lost:
             # Before losing its log, this robot may have voted in this term or acknowledged entries.
             return False

@@ -32,7 +32,9 @@ class LogFollower:
     """
 
     def __init__(self, state: RaftState, host: RaftHost, conflicts: ConflictTracker) -> None:
-        self._state, self._config, self._log = state, state.config, state.log
+        self._state = state
+        self._config = state.config
+        self._log = state.log
         self._host = host
         self._conflicts = conflicts
         self._unacked = 0
@@ -40,7 +42,10 @@ class LogFollower:
 
     def on_role_ending(self) -> None:
         """Forget the leader's progress and the responses that are due."""
-        self.matched = self.leader_commit = self._pong = self._gap_at = 0
+        self.matched = 0
+        self.leader_commit = 0
+        self._pong = 0
+        self._gap_at = 0
         self._ack = False
 
     @property
@@ -60,7 +65,9 @@ class LogFollower:
             state.send_after.append(Send((state.leader,), reply))
         if self._pong or self._gap_at > self.matched:
             state.send_after.append(self._heartbeat_reply(self._pong, self.matched))
-            self._pong = self._gap_at = self._unacked = 0
+            self._pong = 0
+            self._gap_at = 0
+            self._unacked = 0
 
     def _heartbeat_reply(self, round_: int, match: int) -> Send:
         state = self._state
@@ -115,9 +122,12 @@ class LogFollower:
 
     def on_append(self, message: AppendEntries) -> None:
         """Merge a leader's entries into the log, or reject them."""
-        state, log = self._state, self._log
-        prev, entries = message.prev_index, message.entries
-        index, term = prev, message.prev_term
+        state = self._state
+        log = self._log
+        prev = message.prev_index
+        entries = message.entries
+        index = prev
+        term = message.prev_term
         memberships: dict[int, Membership] | None = None
         if not 0 <= prev <= NUMBER_MAX or not 0 <= term or not 0 <= message.commit <= NUMBER_MAX:
             state.drop(Drop.OUT_OF_RANGE)
@@ -183,7 +193,8 @@ class LogFollower:
 
     def _reject(self, prev: int, prev_term: int) -> None:
         """Reject an append, with a hint of the last index that could match."""
-        state, log = self._state, self._log
+        state = self._state
+        log = self._log
         # Committed entries always match.
         hint = max(log.last_index_of_term(min(prev, log.last_index), prev_term), log.commit)
         hint_term = max(log.term(hint), 0)

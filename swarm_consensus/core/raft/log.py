@@ -80,7 +80,8 @@ class RaftLog:
         self._writes: deque[_Write] = deque()
 
     def _check(self, restored: Restored) -> None:
-        index, term = self.base_index, self._base_term
+        index = self.base_index
+        term = self._base_term
         if restored.snapshot is not None and (index < 0 or (index > 0) != (term > 0)):
             raise InvariantError(
                 'a snapshot must refer to a log entry', mark=restored.snapshot.mark
@@ -90,7 +91,8 @@ class RaftLog:
                 raise InvariantError(
                     'restored entries are not consecutive', after=(index, term), entry=entry
                 )
-            index, term = entry.index, entry.term
+            index = entry.index
+            term = entry.term
         if term > restored.hard_state.term:
             raise InvariantError(
                 'the restored log has a later term than the stored vote',
@@ -293,7 +295,8 @@ class RaftLog:
 
     def hand_out(self) -> tuple[Entry, ...]:
         """Return the committed entries that have not been delivered yet."""
-        handed, base = self.handed, self.base_index
+        handed = self.handed
+        base = self.base_index
         self.handed = self.commit
         return tuple(self._entries[handed - base : self.commit - base])
 

@@ -45,7 +45,8 @@ class Outsiders:
         config = state.config
         self._state = state
         self._random = random
-        self.waiting = self._waited = False
+        self.waiting = False
+        self._waited = False
         self._holder = ''
         self._held_at = 0
         self._asked_at = -config.election_ticks
@@ -114,7 +115,9 @@ class Outsiders:
 
     def on_vote_request(self, message: VoteRequest) -> bool:
         """Reject a candidate that has no log and is not a member; return whether it was one."""
-        state, log, candidate = self._state, self._state.log, message.candidate
+        state = self._state
+        log = self._state.log
+        candidate = message.candidate
         if message.last_index or not log.last_index:
             return False
         if candidate not in state.known or self._is_member(candidate):
@@ -126,7 +129,8 @@ class Outsiders:
 
     def on_rejection(self, message: AppendReply) -> bool:
         """Record the response to a query; return whether the rejection was one."""
-        state, ticks = self._state, self._state.config.election_ticks
+        state = self._state
+        ticks = self._state.config.election_ticks
         if (
             message.hint_index <= 0
             or state.now - self._asked_at > ticks

@@ -166,7 +166,8 @@ class FollowerProgress:
             self.round = round_
         if not self.mark_round or round_ < self.mark_round:
             return False
-        expected, restarted = self.mark_next - 1, match < self.mark_match
+        expected = self.mark_next - 1
+        restarted = match < self.mark_match
         self.mark_round = 0
         if self.flow is Flow.SNAPSHOT:
             return self.outgoing is not None and self.outgoing.heartbeat_answered()

@@ -40,7 +40,8 @@ class Promise:
 
 def is_kept(promise: Promise, restored: Restored) -> bool:
     """Return whether the restored state contains everything that was promised."""
-    hard_state, snapshot = restored.hard_state, restored.snapshot
+    hard_state = restored.hard_state
+    snapshot = restored.snapshot
     if hard_state.term != promise.term:
         return hard_state.term > promise.term
     if promise.vote and hard_state.vote != promise.vote:

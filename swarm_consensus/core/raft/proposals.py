@@ -63,7 +63,9 @@ class ProposalTracker:
     def __init__(
         self, state: RaftState, host: RaftHost, replicator: LogReplicator, transfer: LeaderTransfer
     ) -> None:
-        self._state, self._config, self._log = state, state.config, state.log
+        self._state = state
+        self._config = state.config
+        self._log = state.log
         self._host = host
         self._replicator = replicator
         self._transfer = transfer
@@ -99,7 +101,8 @@ class ProposalTracker:
             result = ProposalResult(request_id, _REFUSED, objection=objection)
             self._state.proposal_results.append(result)
             return
-        config, size = self._config, len(data)
+        config = self._config
+        size = len(data)
         at_once = self._state.role is _LEADER and not self._held and not self._transfer.active
         if at_once:
             fits = self._replicator.has_room(size)
@@ -126,7 +129,8 @@ class ProposalTracker:
         if self._displaced:
             self._place(proposal, index, self._state.term)
             return
-        proposal.index, proposal.term = index, self._state.term
+        proposal.index = index
+        proposal.term = self._state.term
         self._placed[index] = proposal
 
     def _is_under_way(self, proposal: _Proposal) -> bool:
@@ -156,7 +160,8 @@ class ProposalTracker:
         proposal = self._proposals.get(request_id)
         if proposal is not None:
             self._withdraw(proposal)
-            proposal.index, proposal.term = index, term
+            proposal.index = index
+            proposal.term = term
             self._end(proposal, _COMMITTED)
 
     def tick(self) -> None:
@@ -188,7 +193,8 @@ class ProposalTracker:
 
     def _hold(self, proposal: _Proposal) -> None:
         """Queue a proposal to be sent to the leader again."""
-        proposal.index = proposal.term = 0
+        proposal.index = 0
+        proposal.term = 0
         self._held.append(proposal)
         self._state.dirty = True
 
@@ -248,8 +254,10 @@ class ProposalTracker:
 
     def _place(self, proposal: _Proposal, index: int, term: int) -> None:
         """Watch a proposal's log index, or resolve it now if the outcome is known."""
-        state, log = self._state, self._log
-        proposal.index, proposal.term = index, term
+        state = self._state
+        log = self._log
+        proposal.index = index
+        proposal.term = term
         if index <= log.commit:
             entry = log.entry(index)
             if entry is not None:
@@ -277,7 +285,8 @@ class ProposalTracker:
         if self._state.role is _LEADER:
             self._hold(proposal)
             return
-        proposal.index = proposal.term = 0
+        proposal.index = 0
+        proposal.term = 0
         proposal.sent_at = self._state.now
         self._forwarded[proposal.request_id] = proposal
 
@@ -365,7 +374,9 @@ class ProposalIntake:
     def __init__(
         self, state: RaftState, replicator: LogReplicator, transfer: LeaderTransfer
     ) -> None:
-        self._state, self._config, self._log = state, state.config, state.log
+        self._state = state
+        self._config = state.config
+        self._log = state.log
         self._replicator = replicator
         self._transfer = transfer
         self._paused = False
@@ -381,7 +392,8 @@ class ProposalIntake:
     def on_forward(self, message: ProposalForward) -> None:
         """Append a peer's proposals, and respond with their indexes or the refusal."""
         state = self._state
-        origin, ids = message.origin, message.request_ids
+        origin = message.origin
+        ids = message.request_ids
         if not state.is_peer(origin):
             return
         if len(ids) != len(message.data):

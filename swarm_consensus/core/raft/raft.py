@@ -97,7 +97,9 @@ class Raft:
 
     def _connect(self) -> None:
         """Connect the components to the events of the shared state, in calling order."""
-        state, transfer, proposals = self._state, self._transfer, self._proposals
+        state = self._state
+        transfer = self._transfer
+        proposals = self._proposals
         requests = (transfer, self._reads, proposals, self._changes)
         replication = (self._follower, self._receiver, self._replicator, self._sender)
         # The promises are first, because they record the progress that replication discards.
@@ -158,7 +160,8 @@ class Raft:
 
         Every tick must still be delivered; this is how many may be batched.
         """
-        state, replicator = self._state, self._replicator
+        state = self._state
+        replicator = self._replicator
         if state.dirty or self._proposals.pending or self._reads.pending or self._changes.pending:
             return 1
         if self._sender.due or self._outsiders.waiting or replicator.learners.waiting:
@@ -292,7 +295,8 @@ class Raft:
         """
         host = self.host
         resumed = host.appends_paused and not appends
-        host.appends_paused, host.chunks_paused = appends, pieces
+        host.appends_paused = appends
+        host.chunks_paused = pieces
         self._intake.set_paused(appends and host.skips_repeated_replies)
         if resumed:
             self._proposals.on_resumed()
@@ -400,7 +404,8 @@ class Raft:
 
     def status(self) -> RaftStatus:
         """Return the local Raft status."""
-        state, log = self._state, self._state.log
+        state = self._state
+        log = self._state.log
         leads = state.role is _LEADER
         match = {p.robot: p.match for p in self._replicator.followers}
         if leads:

@@ -69,7 +69,9 @@ class ReadTracker:
     def __init__(
         self, state: RaftState, replicator: LogReplicator, transfer: LeaderTransfer, random: Random
     ) -> None:
-        self._state, self._config, self._log = state, state.config, state.log
+        self._state = state
+        self._config = state.config
+        self._log = state.log
         self._replicator = replicator
         self._transfer = transfer
         self._reads: dict[str, _Read] = {}
@@ -134,7 +136,8 @@ class ReadTracker:
         if due:
             self._forget_ended_reads()
         if self._asked and state.now - self._asked_at >= self._config.retry_after_ticks:
-            self._ask = state.dirty = True
+            self._ask = True
+            state.dirty = True
 
     def _is_open(self, read: _Read) -> bool:
         return self._reads.get(read.request_id) is read
@@ -170,8 +173,10 @@ class ReadTracker:
             return
         for read in self._held:
             read.asked = True
-        own, remote = self._held, self._remote
-        self._held, self._remote = [], {}
+        own = self._held
+        remote = self._remote
+        self._held = []
+        self._remote = {}
         if self._holds_lease:
             self._serve_reads(self._log.commit, own, remote)
         else:
@@ -197,7 +202,8 @@ class ReadTracker:
 
     def on_round_answered(self) -> None:
         """Renew the lease and serve the reads of the rounds that a quorum has answered."""
-        rounds, begun = self._rounds, self._begun
+        rounds = self._rounds
+        begun = self._begun
         if not rounds and not begun:
             return
         confirmed = self._replicator.confirmed_round()

@@ -83,7 +83,9 @@ class Reconfigurer:
         self, state: RaftState, replicator: LogReplicator, transfer: LeaderTransfer, host: RaftHost
     ) -> None:
         self._host = host
-        self._state, self._config, self._log = state, state.config, state.log
+        self._state = state
+        self._config = state.config
+        self._log = state.log
         self._replicator = replicator
         self._transfer = transfer
         self._changes: dict[str, _Change] = {}
@@ -218,7 +220,8 @@ class Reconfigurer:
 
     def _unfit(self, voters: tuple[str, ...]) -> str:
         """Return a readable reason why these voters cannot commit now, or '' if they can."""
-        state, replicator = self._state, self._replicator
+        state = self._state
+        replicator = self._replicator
         live = {state.robot, *(p.robot for p in replicator.followers if replicator.is_live(p))}
         heard = [voter for voter in voters if voter in live]
         if len(heard) < majority(len(voters)):
@@ -276,7 +279,8 @@ class Reconfigurer:
             return
         self._let_go()
         if self._change is not None:
-            key, self._change = self._change, None
+            key = self._change
+            self._change = None
             self._answer_change(key, (ChangeEnd.DONE, ''))
         self._leaving = not state.is_voter
         # Changes that were waiting for the term's first commit can now proceed.

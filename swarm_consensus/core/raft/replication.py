@@ -60,9 +60,12 @@ class LogReplicator:
     """
 
     def __init__(self, state: RaftState, host: RaftHost) -> None:
-        self._state, self._config, self._log = state, state.config, state.log
+        self._state = state
+        self._config = state.config
+        self._log = state.log
         self._host = host
-        self.uncommitted = self.beat_at = 0
+        self.uncommitted = 0
+        self.beat_at = 0
         self._out = state.send_after
         self._watched = ''
         self._append_room = state.config.append_room_bytes
@@ -76,13 +79,17 @@ class LogReplicator:
         self.followers: tuple[FollowerProgress, ...] = ()
         self.names: tuple[str, ...] = ()
         self._groups: tuple[tuple[FollowerProgress | None, ...], ...] = ()
-        self.term_start = self.round = 0
+        self.term_start = 0
+        self.round = 0
         self.learners = Learners(self._config)
-        self._round_wanted = self.beat = self._appends_due = False
+        self._round_wanted = False
+        self.beat = False
+        self._appends_due = False
 
     def on_elected(self) -> None:
         """Start tracking the followers, and append the term's first entry."""
-        state, log = self._state, self._log
+        state = self._state
+        log = self._log
         self.track_members()
         self.beat_at = state.now + self._config.heartbeat_ticks
         self.uncommitted = _size(log.slice(log.commit + 1, log.last_index))
@@ -97,11 +104,13 @@ class LogReplicator:
         """Move the learners to or from their own send schedule."""
         if self._state.role is _LEADER:
             self.track_members()
-            self._appends_due = self._state.dirty = True
+            self._appends_due = True
+            self._state.dirty = True
 
     def on_resumed(self) -> None:
         """Resume sending, because appends are no longer queued locally."""
-        self._appends_due = self._state.dirty = True
+        self._appends_due = True
+        self._state.dirty = True
         self._mark(self.round + 1)
 
     # -- leading ------------------------------------------------------------------------------
@@ -137,19 +146,24 @@ class LogReplicator:
         """Record that a robot is waiting for committed entries."""
         if robot in self.learners.names:
             self.learners.hurry(robot, self._state.now)
-            self._appends_due = self._state.dirty = True
+            self._appends_due = True
+            self._state.dirty = True
 
     def resync(self, robot: str) -> None:
         """Resend a follower's missing entries; for the leader, start a round to reveal losses."""
-        state, p = self._state, self.progress.get(robot)
+        state = self._state
+        p = self.progress.get(robot)
         if robot == state.robot:
-            self._round_wanted = self.beat = state.dirty = True
+            self._round_wanted = True
+            self.beat = True
+            state.dirty = True
         elif p is not None and p.resynced_at < state.now:
             p.resynced_at = state.now
             if p.flow is _REPLICATE and not self._delayed(p):
                 p.resend()
             self._heartbeat((robot,), min(self._log.commit, p.next - 1), 0)
-            self._appends_due = state.dirty = True
+            self._appends_due = True
+            state.dirty = True
 
     def watch(self, robot: str) -> None:
         """Flush whenever this follower accepts entries; '' for none."""
@@ -176,7 +190,8 @@ class LogReplicator:
         index = self._log.last_index + 1
         self._log.append(Entry(index, self._state.term, kind, data))
         self.uncommitted += len(data) + ENTRY_OVERHEAD_BYTES
-        self._appends_due = self._state.dirty = True
+        self._appends_due = True
+        self._state.dirty = True
         return index
 
     def has_room(self, size: int) -> bool:
@@ -188,7 +203,8 @@ class LogReplicator:
         state = self._state
         if self.learners.waiting:
             self.learners.waiting = False
-            self._appends_due = state.dirty = True
+            self._appends_due = True
+            state.dirty = True
         if state.now < self.beat_at:
             return
         if not self.quorum_heard(self._config.grace_ticks):
@@ -196,7 +212,9 @@ class LogReplicator:
             state.become_follower(state.term)
             return
         self.beat_at = state.now + self._config.heartbeat_ticks
-        self._round_wanted = self.beat = state.dirty = True
+        self._round_wanted = True
+        self.beat = True
+        state.dirty = True
 
     def quorum_heard(self, grace_ticks: int = 0) -> bool:
         """Return whether a quorum, including this robot, responded within the election timeout."""
@@ -214,7 +232,8 @@ class LogReplicator:
     def _advance_commit(self) -> None:
         """Commit up to the index durable on a quorum, if it is of this term (thesis 3.6.2)."""
         log = self._log
-        own, index = log.persisted, NUMBER_MAX
+        own = log.persisted
+        index = NUMBER_MAX
         for group in self._groups:
             half = sorted([own if p is None else p.match for p in group])[(len(group) - 1) // 2]
             if half < index:
@@ -274,7 +293,8 @@ class LogReplicator:
 
     def _beat_learners(self) -> None:
         """Send the upcoming round's heartbeats to the learners."""
-        lossy, now = self._host.lossy, self._state.now
+        lossy = self._host.lossy
+        now = self._state.now
         groups = self.learners.heartbeats(self.followers, self._log.commit, lossy, now)
         for (commit, ask), names in groups.items():
             self._heartbeat(tuple(names), commit, self.round + 1 if ask else 0)
@@ -314,7 +334,8 @@ class LogReplicator:
         """Send appends to the followers; those with the same next index share a message."""
         base = self._log.base_index
         window = self._config.inflight_appends_max
-        learners, commit = self.learners, self._log.commit
+        learners = self.learners
+        commit = self._log.commit
         if learners.names:
             learners.release(commit, self._state.now)
         # Followers grouped by the first and last entry that they may receive.
@@ -345,7 +366,8 @@ class LogReplicator:
 
     def _send_append(self, first: int, last: int, group: list[FollowerProgress]) -> int:
         """Send a group as much of `first`..`last` as fits in one append; return its last index."""
-        state, log = self._state, self._log
+        state = self._state
+        log = self._log
         entries = log.slice(first, min(last, first - 1 + self._entries_max))
         room = self._append_room
         for count, entry in enumerate(entries):
@@ -401,7 +423,8 @@ class LogReplicator:
             # Logs that share an entry are identical up to it (Log Matching, paper 5.3).
             gap = hint > 0 and log.term(hint) == message.hint_term
             if p.rejected(index, guess, gap):
-                self._appends_due = self._state.dirty = True
+                self._appends_due = True
+                self._state.dirty = True
             return
         self._accept(p, index)
 
@@ -419,7 +442,8 @@ class LogReplicator:
                 state.drop(Drop.MALFORMED)
                 return False
             p.lost_log(token, self.round)
-            self._appends_due = state.dirty = True
+            self._appends_due = True
+            state.dirty = True
         elif round_ > p.lost_round:
             # This answers a heartbeat that was sent after the loss was reported.
             p.lost = ''
@@ -434,7 +458,8 @@ class LogReplicator:
         p.accepted(index)
         if p.next <= self._log.last_index:
             # The window opened, or a probe found the match.
-            self._appends_due = self._state.dirty = True
+            self._appends_due = True
+            self._state.dirty = True
         if moved and index > self._log.commit:
             self._advance_commit()
         if p.sent_commit < self._log.commit or p.robot == self._watched:
@@ -460,9 +485,11 @@ class LogReplicator:
                 p.mark_round = 0
         elif self._reports_gap(p, message.match):
             p.resend()
-            self._appends_due = state.dirty = True
+            self._appends_due = True
+            state.dirty = True
         if p.answered(message.round, message.match):
-            self._appends_due = state.dirty = True
+            self._appends_due = True
+            state.dirty = True
         return True
 
     def _reports_gap(self, p: FollowerProgress, match: int) -> bool:

@@ -41,7 +41,9 @@ class SnapshotSender:
     """
 
     def __init__(self, state: RaftState, replicator: LogReplicator) -> None:
-        self._state, self._config, self._log = state, state.config, state.log
+        self._state = state
+        self._config = state.config
+        self._log = state.log
         self._replicator = replicator
         self._digests: dict[int, bytes] = {}
         self.on_role_ending()
@@ -49,7 +51,8 @@ class SnapshotSender:
     def on_role_ending(self) -> None:
         """Stop sending."""
         self._source: SnapshotSource | None = None
-        self.due = self._flush_due = False
+        self.due = False
+        self._flush_due = False
 
     def check_size(self, size: int) -> None:
         """Raise ConfigError if a snapshot of this size could not be sent."""
@@ -63,7 +66,8 @@ class SnapshotSender:
 
     def compact(self, index: int, data: bytes, digest: bytes) -> None:
         """Replace the log up to `index` with the state at that entry."""
-        state, log = self._state, self._log
+        state = self._state
+        log = self._log
         self.check_size(len(data))
         if index > log.handed:
             raise InvariantError(
@@ -112,7 +116,8 @@ class SnapshotSender:
 
     def _point_at_source(self, group: list[FollowerProgress]) -> SnapshotSource:
         """Assign followers the snapshot being sent, or the latest if that one is too old."""
-        source, snapshot = self._source, self._log.snapshot
+        source = self._source
+        snapshot = self._log.snapshot
         if source is None or source.index < self._log.base_index:
             if snapshot is None:
                 raise InvariantError(
@@ -130,7 +135,8 @@ class SnapshotSender:
         """Schedule the chunks that are due."""
         if self.due:
             self.due = False
-            self._flush_due = self._state.dirty = True
+            self._flush_due = True
+            self._state.dirty = True
 
     def flush(self) -> None:
         """Send the pending snapshot chunks, or release the snapshot if it has no receivers."""
@@ -220,7 +226,9 @@ class SnapshotReceiver:
     def __init__(
         self, state: RaftState, host: RaftHost, follower: LogFollower, conflicts: ConflictTracker
     ) -> None:
-        self._state, self._config, self._log = state, state.config, state.log
+        self._state = state
+        self._config = state.config
+        self._log = state.log
         self._follower = follower
         self._conflicts = conflicts
         self._host = host
@@ -241,7 +249,8 @@ class SnapshotReceiver:
         state = self._state
         if not self._is_sane(message):
             return
-        log, index = self._log, message.index
+        log = self._log
+        index = message.index
         if message.term >= state.term and message.digest == self._refused:
             if state.is_peer(message.leader) and state.is_term(message.term):
                 self._conflicts.shun(message.leader, message.term, log.sealed, 0)
@@ -320,7 +329,8 @@ class SnapshotReceiver:
         """Send one response for all received chunks."""
         if self._incoming is not None and self._incoming.mark.index <= self._log.commit:
             # The follower caught up through appends instead.
-            self._incoming = self._ack = None
+            self._incoming = None
+            self._ack = None
         if self._ack is not None:
             self._state.send_after.append(Send((self._state.leader,), self._ack))
             self._ack = None

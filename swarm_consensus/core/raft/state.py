@@ -93,7 +93,8 @@ class RaftState:
         self._hard_state_changed = False
         self.role = Role.FOLLOWER
         self.leader = ''
-        self.now = self.timer = 0
+        self.now = 0
+        self.timer = 0
         self.drops: dict[Drop, int] = {}
 
         self.dirty = False
@@ -227,11 +228,16 @@ class RaftState:
     def take_effects(self) -> Effects | None:
         """Return and clear the pending effects, or None if there are none."""
         log = self.log
-        install, self.installed = self.installed, None
+        install = self.installed
+        self.installed = None
         persist = log.save(self._take_hard_state() if self._hard_state_changed else None)
         committed = log.hand_out() if log.handed < log.commit else ()
-        send_now, send_after, results = self.send_now, self.send_after, self.proposal_results
-        reads, transfers, changes = self.read_results, self.transfer_results, self.change_results
+        send_now = self.send_now
+        send_after = self.send_after
+        results = self.proposal_results
+        reads = self.read_results
+        transfers = self.transfer_results
+        changes = self.change_results
         rare = reads or transfers or changes
         if not (send_now or persist or send_after or committed or results or rare):
             return None

@@ -42,12 +42,18 @@ class LeaderTransfer:
     """
 
     def __init__(self, state: RaftState, host: RaftHost, replicator: LogReplicator) -> None:
-        self._state, self._config, self._log = state, state.config, state.log
+        self._state = state
+        self._config = state.config
+        self._log = state.log
         self._host = host
         self._replicator = replicator
         self.target = ''
-        self.active = self.urged = self._asked = False
-        self.due = self._urged_at = self._handover_at = 0
+        self.active = False
+        self.urged = False
+        self._asked = False
+        self.due = 0
+        self._urged_at = 0
+        self._handover_at = 0
         self._handover_timeouts = HANDOVER_TIMEOUTS
 
     def on_role_ending(self) -> None:
@@ -107,7 +113,8 @@ class LeaderTransfer:
         return max(fit, key=lambda p: (p.match, p.priority)).robot if fit else ''
 
     def _heard_voters(self) -> list[FollowerProgress]:
-        since, followers = self._state.now - self._config.election_ticks, self._replicator.followers
+        since = self._state.now - self._config.election_ticks
+        followers = self._replicator.followers
         return [p for p in followers if p.heard > since and self._can_lead(p.robot)]
 
     def heirs(self) -> list[FollowerProgress]:

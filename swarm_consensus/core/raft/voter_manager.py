@@ -79,7 +79,8 @@ def plan(
     :param urgent_only: whether to consider only lost logs and voters that shut down.
     :param usual: the robots that should vote while they are stable.
     """
-    voters, learners = membership.voters, membership.learners
+    voters = membership.voters
+    learners = membership.learners
     fit = [healths[name] for name in learners if healths[name].fit]
     fit.sort(key=lambda health: (-health.match, -health.priority, health.robot))
     lost = [name for name in voters + learners if healths[name].lost]
@@ -166,11 +167,16 @@ class VoterManager:
         host: RaftHost,
     ) -> None:
         self._host = host
-        self._state, self._config, self._log = state, state.config, state.log
+        self._state = state
+        self._config = state.config
+        self._log = state.log
         self._replicator = replicator
         self._transfer = transfer
         self._changes = changes
-        self._change_at = self._old_commit = self._next_commit = self._sample_at = 0
+        self._change_at = 0
+        self._old_commit = 0
+        self._next_commit = 0
+        self._sample_at = 0
 
     def on_elected(self) -> None:
         """Wait two election timeouts to learn which members respond."""
@@ -208,7 +214,8 @@ class VoterManager:
             self._changes.begin(*planned)
 
     def _health(self, p: FollowerProgress) -> Health:
-        state, config = self._state, self._config
+        state = self._state
+        config = self._config
         live = self._replicator.is_live(p)
         steady_ticks = state.now - p.steady_since
         leaving = p.robot in self._host.leaving

@@ -99,11 +99,13 @@ class GrowingFile:
             raise self._error
         if not data:
             return
-        left, at = memoryview(data + end), self._size
+        left = memoryview(data + end)
+        at = self._size
         try:
             while left:
                 written = os.pwrite(self._descriptor, left, at)
-                left, at = left[written:], at + written
+                left = left[written:]
+                at = at + written
         except OSError:
             # Restoring the footer needs no new disk space.
             end = END if self._size else b''

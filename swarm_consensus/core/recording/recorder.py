@@ -179,7 +179,8 @@ class RecordedRuntime:
         tape.clear()
 
     def _end(self) -> None:
-        journal, self._journal = self._journal, None
+        journal = self._journal
+        self._journal = None
         if journal is not None:
             try:
                 journal.close()
@@ -190,6 +191,7 @@ class RecordedRuntime:
     def _with_problem(self, outputs: list[Output]) -> list[Output]:
         if not self._problem:
             return outputs
-        problem, self._problem = self._problem, ''
+        problem = self._problem
+        self._problem = ''
         text = f'recording stopped: {problem}; the data recorded so far is in {self._path}'
         return [*outputs, Notice(text, warning=True)]

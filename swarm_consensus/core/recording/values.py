@@ -84,7 +84,8 @@ class Values:
             return data
         if data.keys() != {_TYPE, _FIELDS}:
             raise ValueFormError(f'the fields {sorted(map(str, data))} match no known type')
-        name, content = data[_TYPE], data[_FIELDS]
+        name = data[_TYPE]
+        content = data[_FIELDS]
         if name == _SET:
             return frozenset(self.value(content))
         short = str(name).rpartition(':')[2]

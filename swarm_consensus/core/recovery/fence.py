@@ -39,7 +39,8 @@ from swarm_consensus.core.transport.frame import (
 from swarm_consensus.core.transport.hashes import FENCED_MARK, recovery_hash, swarm_hash
 
 # The news is repeated at growing intervals, since a robot of an older release never reacts.
-REPEAT_NS_MIN, REPEAT_NS_MAX = SECOND // 10, 4 * SECOND
+REPEAT_NS_MIN = SECOND // 10
+REPEAT_NS_MAX = 4 * SECOND
 # Any sender can invent names, so both the state and the rate of news are bounded.
 OTHERS_MAX = 128
 GAP_NS = SECOND // 100
@@ -105,7 +106,8 @@ class Fence(Feature):
     # -- sending -----------------------------------------------------------------------------------
 
     def _answer(self, header: FrameHeader, now_ns: int) -> None:
-        kept, mark = self._kept, header.swarm ^ self._swarm
+        kept = self._kept
+        mark = header.swarm ^ self._swarm
         member = kept.standing is Standing.MEMBER
         if not kept.generation.number or kept.standing is Standing.JOINING:
             return
@@ -125,7 +127,8 @@ class Fence(Feature):
         other.heard_ns = now_ns
         if now_ns < max(other.due_ns, self._next_ns):
             return
-        self._next_ns, other.due_ns = now_ns + GAP_NS, now_ns + other.repeat_ns
+        self._next_ns = now_ns + GAP_NS
+        other.due_ns = now_ns + other.repeat_ns
         other.repeat_ns = min(other.repeat_ns * 5 // 4, REPEAT_NS_MAX)
         news = GenerationNews(header.nonce & ~DIRECT_BIT, kept.generation, member)
         self._core.sender.send_apart(self._channel, header.sender, _NEWS.encode_batch((news,)))
@@ -134,7 +137,8 @@ class Fence(Feature):
 
     def _read(self, frame: FrameArrived) -> GenerationNews | None:
         """Return the news of a frame, if it is authentic and replaces this robot's generation."""
-        core, header = self._core, frame.header
+        core = self._core
+        header = frame.header
         if header.to != self._config.robot or len(frame.batch) > self._config.frame_bytes_max:
             return None
         if header.sender not in (*self._config.robots, *core.raft.membership.robots):
@@ -150,14 +154,16 @@ class Fence(Feature):
         return None
 
     def _concerns(self, new: Generation) -> bool:
-        own, standing = self._kept.generation, self._kept.standing
+        own = self._kept.generation
+        standing = self._kept.standing
         if standing is Standing.JOINING and new.number == own.number:
             return True
         unused = not own.number and not self._core.raft.last_index
         return new.number > own.number and (new.origin == own.origin or unused)
 
     def _take(self, sender: str, news: GenerationNews, now_ns: int, outputs: list[Output]) -> bool:
-        new, kept = news.generation, self._kept
+        new = news.generation
+        kept = self._kept
         standing = self._standing_in(new)
         # A fenced robot cannot know whether the generation still exists.
         if standing is not Standing.FENCED and not news.member:
@@ -174,7 +180,9 @@ class Fence(Feature):
 
     def _standing_in(self, new: Generation) -> Standing:
         """Return this robot's standing in a generation that replaces its own."""
-        raft, kept, robot = self._core.raft, self._kept, self._config.robot
+        raft = self._core.raft
+        kept = self._kept
+        robot = self._config.robot
         if kept.standing is not Standing.MEMBER:
             return Standing.MEMBER if kept.standing is Standing.JOINING else Standing.FENCED
         voters = (*raft.membership.voters, *raft.membership.outgoing)
@@ -191,7 +199,8 @@ class Fence(Feature):
     @property
     def apart_finding(self) -> Finding | None:
         """Return why this robot serves nothing, or None if it is a member."""
-        number, robot = self._kept.generation.number, self._config.robot
+        number = self._kept.generation.number
+        robot = self._config.robot
         if self._kept.standing is Standing.FENCED:
             return Finding(
                 'fenced',

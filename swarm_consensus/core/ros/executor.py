@@ -178,7 +178,8 @@ def run(build: Callable[[], ManagedNode], arguments: Sequence[str] | None = None
         does not fix; 1 for any other startup failure. If the node requests a restart, the process
         re-executes itself and this function does not return.
     """
-    stop, deadline = StopOnSignal(), ExitDeadline()
+    stop = StopOnSignal()
+    deadline = ExitDeadline()
     code = 1
     try:
         code, anew = _run_node(build, arguments, stop, deadline)

@@ -45,7 +45,8 @@ class ExitDeadline:
         if sys.platform != 'linux':
             return
         self.cancel()
-        library, timer = _library(), ctypes.c_void_p()
+        library = _library()
+        timer = ctypes.c_void_p()
         call = _Notification(code, 0, _SIGEV_THREAD, ctypes.cast(library._exit, ctypes.c_void_p))
         # One-shot timer, with an extra second to print the tracebacks.
         once = (ctypes.c_long * 4)(0, 0, DEADLINE_S + 1, 0)

@@ -26,8 +26,11 @@ LOOK_S = 2.0
 LOOKS = 2
 
 # netdevice(7) ioctls that read the flags and the address of an interface.
-_SIOCGIFFLAGS, _SIOCGIFADDR = 0x8913, 0x8915
-_UP, _LOOPBACK, _RUNNING = 0x1, 0x8, 0x40
+_SIOCGIFFLAGS = 0x8913
+_SIOCGIFADDR = 0x8915
+_UP = 0x1
+_LOOPBACK = 0x8
+_RUNNING = 0x40
 _REQUEST = struct.Struct('16s16s')
 _FLAGS = struct.Struct('H')
 # Position of the address in the result, after the family and the port.

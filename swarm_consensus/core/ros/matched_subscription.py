@@ -106,4 +106,5 @@ class MatchedSubscription:
         """Unsubscribe."""
         if self._subscription is not None:
             self._node.destroy_subscription(self._subscription)
-            self._subscription = self._terms = None
+            self._subscription = None
+            self._terms = None

@@ -169,7 +169,8 @@ class NodeParameters:
         if not parameter.tunable and self._frozen is not None:
             constraints.append('read at configure')
         descriptor.additional_constraints = '; '.join(constraints)
-        low, high = parameter.minimum, parameter.maximum
+        low = parameter.minimum
+        high = parameter.maximum
         if range_text and type(parameter.default) is float:
             descriptor.floating_point_range = [FloatingPointRange(from_value=low, to_value=high)]
         elif range_text and type(parameter.default) is int:

@@ -92,7 +92,8 @@ class SensorSubscription:
         changed = wanted != self._reliability
         if reliable and not changed:
             return
-        self._follows, self._reliability = reliable, wanted
+        self._follows = reliable
+        self._reliability = wanted
         self.destroy()
         self._subscription = self._subscribe(wanted, not reliable)
         if changed:

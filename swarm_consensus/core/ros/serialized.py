@@ -55,7 +55,8 @@ def frame_to_serialized(header: FrameHeader, batch: bytes, signature: bytes = b'
 @lru_cache(maxsize=1024)
 def _address(version: int, traffic_class: int, swarm: int, sender: str, to: str) -> bytes:
     """Return the frame prefix, which is constant per traffic class and receiver."""
-    sender_name, to_name = sender.encode(), to.encode()
+    sender_name = sender.encode()
+    to_name = to.encode()
     data = bytearray(_LITTLE.head.pack(version, traffic_class, swarm, len(sender_name) + 1))
     data[:ORIGIN] = ENCAPSULATION
     data += sender_name
@@ -74,11 +75,13 @@ def frame_from_serialized(data: bytes) -> FrameArrived | FrameUnreadable:
     try:
         version, traffic_class, swarm, length = layout.head.unpack_from(data)
         start = layout.head.size
-        sender, end = read_text(data, start, length), start + length
+        sender = read_text(data, start, length)
+        end = start + length
         at = end + -end % 4
         (length,) = layout.length.unpack_from(data, at)
         start = at + layout.length.size
-        to, end = read_text(data, start, length), start + length
+        to = read_text(data, start, length)
+        end = start + length
         at = end + -(end - ORIGIN) % 8
         incarnation, nonce, sequence, length = layout.numbers.unpack_from(data, at)
         start = at + layout.numbers.size

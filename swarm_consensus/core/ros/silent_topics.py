@@ -87,7 +87,8 @@ def nearest_topics(
             kind.startswith('sensor_msgs/') or kind in own for kind in kinds
         ):
             continue
-        one, other = topic.removeprefix(prefix), name.removeprefix(prefix)
+        one = topic.removeprefix(prefix)
+        other = name.removeprefix(prefix)
         similarity = SequenceMatcher(None, one, other).ratio()
         # A node that adapts to the publisher's type has no subscription yet, so any sensor may fit.
         fits = not own or any(kind.replace('Compressed', '') in related for kind in kinds)

@@ -106,6 +106,7 @@ class SimulatedInbox:
 
     def _moved(self, _jump: TimeJump) -> None:
         # Read the clock on every jump, so that a backward jump is not missed.
-        now_ns, due_ns = self._clock.now_ns(), self._due_ns
+        now_ns = self._clock.now_ns()
+        due_ns = self._due_ns
         if due_ns is not None and now_ns >= due_ns:
             self._inbox.wake()

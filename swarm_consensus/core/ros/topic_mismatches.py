@@ -72,7 +72,8 @@ class TopicMismatches:
             self._turns.extend(dict.fromkeys([*endpoints, *self._since_s]))
         self._budget_s = min(self._budget_s, 0.0) + BUDGET_S
         while self._turns and self._budget_s > 0.0:
-            key, start_s = self._turns.popleft(), time.thread_time()
+            key = self._turns.popleft()
+            start_s = time.thread_time()
             try:
                 found = mismatches(self._node, endpoints[key]) if key in endpoints else []
             except InvalidHandle:
@@ -83,7 +84,8 @@ class TopicMismatches:
         self._publish()
 
     def _update(self, key: _Key, found: Sequence[str], now_s: float) -> None:
-        before, reported = self._since_s.pop(key, {}), self._reported.pop(key, set())
+        before = self._since_s.pop(key, {})
+        reported = self._reported.pop(key, set())
         since_s = {text: before.get(text, now_s) for text in found}
         lasting = {text for text in found if now_s - since_s[text] >= GRACE_S}
         for text in sorted(lasting - reported):
@@ -91,7 +93,8 @@ class TopicMismatches:
         for text in sorted(reported - lasting):
             self._node.get_logger().info(f'resolved: {text}')
         if found:
-            self._since_s[key], self._reported[key] = since_s, lasting
+            self._since_s[key] = since_s
+            self._reported[key] = lasting
 
     def _publish(self) -> None:
         node = self._node
@@ -131,7 +134,8 @@ def mismatches(node: Node, endpoint: Publisher | Subscription) -> list[str]:
 
     A publisher reaches a node if it matches any subscription of that node.
     """
-    topic, subscribes = endpoint.topic_name, isinstance(endpoint, Subscription)
+    topic = endpoint.topic_name
+    subscribes = isinstance(endpoint, Subscription)
     if subscribes:
         all_match = node.count_publishers(topic) == endpoint.get_publisher_count()
     else:
@@ -143,7 +147,8 @@ def mismatches(node: Node, endpoint: Publisher | Subscription) -> list[str]:
     readers: dict[str, list[Any]] = {}
     for each in node.get_subscriptions_info_by_topic(endpoint.topic):
         readers.setdefault(_node_name(each), []).append(each)
-    own, found = node.get_fully_qualified_name(), []
+    own = node.get_fully_qualified_name()
+    found = []
     for publisher in node.get_publishers_info_by_topic(endpoint.topic):
         writer = _node_name(publisher)
         for reader, subscriptions in readers.items():

@@ -22,7 +22,8 @@ from swarm_consensus.core.geometry.transforms import TransformBuffer
 from swarm_consensus.core.geometry.types import Vector
 from swarm_consensus.core.ros.cdr import open_reader
 
-TF, TF_STATIC = '/tf', '/tf_static'
+TF = '/tf'
+TF_STATIC = '/tf_static'
 DEPTH = 100  # same as tf2
 # Best effort: a lost transform is interpolated, and other robots need not retransmit theirs over
 # the radio.
@@ -173,7 +174,8 @@ def feed_transforms(
     """
     from tf2_msgs.msg import TFMessage
 
-    moving, static = _topics(TF, resolve), _topics(TF_STATIC, resolve)
+    moving = _topics(TF, resolve)
+    static = _topics(TF_STATIC, resolve)
     names = [topic if resolve is None else resolve(topic) for topic in (*moving, *static)]
     buffer.topics = f'{", ".join(names[:-1])} and {names[-1]}'
     feed = TransformFeed(buffer, problems, came, is_own, moving)

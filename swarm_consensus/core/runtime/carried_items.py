@@ -39,7 +39,8 @@ class CarriedItems:
 
     def take(self) -> dict[str, bytes]:
         """Remove and return the queued items, by topic."""
-        waiting, self._waiting = self._waiting, {}
+        waiting = self._waiting
+        self._waiting = {}
         return waiting
 
     def taker(self, topic: str) -> Taker | None:

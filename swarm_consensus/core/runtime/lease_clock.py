@@ -52,7 +52,8 @@ class LeaseClock:
             self._term = 0
             return 0
         if term != self._term or previous != self._previous:
-            self._term, self._previous = term, previous
+            self._term = term
+            self._previous = previous
             self._since_ns = now_ns
             self._under_way = ''
         if self._under_way or now_ns - self._since_ns < self._period_ns:
@@ -75,7 +76,8 @@ class LeaseClock:
     def observe(self, time_ms: int, now_ns: int) -> None:
         """Record the committed time; followers call this too."""
         if time_ms != self._time_ms:
-            self._time_ms, self.advanced_ns = time_ms, now_ns
+            self._time_ms = time_ms
+            self.advanced_ns = now_ns
 
     def ended(self, request_id: str) -> None:
         """Record that a proposal has finished; uncommitted time carries over."""

@@ -120,7 +120,8 @@ class MembershipService:
             admitted = None if keyring is None else _RobotsWithKeys(config, keyring)
         self._swim = Swim(swim_config(config, incarnation, admitted), random)
         self._tick_ns = config.tick_ns
-        self._stretch, self._remainder = 1, 0
+        self._stretch = 1
+        self._remainder = 0
         self._stall_ticks = max(1, config.probe_timeout_ns // config.tick_ns)
         self._members = members
         self._elapsed = 0
@@ -188,7 +189,8 @@ class MembershipService:
         """Run the due timers, then send the resulting messages and emit the events."""
         overlay = sender.overlay
         watched = overlay.ring if overlay.audience else ()
-        direct, voters = self._members.direct, sender.links.voters
+        direct = self._members.direct
+        voters = sender.links.voters
         self._swim.set_neighbours(direct, watched, overlay.audience, voters)
         self._swim.throttled = overlay.throttled(now_ns)
         if self._elapsed >= self._due:
@@ -232,12 +234,14 @@ class MembershipService:
         if self._elapsed >= self._due:
             self._note_heard(now_ns)
         if self._elapsed:
-            elapsed, self._elapsed = self._elapsed, 0
+            elapsed = self._elapsed
+            self._elapsed = 0
             self._swim.pass_time(elapsed)
             self._due = self._swim.idle_ticks()
 
     def _note_heard(self, now_ns: int) -> None:
-        since_ns, self._heard_until_ns = self._heard_until_ns, now_ns
+        since_ns = self._heard_until_ns
+        self._heard_until_ns = now_ns
         # The protocol's clock is still `_elapsed` ticks behind, so reduce the age accordingly.
         self._swim.heard_all(
             (robot, incarnation, (now_ns - at_ns) // self._tick_ns // self._stretch - self._elapsed)

@@ -171,7 +171,8 @@ class Requests:
                 outputs.append(DecideResponse(key, present))
                 continue
             robots = waiting_decide.told.robots
-            status, reason = Status.UNDECIDED, f'deadline passed, {evidence_of(len(robots))}'
+            status = Status.UNDECIDED
+            reason = f'deadline passed, {evidence_of(len(robots))}'
             reason = waiting_decide.disagreement or reason + missing(subject, robots)
             status, reason = _why(no_quorum[level(subject)], status, reason)
             outputs.append(DecideResponse(key, no_answer(subject, level(subject), status, reason)))

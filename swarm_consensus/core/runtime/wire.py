@@ -86,7 +86,9 @@ _RAFT_COALESCING: dict[type, Coalescing] = {
     raft.SnapshotChunk: _by('index', 'offset'),
     raft.VoteRequest: _by('pre'),
 }
-_ELECTION, _BELIEF, _BULK = TrafficClass.ELECTION, TrafficClass.BELIEF, TrafficClass.BULK
+_ELECTION = TrafficClass.ELECTION
+_BELIEF = TrafficClass.BELIEF
+_BULK = TrafficClass.BULK
 
 
 def _raft_rules(cls: type) -> MessageRules:

@@ -105,9 +105,12 @@ def _node(
             or swarm.network.link != 'shared'
             or any(parameters.get(name) for each in schemas() for name in each.loopback)
         )
-        robots, shared_memory = len(swarm.robots), False
+        robots = len(swarm.robots)
+        shared_memory = False
     else:
-        hears_itself, robots, shared_memory = True, 0, executables()[executable][1].shared_memory
+        hears_itself = True
+        robots = 0
+        shared_memory = executables()[executable][1].shared_memory
     network = swarm.network if shared_memory else middleware.without_shared_memory(swarm.network)
     udp = middleware.without_shared_memory(replace(swarm.network, transport='default'))
     may_switch = network.transport in ('default', 'shared_memory') and udp.transport != 'default'

@@ -123,7 +123,8 @@ def _robots_differ(draft: SwarmDraft) -> Iterator[Problem]:
     names: dict[str, Setting] = {}
     spaces: dict[str, Setting] = {}
     for robot in draft.robots:
-        name, space = robot.name, robot.namespace
+        name = robot.name
+        space = robot.namespace
         if text(name) in names:
             first = names[text(name)].line
             message = f'{name.path}: there is a robot "{text(name)}" in line {first} already'
@@ -292,7 +293,8 @@ def _expiry_fits(draft: SwarmDraft) -> Iterator[Problem]:
 
 def _liars_can_be_outvoted(draft: SwarmDraft) -> Iterator[Problem]:
     for subject in draft.subjects:
-        liars, gossip = subject.settings.get('liars'), subject.settings.get('gossip')
+        liars = subject.settings.get('liars')
+        gossip = subject.settings.get('gossip')
         if f'{subject.path}.gossip' in draft.unread:
             continue
         count = 0 if liars is None else liars.value

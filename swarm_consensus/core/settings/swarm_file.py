@@ -63,7 +63,8 @@ def parse_swarm(
     :param guests: as in `load_swarm`.
     :raises SwarmFileError: the file is invalid; lists all problems.
     """
-    shown, file = str(path), Path(path).absolute()
+    shown = str(path)
+    file = Path(path).absolute()
     tree, problems = parse(content, shown)
     if tree is None or (isinstance(tree, Text) and tree.empty):
         message = 'is empty; it must say at least `swarm`, `robots` and `subjects`'

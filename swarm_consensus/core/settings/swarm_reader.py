@@ -74,7 +74,8 @@ class SwarmReader(ReadingState):
         return '' if setting is None else text(setting)
 
     def _section(self, tree: Fields, section: Section, prefix: str = '') -> Settings:
-        field, path = tree.get(section.key), prefix + section.key
+        field = tree.get(section.key)
+        path = prefix + section.key
         if field is None:
             return {}
         switch = section.switch if isinstance(section, RobotSection) else None
@@ -128,7 +129,8 @@ class SwarmReader(ReadingState):
         if labels is None or not isinstance(labels.value, YamlList):
             return False
         size = value_of(common.consensus, sections()['consensus'].parameters, 'frame_bytes_max')
-        count, most = len(labels.value.items), labels_max(size)
+        count = len(labels.value.items)
+        most = labels_max(size)
         if count > most:
             self.note(
                 labels.line,
@@ -218,7 +220,9 @@ class SwarmReader(ReadingState):
     ) -> tuple[EntryDraft, ...]:
         """Return a robot's own list of nodes, or the common nodes with its overrides."""
         key = section.key
-        field, path, shared = robot.get(key), f'{path}.{key}', common.nodes[key]
+        field = robot.get(key)
+        path = f'{path}.{key}'
+        shared = common.nodes[key]
         if field is None:
             return shared
         if isinstance(field.value, YamlList):
@@ -239,7 +243,8 @@ class SwarmReader(ReadingState):
             writable = {p.name: p for p in section.writable() if p.name.startswith(prefix)}
             here = [name.removeprefix(prefix).split('.') for name in writable]
             for field in self._fields(tree, path):
-                name, place = prefix + field.key, f'{path}.{field.key}'
+                name = prefix + field.key
+                place = f'{path}.{field.key}'
                 if field.key in besides:
                     continue
                 if name in found:  # such as `a: {b: 1}` together with `a.b: 1`

@@ -66,7 +66,8 @@ def _check_one(parameter: Parameter, value: object) -> bool | int | float | str:
 
 def describe_range(parameter: Parameter) -> str:
     """Describe the range: 'between 1 and 5 s', 'at least 0', or '' if unbounded."""
-    low, high = parameter.minimum, parameter.maximum
+    low = parameter.minimum
+    high = parameter.maximum
     if math.isinf(low) and math.isinf(high):
         return ''
     if math.isinf(high):

@@ -159,13 +159,15 @@ def compose(text: str) -> yaml.Node | None:
         return loader.get_single_node()
     except (ValueError, OverflowError):
         # PyYAML does not check the range of an escape such as "\UFFFFFFFF", or of a version.
-        problem, mark = 'a number is out of range', loader.get_mark()
+        problem = 'a number is out of range'
+        mark = loader.get_mark()
         raise yaml.MarkedYAMLError(problem=problem, problem_mark=mark) from None
 
 
 def _depth(text: str) -> int:
     """Return the nesting depth of a text, stopping once it exceeds the limit."""
-    depth = deepest = 0
+    depth = 0
+    deepest = 0
     for event in yaml.parse(text, Loader=yaml.CSafeLoader):
         if isinstance(event, yaml.CollectionStartEvent):
             depth += 1

@@ -401,7 +401,8 @@ class ReplicatedState:
             events = [*events, *self._forget_data(tasks)]
             return Applied(command.request_id, ItineraryOutcome(answer), bool(tasks), events, tasks)
         if isinstance(command, OperationCommand):
-            state, inner = self._further[self._type_of[type(command)]], list[Applied]()
+            state = self._further[self._type_of[type(command)]]
+            inner = list[Applied]()
             outcome, fresh = state.apply_in(self, command, partial(self._perform, inner))
             events = [event for each in inner for event in each.events]
             tasks = [task for each in inner for task in each.tasks]
@@ -483,9 +484,11 @@ class ReplicatedState:
         outcomes: list[tuple[int, int, Outcome]] = []
         clients = None
         if isinstance(image, StateImageWithClientIds):
-            clients, image = image.clients, image.state
+            clients = image.clients
+            image = image.state
         if isinstance(image, StateImageWithTypes):
-            types, image = image.types, image.state
+            types = image.types
+            image = image.state
             index = (image.state if isinstance(image, StateImageWithMissions) else image).index
             for each in types:
                 kind = self.types.get(each.number)
@@ -512,10 +515,15 @@ class ReplicatedState:
         outcomes.sort(key=lambda each: each[:2])
         requests = Deduplication(_cost)
         requests.restore(image.index, image.given_up_index, image.sessions, outcomes, clients)
-        self.ledger, self.keyvalue, self._requests = ledger, keyvalue, requests
-        self._missions, self.tasks = missions, tasks
+        self.ledger = ledger
+        self.keyvalue = keyvalue
+        self._requests = requests
+        self._missions = missions
+        self.tasks = tasks
         self._further = further
-        self.index, self.term, self._digest = image.index, image.term, image.digest
+        self.index = image.index
+        self.term = image.term
+        self._digest = image.digest
         self._take_format()
 
 

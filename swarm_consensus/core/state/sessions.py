@@ -196,8 +196,10 @@ class Sessions(Generic[OutcomeT]):
         session.floor = acked
 
     def _forget(self, session: _Session[OutcomeT], sequences: Iterable[int]) -> None:
-        take, cost_of = session.outcomes.pop, self._cost
-        count = cost = 0
+        take = session.outcomes.pop
+        cost_of = self._cost
+        count = 0
+        cost = 0
         for sequence in sequences:
             outcome = take(sequence, None)
             if outcome is not None:
@@ -247,7 +249,8 @@ class Sessions(Generic[OutcomeT]):
         :param index: log index of the image.
         :raises ImageError: if the image is inconsistent.
         """
-        self.given_up_index = used = given_up_index
+        self.given_up_index = given_up_index
+        used = given_up_index
         for name, floor, base_index, used_index in rows:
             if not used < used_index <= index or base_index > given_up_index or floor < 1:
                 raise ImageError(f'session {name!r} contradicts the others')

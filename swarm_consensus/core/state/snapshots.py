@@ -177,7 +177,8 @@ def continues(data: bytes, index: int, state: ReplicatedState) -> bool:
     :param state: a copy, which is overwritten to validate the snapshot.
     :raises SnapshotError: see `restore_state`; or the snapshot is of another index.
     """
-    newer, older = _image(data, state.types), state.image()
+    newer = _image(data, state.types)
+    older = state.image()
     _restore(state, newer)
     if state.index != index:
         raise SnapshotError(f'the snapshot of entry {index} has the state of entry {state.index}')

@@ -33,7 +33,8 @@ from swarm_consensus.core.storage.rows import (
 from swarm_consensus.core.storage.wal import FRAME_HEADER_BYTES, HEADER_BYTES
 
 DATABASE_FILE = 'log.sqlite'
-TAIL_SUFFIX, COMMITTED_SUFFIX = '-tail', '-committed'
+TAIL_SUFFIX = '-tail'
+COMMITTED_SUFFIX = '-committed'
 # The files that belong to a database; '-journal' exists only if it was opened in another mode.
 COMPANIONS = ('-wal', '-shm', '-journal', TAIL_SUFFIX, COMMITTED_SUFFIX)
 APPLICATION_ID = 0x53574331  # 'SWC1'

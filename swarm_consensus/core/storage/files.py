@@ -74,7 +74,8 @@ class Folder:
             parts = []
             while size > 0 and (part := os.pread(file.fileno(), size, at)):
                 parts.append(part)
-                at, size = at + len(part), size - len(part)
+                at = at + len(part)
+                size = size - len(part)
             return parts[0] if len(parts) == 1 else b''.join(parts)
 
     def create(self, name: str, data: bytes) -> None:
@@ -115,7 +116,8 @@ class Folder:
         """Close the most recently written file."""
         if self._descriptor >= 0:
             os.close(self._descriptor)
-        self._name, self._descriptor = '', -1
+        self._name = ''
+        self._descriptor = -1
 
     def _open(self, name: str) -> int:
         if name != self._name:
@@ -136,4 +138,5 @@ def write_at(descriptor: int, data: bytes | bytearray, at: int) -> None:
     left = memoryview(data)
     while left:
         written = os.pwrite(descriptor, left, at)
-        left, at = left[written:], at + written
+        left = left[written:]
+        at = at + written

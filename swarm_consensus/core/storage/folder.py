@@ -107,7 +107,8 @@ def require_owner(folder: Path) -> None:
 
     :raises StorageError: the directory, or under sudo the place for it, belongs to another account.
     """
-    owner, existing = other_owner(folder), nearest_existing(folder)
+    owner = other_owner(folder)
+    existing = nearest_existing(folder)
     exists = existing == folder.absolute()
     # Without sudo, root may be a container's user, in a volume that belongs to the host's user.
     if owner is None or not (exists or sudo_user()) or not _creates_as_root(existing):

@@ -61,7 +61,9 @@ def read_journal(path: Path) -> JournalContents:
         if block[: _CHECKSUM.size] == _checksum(number, block[_CHECKSUM.size :]):
             parts.setdefault(_HEAD.unpack_from(block, _CHECKSUM.size), []).append(block[_DATA_AT:])
     newest = max([head[0] for head in parts], default=0)
-    records, end, damaged_at = [], 0, None
+    records = []
+    end = 0
+    damaged_at = None
     for (generation, first, size, checksum), found in parts.items():
         if generation != newest:
             continue
@@ -107,7 +109,8 @@ class Journal:
         :param record: at least one byte.
         :raises OSError: the disk failed; the record may have been written.
         """
-        first, starts = self._next, range(0, len(record), BLOCK_DATA_BYTES)
+        first = self._next
+        starts = range(0, len(record), BLOCK_DATA_BYTES)
         if len(starts) > min(_RECORD_BLOCKS_MAX, self._blocks - first):
             return False
         head = _HEAD.pack(self.generation, first, len(record), zlib.crc32(record))

@@ -74,14 +74,17 @@ class RecordRows:
         batch = {record.key: record.data for record in records}
         # All keys must be valid text, including those to remove.
         ''.join(batch).encode()
-        slots, checksums, free = self._slots, bytearray(self._checksums), self._free.copy()
+        slots = self._slots
+        checksums = bytearray(self._checksums)
+        free = self._free.copy()
         # Reuse emptied slots first: replacing a removed record touches only one page.
         removed = [key for key, data in batch.items() if data is None and key in slots]
         kept = len(free)
         for key in removed:
             free.append(slots[key])
             _CHECKSUM.pack_into(checksums, 4 * slots[key], 0)
-        rows, added = [], {}
+        rows = []
+        added = {}
         for key, data in batch.items():
             if data is None:
                 continue
@@ -106,7 +109,8 @@ class RecordRows:
         for key in change.removed:
             del self._slots[key]
         self._slots.update(change.added)
-        self._free, self._checksums = change.free, change.checksums
+        self._free = change.free
+        self._checksums = change.checksums
 
 
 def read_records(rows: Sequence[Row], checksum: int) -> tuple[RecordRows, list[Record]]:
@@ -117,7 +121,9 @@ def read_records(rows: Sequence[Row], checksum: int) -> tuple[RecordRows, list[R
     :param checksum: table checksum from the `state` row.
     :raises RowError: the rows are corrupt; the message names the key if it is readable.
     """
-    records, slots, checksums = [], {}, {}
+    records = []
+    slots = {}
+    checksums = {}
     for slot, key, data, stored in rows:
         try:
             intact = record_checksum(slot, key, data) == stored  # type: ignore[arg-type]

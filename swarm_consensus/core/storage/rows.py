@@ -111,7 +111,8 @@ class StateRow:
 
     def row(self) -> Row:
         """Return the columns after `id`, with the checksum last."""
-        vote, lost = self.hard_state.vote.encode(), self.hard_state.lost.encode()
+        vote = self.hard_state.vote.encode()
+        lost = self.hard_state.lost.encode()
         numbers = (self.mark_index, self.mark_chain, self.last_index, self.chain, self.snapshot,
                    self.records)  # fmt: skip
         head = _STATE.pack(self.hard_state.term, *numbers, len(vote), len(lost))

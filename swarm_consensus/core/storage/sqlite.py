@@ -91,7 +91,9 @@ class SqliteStorage:
         self._connection: sqlite3.Connection | None = None
         self._failed = ''
         # The reported commit index, the persisted one, and the writes since it was persisted.
-        self._committed = self._committed_kept = self._committed_age = 0
+        self._committed = 0
+        self._committed_kept = 0
+        self._committed_age = 0
         self._commit_file = CommitFile(self._path)
         self._tail = LogTail(self._path, swarm, robot)
         self._may_use_tail = False
@@ -202,7 +204,9 @@ class SqliteStorage:
             return
         if not records and self._append_to_tail(persist):
             return
-        state, mark, tail = self._state, self._mark, self._tail
+        state = self._state
+        mark = self._mark
+        tail = self._tail
         # Records are independent of the log, so they leave the tail as it is.
         empties_tail = tail.in_use and persist != _NOTHING
         moved = tail.entries if empties_tail else []
@@ -227,7 +231,9 @@ class SqliteStorage:
             if self._committed_age >= COMMITTED_WRITES:
                 self._keep_committed(connection, state)
             _put_state(connection, state)
-        self._state, self._mark, self._swept = state, mark, swept
+        self._state = state
+        self._mark = mark
+        self._swept = swept
         if empties_tail:
             tail.restart()
         if change is not None:
@@ -272,7 +278,8 @@ class SqliteStorage:
 
     def _append_to_tail(self, persist: Persist) -> bool:
         """Make a batch durable in the journal if it only appends entries; return whether it did."""
-        tail, entries = self._tail, persist.entries
+        tail = self._tail
+        entries = persist.entries
         if not self._may_use_tail or persist.hard_state is not None or persist.snapshot is not None:
             return False
         last_index = self._state.last_index + len(tail.entries)
@@ -297,7 +304,8 @@ class SqliteStorage:
             _put_state(connection, state)
             self._keep_committed(connection, state)
             self._tail.end(connection)
-        self._state, self._tail.in_use = state, False
+        self._state = state
+        self._tail.in_use = False
         self._tail.restart()
 
     # -- reading ------------------------------------------------------------------------------
@@ -345,7 +353,8 @@ class SqliteStorage:
 
     def _read_entries(self) -> Iterator[Entry]:
         state = self._state
-        expected, chain = state.mark_index + 1, state.mark_chain
+        expected = state.mark_index + 1
+        chain = state.mark_chain
         for index, term, kind, data, stored in self._alive().execute(
             'SELECT idx, term, kind, data, chain FROM entry WHERE idx > ? ORDER BY idx',
             (state.mark_index,),
@@ -379,7 +388,8 @@ class SqliteStorage:
 
     def _term_of(self, index: int) -> int | None:
         """Return the term of an entry in the tail or the database, if there is one."""
-        tail, place = self._tail.entries, index - self._state.last_index - 1
+        tail = self._tail.entries
+        place = index - self._state.last_index - 1
         return tail[place].term if 0 <= place < len(tail) else self._term_at(self._state, index)
 
     def _term_at(self, state: StateRow, index: int) -> int | None:

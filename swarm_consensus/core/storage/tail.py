@@ -67,7 +67,8 @@ class LogTail:
         if found.damaged_at is not None:
             where = f'offset {found.damaged_at}'
             raise StorageDamaged(self.path, where, 'synced entries can no longer be read')
-        committed, entries = 0, list[Entry]()
+        committed = 0
+        entries = list[Entry]()
         for record in found.records:
             committed, index, chain = _BATCH.unpack_from(record)
             if (index, chain) != (state.last_index + len(entries) + 1, state.chain):
@@ -119,7 +120,8 @@ class LogTail:
 
     def close(self) -> None:
         """Close the file; safe to call twice."""
-        journal, self._journal = self._journal, None
+        journal = self._journal
+        self._journal = None
         if journal is not None:
             journal.close()
 

@@ -252,7 +252,8 @@ class BeliefHealth:
         elif trouble.kind != AGE or aged or not _recent(own, now_ns):
             if own.trouble is None or own.trouble.kind != trouble.kind:
                 own.begun_ns = now_ns
-            own.trouble, own.troubled_ns = trouble, now_ns
+            own.trouble = trouble
+            own.troubled_ns = now_ns
 
     def heard_of(self, subject: str, now_ns: int) -> None:
         """Record that some robot has evidence on a subject."""
@@ -299,7 +300,8 @@ class BeliefHealth:
         # Rank of each state: problems first, worst first, then the healthy state.
         states: dict[str, int] = {}
         for name in sorted({*self._own, *self._told, *self._others}):
-            own, differs = self._own_trouble(name, now_ns), self._difference(name)
+            own = self._own_trouble(name, now_ns)
+            differs = self._difference(name)
             told = None if own is not None else self._told_trouble(name, now_ns)
             if own is not None:
                 troubles[f"beliefs about '{name}'" if name else 'beliefs'] = own
@@ -352,7 +354,8 @@ class BeliefHealth:
         same = _NUMBERS.sub('', reason) == _NUMBERS.sub('', self._reason)
         if same and (not reason or now_ns - self._reason_ns < REASON_REPEAT_NS * stretch):
             return None
-        self._reason, self._reason_ns = reason, now_ns
+        self._reason = reason
+        self._reason_ns = now_ns
         return NoEvidence(reason)
 
     def receive(self, robot: str, message: NoEvidence, now_ns: int) -> None:
@@ -377,7 +380,9 @@ class BeliefHealth:
 
     def _own_trouble(self, name: str, now_ns: int) -> BeliefProblem | None:
         """Return the problem, if any, with this robot's beliefs under one policy."""
-        own, told, others = self._own.get(name), self._told.get(name), self._others.get(name)
+        own = self._own.get(name)
+        told = self._told.get(name)
+        others = self._others.get(name)
         if told is not None and now_ns - told[1] > TOLD_NS and not _recent(own, now_ns):
             return BeliefProblem(
                 'silent',

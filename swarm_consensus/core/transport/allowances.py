@@ -35,9 +35,12 @@ MALFORMED_BYTES_PER_WORK = 4
 # Smaller batches hold too few items to be worth counting.
 _ITEMS_FROM_BYTES = 1_200
 
-ROBOT_WORK_PER_STEP, ROBOT_BURST = 20_000, 200_000
-STATION_WORK_PER_SECOND, STATION_BURST = 150_000, 50_000
-UNPROVEN_WORK_PER_SECOND, UNPROVEN_BURST = 300_000, 100_000
+ROBOT_WORK_PER_STEP = 20_000
+ROBOT_BURST = 200_000
+STATION_WORK_PER_SECOND = 150_000
+STATION_BURST = 50_000
+UNPROVEN_WORK_PER_SECOND = 300_000
+UNPROVEN_BURST = 100_000
 # How long a name stays suspect after a wasted signature check.
 SUSPECT_NS = 1_000_000_000
 # How long a dropped frame is reported as a current problem.
@@ -88,7 +91,8 @@ class Allowances:
     """The remaining allowance of each sender at one receiver."""
 
     def __init__(self) -> None:
-        self._steps = self._now_ns = 0
+        self._steps = 0
+        self._now_ns = 0
         self._leader = ''
         self._robots: dict[str, _Bucket] = {}
         # A station's urgent frames have their own allowance, so an upload cannot delay its stop.
@@ -173,5 +177,6 @@ class Allowances:
 
     def _drop(self, name: str, text: str) -> _Dropped:
         dropped = self._limited.get(name) or self._limited.setdefault(name, _Dropped())
-        dropped.at_ns, dropped.text = self._now_ns, text
+        dropped.at_ns = self._now_ns
+        dropped.text = text
         return dropped

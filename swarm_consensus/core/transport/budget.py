@@ -201,7 +201,8 @@ class Budget:
             if traffic_class not in still:
                 since[traffic_class] = -1
             elif since[traffic_class] < 0:
-                since[traffic_class] = self._served_ns[traffic_class] = now_ns
+                since[traffic_class] = now_ns
+                self._served_ns[traffic_class] = now_ns
 
     def due_ns(self, costs: Mapping[TrafficClass, int], now_ns: int) -> int:
         """Return when the next frame may be sent; `costs` is as in `choose`, and not empty."""

@@ -76,7 +76,8 @@ def read_chunk(chunk: bytes, number: int) -> list[UnitFragment]:
     """
     if chunk[: _NUMBER.size] != _NUMBER.pack(number):
         raise MalformedError(f'chunk {number} is missing')
-    fragments, start = [], _NUMBER.size
+    fragments = []
+    start = _NUMBER.size
     while start < len(chunk):
         if start + _HEAD.size > len(chunk):
             raise MalformedError('a chunk ends within the header of a fragment')
@@ -120,7 +121,8 @@ class UnitQueue:
 
     def put(self, call: int, kind: UnitKind, data: bytes, slot: str = '') -> None:
         """Queue a unit; with a slot, it replaces the unit of that slot unless that has begun."""
-        units, unit = self._calls.setdefault(call, deque()), _Unit(kind, data, slot)
+        units = self._calls.setdefault(call, deque())
+        unit = _Unit(kind, data, slot)
         if slot:
             if (older := self._slots.get((call, slot))) is not None:
                 units.remove(older)

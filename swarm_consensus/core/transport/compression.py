@@ -55,7 +55,8 @@ class Compressor:
             self._pauses[traffic_class] = 0
             return compressed
         pause = min(2 * self._pauses[traffic_class] or 1, _PAUSE_MAX)
-        self._pause[traffic_class] = self._pauses[traffic_class] = pause
+        self._pause[traffic_class] = pause
+        self._pauses[traffic_class] = pause
         return batch
 
 

@@ -138,7 +138,8 @@ def lagrange_at_zero(places: Sequence[int]) -> list[int]:
     """
     weights = []
     for place in places:
-        above, below = 1, 1
+        above = 1
+        below = 1
         for other in places:
             if other != place:
                 above = above * other % ORDER

@@ -11,7 +11,8 @@ from swarm_consensus.core.base.values import value
 VERSION = 1
 SIGNATURE_BYTES = 64
 # A direct frame may have a MAC in place of its signature (macs.py), from this format on.
-MAC_BYTES, MAC_FORMAT = 32, 16
+MAC_BYTES = 32
+MAC_FORMAT = 16
 # Prefix of a format number in the receiver field: the frame is for all robots that support that
 # format. Older releases treat it as addressed to another robot and drop it unread. No robot name
 # starts with it.

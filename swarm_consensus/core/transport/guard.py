@@ -79,7 +79,9 @@ class Contact(Enum):
 
 
 # Cached because Enum member lookup is slow and this runs for every frame.
-_ACCEPTED, _NOT_FOR_US, _SAME = FrameVerdict.ACCEPTED, FrameVerdict.NOT_FOR_US, Contact.SAME
+_ACCEPTED = FrameVerdict.ACCEPTED
+_NOT_FOR_US = FrameVerdict.NOT_FOR_US
+_SAME = Contact.SAME
 
 
 @value
@@ -231,7 +233,8 @@ class Guard(Generic[MessageT]):
 
     def signed_by_robot(self, header: FrameHeader, batch: bytes, signature: bytes) -> bool:
         """Return whether a robot has signed a frame that was dropped; True without keys."""
-        verifier, allowances = self._verifier, self._allowances
+        verifier = self._verifier
+        allowances = self._allowances
         if verifier is None:
             return True
         if len(signature) != SIGNATURE_BYTES or not verifier.keyring.is_robot(header.sender):
@@ -267,7 +270,8 @@ class Guard(Generic[MessageT]):
             return self._drop(FrameVerdict.REPLAYED)
         if self._allowances is not None and not self._allowances.admits(header, station):
             return self._drop(FrameVerdict.OVERSIZE, _OVER_LIMIT)
-        witness, work = None, FRAME_WORK
+        witness = None
+        work = FRAME_WORK
         if self._verifier is not None:
             if len(signature) == MAC_BYTES:
                 if not self._has_mac(header, batch, signature):
@@ -298,7 +302,8 @@ class Guard(Generic[MessageT]):
         """
         if self._allowances is not None and not self._allowances.admits(header, False):
             return Receipt(FrameVerdict.OVERSIZE, reason=_OVER_LIMIT)
-        batch, witness = whole, None
+        batch = whole
+        witness = None
         if self._verifier is not None:
             self._charge(header, False, SIGNATURE_WORK)
             batch = whole[:-SIGNATURE_BYTES]

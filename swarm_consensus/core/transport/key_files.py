@@ -133,7 +133,8 @@ def load_keys(
     for name, holder in keyring.holders.items():
         if (owner := owners.setdefault(holder.key, name)) != name:
             raise KeysError(folder, f'{owner} and {name} have the same key; each needs its own')
-    own, named = keys.public_key, keyring.key(robot)
+    own = keys.public_key
+    named = keyring.key(robot)
     if named not in (None, own):
         raise KeysError(
             path,
@@ -171,7 +172,8 @@ def _own_key(path: Path, root: yaml.Node, swarm: str, name: str) -> bytes:
 
 
 def _dealt_keys(path: Path, root: yaml.Node, public: PublicKeys, robot: str) -> Keys:
-    folder, swarm = path.parent, public.swarm
+    folder = path.parent
+    swarm = public.swarm
     fields = _Fields(path, root, _KEY_FIELDS)
     fields.check_version()
     for name, wanted in (('swarm', swarm), ('robot', robot)):

@@ -57,7 +57,8 @@ class Keyring:
         """Replace the members and the revoked keys; a holder of a revoked key is left out."""
         valid = {holder.name: holder for holder in holders if holder.key not in revoked}
         if (valid, revoked) != (self.holders, self.revoked):
-            self.holders, self.revoked = valid, dict(revoked)
+            self.holders = valid
+            self.revoked = dict(revoked)
             self.version += 1
 
     def key(self, name: str) -> bytes | None:

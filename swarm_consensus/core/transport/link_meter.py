@@ -64,15 +64,19 @@ class LinkMeter:
 
     def __init__(self, outage_ns: int = OUTAGE_NS_MIN) -> None:
         self._outage_ns = outage_ns
-        self.sent = self.received = 0
+        self.sent = 0
+        self.received = 0
         self.due_ns = 0
         self.last: LinkReport | None = None
-        self.last_ns = self.echoed_ns = self.lag = 0
+        self.last_ns = 0
+        self.echoed_ns = 0
+        self.lag = 0
         self.lost_ns = 0
         self.loss_in: float | None = None
         self.loss_out: float | None = None
         self.round_trip_ns: int | None = None
-        self._expected = self._arrived = 0.0
+        self._expected = 0.0
+        self._arrived = 0.0
         self._echo = False
 
     @property
@@ -98,7 +102,9 @@ class LinkMeter:
         if last is not None and now_ns - self.last_ns <= self._outage_ns:
             self._measure_loss(last, report, now_ns)
         self.received = 0
-        self.last, self.last_ns, self._echo = report, now_ns, True
+        self.last = report
+        self.last_ns = now_ns
+        self._echo = True
         self.lag = max(0, applied - report.applied)
         self.loss_out = None if report.loss_permille < 0 else report.loss_permille / 1000
         if not report.echo_us:

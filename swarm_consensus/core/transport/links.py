@@ -43,7 +43,9 @@ LINK_MESSAGES = (BatchPiece, PieceAck, LinkReport)
 PACKET_BYTES = 1_200
 # Maximum size of a report in a batch.
 _REPORT_BYTES = 44
-_ELECTION, _LOG, _BULK = TrafficClass.ELECTION, TrafficClass.LOG, TrafficClass.BULK
+_ELECTION = TrafficClass.ELECTION
+_LOG = TrafficClass.LOG
+_BULK = TrafficClass.BULK
 _AGREEMENT = TrafficClass.AGREEMENT
 # In these classes a small batch must not overtake a large one, or it would look like a loss.
 _ORDERED = (_LOG, _BULK)
@@ -177,7 +179,8 @@ class Links:
     ) -> list[Frame]:
         """Return the frames of a batch to send immediately; `take` returns its pieces."""
         frames = []
-        large, whole = len(batch) > self.batch_bytes, b''
+        large = len(batch) > self.batch_bytes
+        whole = b''
         ordered = bool(self._active) and traffic_class in _ORDERED
         expires_ns = None if large or traffic_class in _ORDERED else now_ns + EXPIRY_NS
         for robot in receivers:
@@ -221,7 +224,8 @@ class Links:
         self, robot: str, traffic_class: TrafficClass, lane: OutgoingLane, now_ns: int
     ) -> list[bytes]:
         """Return the batches with a lane's due pieces. Repeated ones share a packet."""
-        link, repeat_ns = self._links[robot], 0
+        link = self._links[robot]
+        repeat_ns = 0
         if self._repairs(robot, traffic_class, now_ns):
             if traffic_class is _AGREEMENT and lane.defer(AGREEMENT_SPACING_NS, now_ns):
                 return []

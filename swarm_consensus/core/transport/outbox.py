@@ -348,7 +348,8 @@ class Outbox(Generic[MessageT]):
 
     def _make_ready(self, traffic_class: TrafficClass) -> _Pack:
         """Return a pack that fills the budget's target frame size after compression."""
-        wanted, bytes_max = self._together[traffic_class], self._bytes_max[traffic_class]
+        wanted = self._together[traffic_class]
+        bytes_max = self._bytes_max[traffic_class]
         while True:
             shrink = self._shrinks[traffic_class]
             pack = self._pack(traffic_class, min(bytes_max, wanted * shrink))
@@ -396,7 +397,8 @@ class Outbox(Generic[MessageT]):
         slots: list[object] = []
         parts: list[bytes] = []
         receivers: set[tuple[str, ...]] = set()
-        size = format_ = 0
+        size = 0
+        format_ = 0
         first: tuple[str, ...] = ()
         for slot, waiting in self._queues[traffic_class].items():
             format_ = format_ or waiting.format

@@ -36,19 +36,24 @@ PIECE_OVERHEAD_BYTES = 48
 # Maximum number of incomplete batches per lane at the receiver.
 BATCHES_MAX = 32
 # Maximum unacknowledged pieces per lane; with long runs, the limit is in runs instead.
-WINDOW_PIECES, WINDOW_RUNS = 32, 8
+WINDOW_PIECES = 32
+WINDOW_RUNS = 8
 RUN_GROWTH = 4
-TIMEOUT_NS_MIN, TIMEOUT_NS_MAX = 15_000_000, 1_000_000_000
+TIMEOUT_NS_MIN = 15_000_000
+TIMEOUT_NS_MAX = 1_000_000_000
 # Consecutive timeouts after which the sender backs off, and after which it discards its batches.
-BACKOFF_TIMEOUTS, TIMEOUTS_MAX = 3, 10
+BACKOFF_TIMEOUTS = 3
+TIMEOUTS_MAX = 10
 # Interval of extra probes. It includes many round trips, so that a congested link gets none.
-PROBE_NS, PROBE_ROUND_TRIPS = 20_000_000, 8
+PROBE_NS = 20_000_000
+PROBE_ROUND_TRIPS = 8
 # Extra probes end when the peer has been silent for this long.
 SILENCE_NS = 1_000_000_000
 # The interval of repeats grows by an eighth of the waiting time, up to this value.
 REPEAT_BACKOFF_NS_MAX = 25_000_000
 # How long runs stay short after a loss; doubled whenever a longer run is lost.
-HOLD_NS_MIN, HOLD_NS_MAX = 1_000_000_000, 64_000_000_000
+HOLD_NS_MIN = 1_000_000_000
+HOLD_NS_MAX = 64_000_000_000
 
 _Mask = Annotated[bytes, Bounds(length_max=512)]
 
@@ -142,10 +147,13 @@ class OutgoingLane:
         self._arrived_us = -1
         self._timeouts = 0
         self._timeout_at_ns = 0
-        self._probed_ns = self._heard_until_ns = self._link_round_trip_ns = 0
+        self._probed_ns = 0
+        self._heard_until_ns = 0
+        self._link_round_trip_ns = 0
         # Set until the next acknowledgement: the peer may be heard without hearing this robot.
         self._gave_up = False
-        self._sent_ns = self._waits_since_ns = 0
+        self._sent_ns = 0
+        self._waits_since_ns = 0
         self.due_ns = 0
 
     def __len__(self) -> int:
@@ -178,11 +186,14 @@ class OutgoingLane:
 
     def retry(self) -> None:
         """End the backoff, and probe at once."""
-        self._timeouts = self._timeout_at_ns = self.due_ns = 0
+        self._timeouts = 0
+        self._timeout_at_ns = 0
+        self.due_ns = 0
 
     def heard(self, now_ns: int, round_trip_ns: int) -> None:
         """Record a frame from the peer of a lossy link, which enables extra probes."""
-        self._heard_until_ns, self._link_round_trip_ns = now_ns + SILENCE_NS, round_trip_ns
+        self._heard_until_ns = now_ns + SILENCE_NS
+        self._link_round_trip_ns = round_trip_ns
         self.due_ns = min(self.due_ns, self._probe_at_ns())
 
     def take(
@@ -249,7 +260,8 @@ class OutgoingLane:
         if not transfers or len(transfers[0].data) > self._piece_bytes:
             return
         if pieces or now_ns >= self._repeat_at_ns(repeat_ns):
-            self._sent_ns = self._probed_ns = now_ns
+            self._sent_ns = now_ns
+            self._probed_ns = now_ns
             sent = {each.number for each in pieces}
             room = self._piece_bytes - sum(len(each.data) + PIECE_OVERHEAD_BYTES for each in pieces)
             for place, transfer in enumerate(transfers):
@@ -296,7 +308,8 @@ class OutgoingLane:
             self._run = min(self._run * RUN_GROWTH, self._run_max)
         # Allow half a round trip for reordered datagrams.
         self._mark_lost(self._arrived_us - self._round_trip_ns // 2000, now_ns)
-        self._timeouts = self.due_ns = 0
+        self._timeouts = 0
+        self.due_ns = 0
         self._gave_up = False
         self._waits_since_ns = now_ns
         self._start_timer(now_ns)
@@ -344,7 +357,9 @@ class OutgoingLane:
         return pieces
 
     def _datagram(self, place: int, index: int, count: int, now_ns: int) -> BatchPiece:
-        transfer, size, stamp_us = self._transfers[place], self._piece_bytes, now_ns // 1000
+        transfer = self._transfers[place]
+        size = self._piece_bytes
+        stamp_us = now_ns // 1000
         mask = (1 << count) - 1 << index
         transfer.unsent &= ~mask
         transfer.flights.append((mask, stamp_us))

@@ -23,7 +23,8 @@ class Radio:
 
     def __init__(self, budget: Budget | None, listeners: Callable[[], int]) -> None:
         self.budget = budget
-        self.sent_packets = self.sent_bytes = 0
+        self.sent_packets = 0
+        self.sent_bytes = 0
         self.held: tuple[TrafficClass, ...] = ()
         self.due_ns: int | None = None
         self._listeners = listeners

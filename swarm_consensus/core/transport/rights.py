@@ -16,7 +16,9 @@ from swarm_consensus.core.graph.reserved import ReservedName
 from swarm_consensus.core.graph.topics import NAMES
 from swarm_consensus.core.manifest import all_manifests
 
-ROBOT, OPERATOR, OBSERVER = 'robot', 'operator', 'observer'
+ROBOT = 'robot'
+OPERATOR = 'operator'
+OBSERVER = 'observer'
 # Every role has this right.
 STOP_ROBOTS = 'stop_robots'
 MANAGE_KEYS = 'manage_keys'

@@ -104,7 +104,8 @@ def signed_bytes(header: FrameHeader, batch: bytes) -> bytes:
 
     :raises ValueError: the header does not fit the types of msg/Frame.msg.
     """
-    sender, to = header.sender.encode(), header.to.encode()
+    sender = header.sender.encode()
+    to = header.to.encode()
     try:
         return b''.join(
             (
@@ -128,7 +129,8 @@ def signed_item_bytes(swarm: int, item: RelayItem) -> bytes:
     :param swarm: hash of the name of the swarm.
     :raises ValueError: a number is out of range.
     """
-    origin, topic = item.origin.encode(), item.topic.encode()
+    origin = item.origin.encode()
+    topic = item.topic.encode()
     try:
         return b''.join(
             (

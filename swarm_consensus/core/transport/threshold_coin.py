@@ -69,7 +69,8 @@ class ThresholdCoin:
         public = self._share_points.get(robot)
         if public is None or len(share) != SHARE_BYTES:
             return False
-        point, proof = share[: curve.POINT_BYTES], share[curve.POINT_BYTES :]
+        point = share[: curve.POINT_BYTES]
+        proof = share[curve.POINT_BYTES :]
         challenge = curve.scalar_from(proof[: curve.SCALAR_BYTES])
         answer = curve.scalar_from(proof[curve.SCALAR_BYTES :])
         if challenge is None or answer is None:

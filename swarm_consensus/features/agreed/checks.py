@@ -29,7 +29,8 @@ def _level(draft: SwarmDraft, subject: EntryDraft) -> Level | None:
 
 def _rules_belong_to_levels(draft: SwarmDraft) -> Iterator[Problem]:
     for subject in draft.subjects:
-        setting, level = subject.settings.get('fusion'), _level(draft, subject)
+        setting = subject.settings.get('fusion')
+        level = _level(draft, subject)
         if setting is None or level is None:
             continue
         problem = rule_problem(text(setting), level)
@@ -55,7 +56,8 @@ def _has_labels(draft: SwarmDraft, subject: EntryDraft) -> bool:
 
 def _support_has_an_effect(draft: SwarmDraft) -> Iterator[Problem]:
     for subject in draft.subjects:
-        setting, level = subject.settings.get('support'), _level(draft, subject)
+        setting = subject.settings.get('support')
+        level = _level(draft, subject)
         if setting is None or not setting.value or level is None:
             continue
         if level is not Level.AGREED:

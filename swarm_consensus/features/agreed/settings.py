@@ -78,7 +78,9 @@ class AgreedSettings(FeatureSettings):
         holders = len(keys.coin_holders(core.robots))
         if keys.public is None or not holders:
             return
-        dealt, borne, robots = keys.public.faults_max, self.faults, len(core.robots)
+        dealt = keys.public.faults_max
+        borne = self.faults
+        robots = len(core.robots)
         if self.lies and (dealt < borne or dealt + 1 > robots - borne):
             raise ValueError(
                 f'the keys in keys_folder were generated for {dealt} robots that lie, but these '

@@ -69,7 +69,8 @@ def grid_of(candidates: int, height: int, width: int) -> Grid | None:
 
 
 def _grid(levels: list[tuple[int, int, int]], anchors: int) -> Grid:
-    origins, sides = [], []
+    origins = []
+    sides = []
     for stride, rows, columns in levels:
         y, x = np.divmod(np.arange(rows * columns), columns)
         level = np.tile(np.stack((x, y), axis=1) * float(stride), (anchors, 1))
@@ -168,7 +169,8 @@ def suppress(
         labels = classes[left]
         best = left[np.searchsorted(labels, labels)]
         kept[best] = True
-        own, other = sides.take(left, axis=1), sides.take(best, axis=1)
+        own = sides.take(left, axis=1)
+        other = sides.take(best, axis=1)
         common = np.minimum(own[2:], other[2:]) - np.maximum(own[:2], other[:2])
         wide, high = np.maximum(common, 0.0)
         shared = wide * high

@@ -80,7 +80,8 @@ class Detector:
 
     def __init__(self, spec: Spec, content: bytes | None = None) -> None:
         opened = self._opened = OpenedModel(spec, content)
-        self._session, source = opened.session, opened.source
+        self._session = opened.session
+        source = opened.source
         metadata = find_metadata(opened.path, opened.properties, spec.task, not spec.labels)
         labels = spec.labels or metadata.labels
         # A config.json with another number of classes may belong to another model.
@@ -89,7 +90,8 @@ class Detector:
         declared = list(source.shape)
         self.batch = 1
         if len(declared) == 4 and isinstance(declared[0], int) and declared[0] > 1:
-            self.batch, declared[0] = declared[0], 1
+            self.batch = declared[0]
+            declared[0] = 1
         sides = metadata.sides if self.batch == 1 and _size_is_free(spec, declared) else None
         spec = with_size(_with_channels(spec, declared), declared, metadata)
         shape = input_shape(spec, source.name, declared)
@@ -147,7 +149,8 @@ class Detector:
     def description(self) -> str:
         """Return a one-line description of how the model is interpreted."""
         height, width = self._size
-        layout, spec = self.layout, self.spec
+        layout = self.layout
+        spec = self.spec
         form = layout.encoding.form.value
         parts = [
             layout.kind.value,
@@ -184,21 +187,32 @@ class Detector:
         """
         layout = self.layout
         found = layout.head.candidates(answers, thresholds.score_min)
-        scores, classes, written, rows = found.scores, found.classes, found.boxes, found.rows
+        scores = found.scores
+        classes = found.classes
+        written = found.boxes
+        rows = found.rows
         # Drop unwanted classes first, so that they do not count against the limits. Keep unlabelled
         # classes, which are reported below.
         unnamed = (classes < 0) | (classes >= len(self._is_published))
         keep = unnamed | self._is_published.take(classes, mode='clip')
         if not keep.all():
-            scores, classes, written, rows = scores[keep], classes[keep], written[keep], rows[keep]
+            scores = scores[keep]
+            classes = classes[keep]
+            written = written[keep]
+            rows = rows[keep]
         if len(scores) > CANDIDATES_MAX:
             best = np.argpartition(-scores, CANDIDATES_MAX)[:CANDIDATES_MAX]
-            scores, classes, written, rows = scores[best], classes[best], written[best], rows[best]
+            scores = scores[best]
+            classes = classes[best]
+            written = written[best]
+            rows = rows[best]
         corners = corners_of(written, layout.encoding, *self._size, layout.grid, rows)
-        refused, reason = 0, ''
+        refused = 0
+        reason = ''
         usable = np.isfinite(corners).all(axis=1)
         if not usable.all():
-            refused, reason = int((~usable).sum()), 'a box has sides that are not numbers'
+            refused = int((~usable).sum())
+            reason = 'a box has sides that are not numbers'
         named = (classes >= 0) & (classes < len(self.spec.labels))
         if not named.all():
             refused += int((usable & ~named).sum())
@@ -208,11 +222,15 @@ class Detector:
             )
             usable &= named
         if refused:
-            scores, classes, corners = scores[usable], classes[usable], corners[usable]
+            scores = scores[usable]
+            classes = classes[usable]
+            corners = corners[usable]
         inside = np.ones(len(scores), np.bool_)
         if self._metadata.cut_first:
             corners, inside = self._in_picture(corners)
-            scores, classes, corners = scores[inside], classes[inside], corners[inside]
+            scores = scores[inside]
+            classes = classes[inside]
+            corners = corners[inside]
         if layout.suppressed:
             kept = np.argsort(-scores, kind='stable')[: thresholds.detections_max]
         else:
@@ -222,7 +240,8 @@ class Detector:
         corners = corners[kept]
         if not self._metadata.cut_first:
             corners, inside = self._in_picture(corners)
-            kept, corners = kept[inside], corners[inside]
+            kept = kept[inside]
+            corners = corners[inside]
         if not inside.all():
             refused += int((~inside).sum())
             reason = reason or 'a box lies outside the image, or has no area'
@@ -231,7 +250,8 @@ class Detector:
     def _in_picture(self, corners: Floats) -> tuple[Floats, NDArray[np.bool_]]:
         """Map boxes to image pixels and clip them; also return a mask of non-empty boxes."""
         place = self.preprocessor.placement
-        across, down = place.columns / place.to_columns, place.rows / place.to_rows
+        across = place.columns / place.to_columns
+        down = place.rows / place.to_rows
         corners = corners - (place.to_left, place.to_top, place.to_left, place.to_top)
         corners *= (across, down, across, down)
         corners[:, 0::2] = np.clip(corners[:, 0::2], 0, place.columns) + place.left

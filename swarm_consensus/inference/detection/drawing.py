@@ -44,7 +44,8 @@ def draw(pixels: Pixels, boxes: Boxes, labels: Sequence[str]) -> NDArray[np.uint
 
 def as_rgb(pixels: Pixels) -> NDArray[Any]:
     """Convert an image of any encoding to RGB, uint8 [height, width, 3]."""
-    height, width = pixels.geometry.height, pixels.geometry.width
+    height = pixels.geometry.height
+    width = pixels.geometry.width
     spec = Spec(
         InputKind.IMAGE, '', (), layout=Layout.NHWC, color=Color.RGB, task=ModelTask.DETECTION
     )

@@ -82,7 +82,9 @@ class TableHead:
         if self.objectness:
             found = found * activated(best[rows], self.activation)
             enough = np.flatnonzero(found > score_min)
-            rows, found, classes = rows[enough], found[enough], classes[enough]
+            rows = rows[enough]
+            found = found[enough]
+            classes = classes[enough]
         return Candidates(table[rows, :4], found, classes, rows)
 
     def _rows(self, answers: Answers) -> NDArray[Any]:
@@ -149,10 +151,14 @@ class Listed:
 
     def candidates(self, answers: Answers, score_min: float) -> Candidates:
         """See Head."""
-        boxes, scores, classes = answers[0], as_single(answers[1]), answers[2]
+        boxes = answers[0]
+        scores = as_single(answers[1])
+        classes = answers[2]
         if self.counted:
             count = int(answers[3].reshape(-1)[0])
-            boxes, scores, classes = boxes[:count], scores[:count], classes[:count]
+            boxes = boxes[:count]
+            scores = scores[:count]
+            classes = classes[:count]
         rows = above(scores, score_min, Activation.NONE)
         return Candidates(boxes[rows], scores[rows], whole(classes[rows]) - self.first_class, rows)
 

@@ -38,7 +38,8 @@ from swarm_consensus.inference.spec import Activation, DetectorKind
 
 # A column is the background if its median on a blank image is above these. Sigmoid networks have
 # logits of about -4 there; the logarithm of a softmax is just below 0.
-BACKGROUND_LOGIT_MIN, BACKGROUND_SCORE_MIN = -1.0, 0.5
+BACKGROUND_LOGIT_MIN = -1.0
+BACKGROUND_SCORE_MIN = 0.5
 # With fewer candidates, the median does not identify the background.
 CANDIDATES_MIN = 10
 
@@ -333,7 +334,8 @@ def _scores(boxes: Output, outputs: Sequence[Output]) -> list[Output]:
 
 def _are_logits(numbers: NDArray[Any]) -> bool:
     """Return whether any value is outside the score range 0..1."""
-    low, high = numbers.min(initial=0.0), numbers.max(initial=0.0)
+    low = numbers.min(initial=0.0)
+    high = numbers.max(initial=0.0)
     return bool(low < -SCORE_TOLERANCE or high > 1.0 + SCORE_TOLERANCE)
 
 

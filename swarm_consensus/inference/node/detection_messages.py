@@ -19,7 +19,8 @@ from swarm_consensus.core.geometry.rigid import Floats, Quaternion
 from swarm_consensus.core.ros.cdr import DOUBLE_BYTES, ORIGIN, CdrWriter
 
 # Position, orientation and covariance of a hypothesis.
-POSE, PLACE = 7 + 36, 3
+POSE = 7 + 36
+PLACE = 3
 # Variance of an unknown orientation, that is, of a uniformly distributed angle.
 ANY_TURN = math.pi**2 / 3.0
 AS_IT_IS: Quaternion = (0.0, 0.0, 0.0, 1.0)
@@ -69,7 +70,8 @@ def boxes_to_serialized(
     writer, header = _array(stamp_ns, frame, len(labels))
     # Score and empty pose of the one hypothesis, then centre, angle and size of the box.
     rows = np.zeros((len(labels), 1 + POSE + 5))
-    rows[:, 0], rows[:, 4:8] = scores, AS_IT_IS
+    rows[:, 0] = scores
+    rows[:, 4:8] = AS_IT_IS
     rows[:, -5:-3] = (corners[:, :2] + corners[:, 2:]) / 2
     rows[:, -2:] = corners[:, 2:] - corners[:, :2]
     parts = [writer.data()]

@@ -40,7 +40,9 @@ class DetectionOutput:
         self._model: Network = model
         self._places = places
         self._thresholds: Thresholds | None = None
-        self._detected = self._refused = self._refused_before = 0
+        self._detected = 0
+        self._refused = 0
+        self._refused_before = 0
         self._reason = ''
         self._recent = RecentResults()
         overriding = QoSOverridingOptions.with_default_policies
@@ -144,6 +146,7 @@ class DetectionOutput:
         picture = draw(loaded.sensor.read(arrival.message), boxes, labels)
         height, width = picture.shape[:2]
         message = Image(height=height, width=width, encoding='rgb8', step=width * 3)
-        message.header.stamp, message.header.frame_id = arrival.stamp, arrival.frame_id
+        message.header.stamp = arrival.stamp
+        message.header.frame_id = arrival.frame_id
         message.data = array('B', np.ascontiguousarray(picture).tobytes())
         self._pictures.publish(message)

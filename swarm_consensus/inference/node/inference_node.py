@@ -125,7 +125,8 @@ class InferenceNode(ManagedNode):
         self._last_error = ''
         # Level of the last diagnostic status; text and time of the last warning.
         self._level = DiagnosticStatus.OK
-        self._complained, self._complained_at = '', 0.0
+        self._complained = ''
+        self._complained_at = 0.0
         self._worker = InferenceWorker(
             self.process,
             self.raise_in_executor,
@@ -193,7 +194,8 @@ class InferenceNode(ManagedNode):
         for publisher in (self._diagnostics_publisher, self._status_publisher):
             if publisher is not None:
                 self.destroy_lifecycle_publisher(publisher)
-        self._diagnostics_publisher = self._status_publisher = None
+        self._diagnostics_publisher = None
+        self._status_publisher = None
         self._loaded = None
 
     def _make_adoption(self, spec: Spec) -> ModelAdoption:
@@ -489,7 +491,8 @@ class InferenceNode(ManagedNode):
         now = time.monotonic()
         waited = WARNING_PERIOD if message != self._complained else REMINDER_PERIOD
         if not self._complained or now - self._complained_at >= waited:
-            self._complained, self._complained_at = message, now
+            self._complained = message
+            self._complained_at = now
             self.get_logger().warning(message)
 
 

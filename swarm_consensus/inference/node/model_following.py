@@ -113,7 +113,8 @@ class ModelFollowing:
         if version.candidate:
             # A candidate that was not queued will be resent.
             if taken:
-                self._candidate, self._answer = version, None
+                self._candidate = version
+                self._answer = None
         elif taken:
             self._asked = version.parameters_hash
         else:

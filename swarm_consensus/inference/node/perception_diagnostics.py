@@ -39,7 +39,8 @@ class PerceptionDiagnostics:
         self._node = node
         self._robot = robot
         self._name = f'{node.get_fully_qualified_name().lstrip("/")}: {subject}'
-        self._detections, self._others = detections, others
+        self._detections = detections
+        self._others = others
         self._unseen = Problems() if unseen is None else unseen
         self._before: dict[int, dict[str, int]] = {}
         self._used = 0
@@ -57,22 +58,29 @@ class PerceptionDiagnostics:
         :param silent: resolved names of the topics that have received no message yet.
         :param warning: a persistent warning about the results.
         """
-        newly_used, self._used = used - self._used, used
+        newly_used = used - self._used
+        self._used = used
         refused, reasons = self._new(self._detections)
         unseen, why_unseen = self._new(self._unseen)
         _, others = self._new(self._others)
-        level, text = DiagnosticStatus.OK, f'{newly_used} detections used'
+        level = DiagnosticStatus.OK
+        text = f'{newly_used} detections used'
         if refused and not newly_used:
-            level, text = DiagnosticStatus.ERROR, f'no detection could be used: {_first(reasons)}'
+            level = DiagnosticStatus.ERROR
+            text = f'no detection could be used: {_first(reasons)}'
         elif refused:
-            level, text = DiagnosticStatus.WARN, f'{refused} detections not used: {_first(reasons)}'
+            level = DiagnosticStatus.WARN
+            text = f'{refused} detections not used: {_first(reasons)}'
         elif others:
-            level, text = DiagnosticStatus.WARN, _first(others)
+            level = DiagnosticStatus.WARN
+            text = _first(others)
         elif unseen and not newly_used:
             reasons = why_unseen
-            level, text = DiagnosticStatus.WARN, f'no detection has a position: {_first(reasons)}'
+            level = DiagnosticStatus.WARN
+            text = f'no detection has a position: {_first(reasons)}'
         elif warning:
-            level, text = DiagnosticStatus.WARN, warning
+            level = DiagnosticStatus.WARN
+            text = warning
         elif silent:
             # Not a warning: a robot may have no detector, and boxes that lack data are already
             # errors.

@@ -93,7 +93,8 @@ class PlaceTopics:
     """
 
     def __init__(self, node: ManagedNode, robot: str, values: Mapping[str, Any]) -> None:
-        topic, camera_topic = places_topic(values), camera_info_topic(values)
+        topic = places_topic(values)
+        camera_topic = camera_info_topic(values)
         settings = replace(
             settings_from(values),
             topic=topic and node.resolve_topic_name(topic),

@@ -51,7 +51,8 @@ def compressed_depth_from_serialized(data: bytes) -> DepthPicture:
             f'a compressed depth image in the format {form[:60]!r}: compressedDepth of 16UC1 or '
             '32FC1 is needed, as png or rvl',
         )
-    header, body = payload[: HEADER.size], payload[HEADER.size :]
+    header = payload[: HEADER.size]
+    body = payload[HEADER.size :]
     items = decode_rvl(body) if codec == 'rvl' else _decode_png(body)
     if encoding == '32FC1':
         return dequantize(items, header)

@@ -51,7 +51,9 @@ def decode_rvl(data: bytes) -> NDArray[np.uint16]:
     if not 0 < count <= PIXELS_MAX:
         raise _bad(f'an RVL image of {width} x {height} pixels is empty or too large')
     numbers = _numbers(data[RVL_SIZE.size :])
-    starts, at, done = [], 0, 0
+    starts = []
+    at = 0
+    done = 0
     while done < count and at + 2 <= numbers.size:
         starts.append(at)
         measured = numbers.item(at + 1)

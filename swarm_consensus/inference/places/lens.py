@@ -83,7 +83,8 @@ class BrownLens:
             axis=1,
         )
         mixed = 2 * x * y * slope + 2 * p1 * x + 2 * p2 * y
-        prism_x, prism_y = 2 * (s1 + 2 * s2 * r2), 2 * (s3 + 2 * s4 * r2)
+        prism_x = 2 * (s1 + 2 * s2 * r2)
+        prism_y = 2 * (s3 + 2 * s4 * r2)
         derivative = np.empty((len(plane), 2, 2))
         derivative[:, 0, 0] = radial + 2 * x * x * slope + 2 * p1 * y + 6 * p2 * x + prism_x * x
         derivative[:, 0, 1] = mixed + prism_x * y

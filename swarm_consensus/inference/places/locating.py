@@ -44,7 +44,8 @@ WAITING_MAX = 50
 # Maximum stamp difference between an image and its depth image or scan.
 APART_MAX_NS = SECOND // 10
 # Buffer limits for measurements whose images have not reached the detector yet.
-KEPT_MAX, KEPT_BYTES_MAX = 300, 128 * 2**20
+KEPT_MAX = 300
+KEPT_BYTES_MAX = 128 * 2**20
 # A stamp this far behind the previous one means that a simulation or recording restarted.
 RESTART_NS = 2 * SECOND
 # Cameras within this distance of each other count as registered.
@@ -189,7 +190,8 @@ class Locating:
         self._measured: list[Measured] = []
         self._expected: _Context | None = None
         self.transforms = TransformBuffer()
-        self.problems, self.unseen = Problems(), Problems()
+        self.problems = Problems()
+        self.unseen = Problems()
         self.taken = 0
         self.warning = ''
 
@@ -252,7 +254,8 @@ class Locating:
 
     def step(self, now_ns: int) -> list[LocatedBoxes]:
         """Return the results completed since the last call, including empty images."""
-        waiting, self._waiting = self._waiting, []
+        waiting = self._waiting
+        self._waiting = []
         found = []
         for each in waiting:
             waited_s = (now_ns - each.since_ns) / SECOND
@@ -275,7 +278,9 @@ class Locating:
     def _locate(self, boxes: ImageBoxes, context: _Context, patient: bool) -> LocatedBoxes:
         view = self._find_view(context)
         up = view.pose.rotation.T
-        places, scores, labels = [], [], []
+        places = []
+        scores = []
+        labels = []
         if len(boxes.corners):
             self._find_measured(context, patient)
             answers = self._answers(boxes, view, context)
@@ -293,7 +298,8 @@ class Locating:
 
     def _answers(self, boxes: ImageBoxes, view: CameraView, context: _Context) -> list[Answer]:
         settings = self._settings
-        corners, noise = boxes.corners, settings.noise
+        corners = boxes.corners
+        noise = settings.noise
         if settings.way is RangeSource.GROUND:
             rounded = [n for n, label in enumerate(boxes.labels) if label in settings.rounded]
             return from_ground(view, corners, settings.ground_z, noise, rounded)
@@ -359,7 +365,8 @@ class Locating:
 
     def _then(self, context: _Context, measured: Measured) -> Transform:
         """Return the transform from the measurement to the robot frame at the image time."""
-        lookup, level = self.transforms.lookup, context.level
+        lookup = self.transforms.lookup
+        level = context.level
         for still in self.transforms.above(level):
             if is_named(still, 'odom'):
                 moved = lookup(still, measured.frame, measured.stamp_ns)
@@ -368,7 +375,8 @@ class Locating:
 
     def _check_registered(self, context: _Context, measured: Measured) -> None:
         """Reject a depth image that is not registered to the detection camera."""
-        sensor, other = context.frame, measured.frame.lstrip('/')
+        sensor = context.frame
+        other = measured.frame.lstrip('/')
         if sensor == other:
             return
         apart = self.transforms.lookup(sensor, other, context.stamp_ns).translation

@@ -24,7 +24,9 @@ Distance = TypeVar('Distance', float, Floats)
 
 # Bands along each box edge, as fractions of the side: inside up to INSIDE, outside from EDGE_ERROR
 # to AROUND. Small boxes get wider bands, based on the edge error in pixels.
-INSIDE, EDGE_ERROR, AROUND = 0.15, 0.07, 0.25
+INSIDE = 0.15
+EDGE_ERROR = 0.07
+AROUND = 0.25
 # Minimum fraction of the measurements in a band or box for a surface to be present. It is low
 # because table legs are thin.
 PRESENT = 0.04
@@ -32,19 +34,24 @@ PRESENT = 0.04
 HIDING = 0.25
 # Likelihoods of an edge, given that the surface is the object: it continues beyond the edge (a
 # neighbour at the same distance), it ends too early, or a nearer surface hides its end.
-CONTINUES, TOO_SHORT, COVERED = 0.1, 0.1, 0.8
+CONTINUES = 0.1
+TOO_SHORT = 0.1
+COVERED = 0.8
 # Prior of any other surface, relative to the one in the middle of the box.
 OTHER = 0.5
 # Weight of the hypothesis that a scan missed the object, and its offset as a fraction of the
 # distance.
-MISSED, MISSED_SHARE = 0.04, 0.3
+MISSED = 0.04
+MISSED_SHARE = 0.3
 # Surfaces below this likelihood, relative to the best one, are ignored.
 RIVAL_MIN = 0.15
 SURFACES_MAX = 5
 # Half the height of the row used to measure the width, as a fraction of the box.
-ROW, ROW_SAMPLES_MIN = 0.04, 4
+ROW = 0.04
+ROW_SAMPLES_MIN = 4
 # Thickness of the floor in the measurements, and its growth per metre of distance.
-FLOOR_M, FLOOR_SHARE = 0.02, 0.01
+FLOOR_M = 0.02
+FLOOR_SHARE = 0.01
 
 
 @value
@@ -100,7 +107,9 @@ class _Scene:
     """The measurements in and around a box. Arrays of shape (4, n) have a row for each edge."""
 
     def __init__(self, samples: Samples, box: Floats, focal: float, error_px: float) -> None:
-        x, y, distance = samples.x, samples.y, samples.distance
+        x = samples.x
+        y = samples.y
+        distance = samples.distance
         sides = np.tile(box[2:] - box[:2], 2)[:, None]
         beyond = np.stack([box[0] - x, box[1] - y, x - box[2], y - box[3]])
         within = beyond < 0
@@ -156,11 +165,14 @@ class _Scene:
             row = row & (off_centre <= off_centre[row].min(initial=1.0) + ROW)
         # A nearer object may hide part of the detected one.
         itself = self._standing & (self._distance < near + _gap(near) + self._half_width * near)
-        across, background = self._across[row & itself], self._across[row & ~itself]
+        across = self._across[row & itself]
+        background = self._across[row & ~itself]
         if across.size < ROW_SAMPLES_MIN:
             return 1.0
-        first, last = across.min(), across.max()
-        before, after = background[background < first], background[background > last]
+        first = across.min()
+        last = across.max()
+        before = background[background < first]
+        after = background[background > last]
         left = (first + before.max()) / 2 if before.size else 0.0
         right = (last + after.min()) / 2 if after.size else 1.0
         return float(right - left)

@@ -35,7 +35,8 @@ class Overlaps:
     """
 
     def __init__(self, boxes: Floats) -> None:
-        low, high = boxes[:, :2], boxes[:, 2:]
+        low = boxes[:, :2]
+        high = boxes[:, 2:]
         shared = np.minimum(high[:, None], high) - np.maximum(low[:, None], low)
         common = np.where((shared > 0).all(axis=2), shared.prod(axis=2), 0.0)
         areas = (high - low).prod(axis=1)
@@ -111,6 +112,7 @@ class Distances:
 
     def _surface(self, number: int) -> Surface:
         """Return an object's visible surface, assumed half as deep as it is wide."""
-        distance, box = self.of(number), self._boxes[number]
+        distance = self.of(number)
+        box = self._boxes[number]
         deep = distance * float(box[2] - box[0]) / self._focal / 2.0
         return Surface(box, distance, distance + deep)

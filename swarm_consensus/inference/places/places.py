@@ -31,11 +31,13 @@ from swarm_consensus.inference.places.surfaces import (
 )
 
 # Ratio of an object's thickness to its width, and its standard deviation.
-THICKNESS, THICKNESS_NOISE = 0.95, 0.3
+THICKNESS = 0.95
+THICKNESS_NOISE = 0.3
 # Edge error as a fraction of the box side; larger boxes are off by more pixels.
 EDGE_SHARE = 0.02
 # An object this close to the image border may extend beyond it, by this fraction of its side.
-BORDER_PX, CUT_SHARE = 1.5, 0.4
+BORDER_PX = 1.5
+CUT_SHARE = 0.4
 # A box at the border is only a strip of its object if it covers less than this share of the image.
 STRIP_SHARE = 0.2
 # Larger relative errors are no longer ellipsoidal: near the horizon the distance goes to infinity.
@@ -140,7 +142,8 @@ def from_depth(
 
     def read(number: int, box: Floats) -> DepthReading:
         found = samples_in(picture, surroundings(box, error_px) * scale)
-        x, y = found.x / scale[0], found.y / scale[1]
+        x = found.x / scale[0]
+        y = found.y / scale[1]
         corner, across, up = slopes[number]
         slope = corner + across * (x - box[0]) + up * (box[3] - y)
         samples = Samples(x, y, found.distance, found.distance * slope)
@@ -151,7 +154,8 @@ def from_depth(
 
 def from_cloud(view: CameraView, boxes: Floats, points: Floats, noise: Noise) -> list[Answer]:
     """Locate objects using a point cloud; `points` is (n, 3) in the frame of the view."""
-    camera, to_camera = view.camera, view.pose.inverse()
+    camera = view.camera
+    to_camera = view.pose.inverse()
     ahead = points @ to_camera.rotation[2] + to_camera.translation[2] > 0
     points = thinned(points[ahead])
     optical = to_camera.apply(points)

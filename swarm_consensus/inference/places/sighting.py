@@ -54,7 +54,8 @@ class Sighting:
         self, view: CameraView, boxes: Floats, thickness: Floats, turns: Floats, variations: int
     ) -> None:
         x_min, y_min, x_max, y_max = boxes.T - 0.5
-        x, y = (x_min + x_max) / 2, (y_min + y_max) / 2
+        x = (x_min + x_max) / 2
+        y = (y_min + y_max) / 2
         pixels = np.array([[x, y], [x_min, y], [x_max, y], [x, y_min], [x, y_max]])
         rays = view.camera.rays(pixels.transpose(0, 2, 1).reshape(-1, 2))
         rays = (rays @ view.pose.rotation.T).reshape(5, -1, 3)

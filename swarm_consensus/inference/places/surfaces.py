@@ -29,7 +29,8 @@ SAMPLES = 24
 # Samples per axis for a box and its surroundings, where thin parts also matter.
 SAMPLES_AROUND = 48
 # Minimum gap between two surfaces: a constant plus a fraction of the distance.
-GAP_M, GAP_SHARE = 0.05, 0.05
+GAP_M = 0.05
+GAP_SHARE = 0.05
 # A smaller fraction of the measurements is treated as a cable or twig in the foreground.
 SLIVER = 0.25
 # Minimum fraction of valid pixels in a box; the rest may be out of range or too bright.
@@ -128,7 +129,8 @@ def depth_in(picture: DepthPicture, box: Floats, before: Sequence[Surface] = ())
     height, width = picture.items.shape
     # Try the centre first, then the whole box if the centre is occluded or empty.
     for share in (INNER_SHARE, 1.0):
-        x, y = _inner(box[0], box[2], width, share), _inner(box[1], box[3], height, share)
+        x = _inner(box[0], box[2], width, share)
+        y = _inner(box[1], box[3], height, share)
         found = picture.items[y, x].astype(np.float64) * picture.unit
         down, across = np.mgrid[y, x] + 0.5
         found = found[_left(across, down, found, before)]

@@ -64,12 +64,14 @@ ROOT_UNIT = 2**44
 ROOT_ROUNDS = 30
 ROOT_GAPS = 8
 # Smoothing weights for a gap that is longer or shorter than the average.
-_GAP_UP, _GAP_DOWN = 1 / 4, 1 / 16
+_GAP_UP = 1 / 4
+_GAP_DOWN = 1 / 16
 # Length of the window for tracking the oldest input, in rounds of the root.
 WINDOW_ROUNDS = 64
 # Rounds for which the neighbourhood must be stable before links are created, and the maximum wait
 # for that.
-SETTLED_ROUNDS, UNSETTLED_ROUNDS_MAX = 3, 12
+SETTLED_ROUNDS = 3
+UNSETTLED_ROUNDS_MAX = 12
 _ROOTS_REMEMBERED = 16
 
 
@@ -225,10 +227,12 @@ class Averaging:
         self._partners: tuple[str, ...] = ()
         self._partners_of = -1
         self._changes = -1
-        self._quiet_rounds = self._unsettled_rounds = 0
+        self._quiet_rounds = 0
+        self._unsettled_rounds = 0
         self._root: Sign = (self._place, config.incarnation, now)
         # Sender and time of the last new heartbeat from another root, which may be gone by now.
-        self._sign_of, self._sign_at = -1, now
+        self._sign_of = -1
+        self._sign_at = now
         self._sign_gap = 0.0
         # Departed roots, with their last heartbeat.
         self._gone_roots: OrderedDict[int, tuple[int, int]] = OrderedDict()
@@ -318,7 +322,8 @@ class Averaging:
     def _take_back(self, link: FlowLink) -> None:
         self.mass += link.out - link.got
         link.out, link.got = np.zeros_like(link.out), np.zeros_like(link.got)
-        link.open, link.sequence = False, 0
+        link.open = False
+        link.sequence = 0
 
     def _take(self, sender: str, message: Shares, share: Share) -> None:
         _, session, my_boot, my_session, flows = share

@@ -80,7 +80,8 @@ class Neighbours:
         self.changes = 0
         # Cached mask of the robots that all neighbours hear, and the `changes` value it is valid
         # for.
-        self._common, self._common_at = 0, -1
+        self._common = 0
+        self._common_at = -1
         self._signs: dict[str, _Signs] = {}
         # Cached set of reachable robots, and its expiry tick unless a robot appears.
         self._there: frozenset[str] = frozenset()
@@ -135,7 +136,9 @@ class Neighbours:
         if before is None:
             self._signs[robot] = _Signs(incarnation, beat, now)
         elif (incarnation, beat) > (before.incarnation, before.beat):
-            before.incarnation, before.beat, before.at = incarnation, beat, now
+            before.incarnation = incarnation
+            before.beat = beat
+            before.at = now
         else:
             return
         self._is_there(robot)
@@ -243,6 +246,7 @@ class Neighbours:
         news.sort(key=lambda each: each[:2])
         told: list[Sign] = []
         for _, place, signs in news[:SIGNS_MAX]:
-            signs.told, signs.told_at = (signs.incarnation, signs.beat), now
+            signs.told = (signs.incarnation, signs.beat)
+            signs.told_at = now
             told.append((place, signs.incarnation, signs.beat))
         return tuple(told)

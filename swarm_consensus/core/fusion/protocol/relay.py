@@ -212,7 +212,8 @@ class Relay:
         new = frozenset(present) | {self._config.robot}
         if new == self._present:
             return
-        gone, back = self._present - new, new - self._present
+        gone = self._present - new
+        back = new - self._present
         self._present = new
         for topic, found in self._topics.items():
             for origin in gone & found.known.keys():

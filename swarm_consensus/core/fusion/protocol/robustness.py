@@ -113,10 +113,12 @@ def _by_growth(masks: Hears, r: int) -> bool:
 
 def _clique(mutual: Hears, seed: int, size: int) -> int | None:
     """Return the mask of a clique containing `seed`, or None if none was found."""
-    clique, found = 1 << seed, 1
+    clique = 1 << seed
+    found = 1
     candidates = mutual[seed]
     while found < size:
-        best, most = -1, -1
+        best = -1
+        most = -1
         left = candidates
         while left:
             lowest = left & -left
@@ -124,7 +126,8 @@ def _clique(mutual: Hears, seed: int, size: int) -> int | None:
             place = lowest.bit_length() - 1
             common = (mutual[place] & candidates).bit_count()
             if common > most:
-                best, most = place, common
+                best = place
+                most = common
         if best < 0:
             return None
         clique |= 1 << best

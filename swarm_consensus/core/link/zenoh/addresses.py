@@ -8,9 +8,11 @@ from swarm_consensus.core.settings.network_parameters import NetworkSettings
 
 TLS_PROTOCOLS = ('tls', 'quic')
 # UDP ports of link domain 0. Those of all domains are below the ports of DDS.
-SCOUTING_PORT, LISTENING_PORT = 6800, 7100
+SCOUTING_PORT = 6800
+LISTENING_PORT = 7100
 # Loopback has its own group: a socket also receives what others have joined on other interfaces.
-SUBNET_GROUP, LOOPBACK_GROUP = '224.0.0.224', '239.255.74.46'
+SUBNET_GROUP = '224.0.0.224'
+LOOPBACK_GROUP = '239.255.74.46'
 ROUTER_PORT = 7447
 
 _ROUTER = re.compile(r'(?:(\w+)/)?([\w.-]+|\[[\da-fA-F:.]+\])(?::(\d{1,5}))?([?#].*)?')

@@ -107,7 +107,8 @@ class ZenohLink:
         return self._keeper.problems()
 
     def _subscribe(self, session: zenoh.Session) -> None:
-        swarm, name = self._settings.swarm, self._settings.name
+        swarm = self._settings.swarm
+        name = self._settings.name
         keys = [_key(swarm, ''), _key(swarm, name)]
         if self._settings.role == 'listener':
             keys = [zenoh.KeyExpr(f'{_prefix(swarm)}/**')]

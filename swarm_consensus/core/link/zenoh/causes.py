@@ -29,9 +29,11 @@ def connection_problems(
     if network.interface and not addresses:
         yield f'network.interface is {network.interface}, which is down or has no IPv4 address'
         return
-    kind, endpoints = 'router', router_endpoints(network)
+    kind = 'router'
+    endpoints = router_endpoints(network)
     if network.zenoh_config:
-        kind, endpoints = 'endpoint', config.file_endpoints(network)
+        kind = 'endpoint'
+        endpoints = config.file_endpoints(network)
     elif not endpoints:
         try:
             seen = [] if network.discovery == 'off' else _scouted(settings, addresses, is_own)

@@ -39,7 +39,8 @@ def check_certificate(files: CertificateFiles) -> None:
     for file in files:
         if problem := missing(file):
             raise OSError(problem)
-    authorities, chain = _certificates(files.authority), _certificates(files.certificate)
+    authorities = _certificates(files.authority)
+    chain = _certificates(files.certificate)
     try:
         key = load_pem_private_key(files.key.read_bytes(), None)
     except TypeError:
@@ -65,7 +66,8 @@ def date_problem(files: CertificateFiles) -> str:
         # `check_certificate` reports these.
         return ''
     if hasattr(own, 'not_valid_before_utc'):
-        start, end = own.not_valid_before_utc, own.not_valid_after_utc
+        start = own.not_valid_before_utc
+        end = own.not_valid_after_utc
     else:  # cryptography 41, as in Ubuntu 24.04
         start, end = (x.replace(tzinfo=UTC) for x in (own.not_valid_before, own.not_valid_after))
     if start <= now <= end:

@@ -36,7 +36,8 @@ KEY_ROOT = 'swarm'
 LOOPBACK = '127.0.0.1'
 CONNECT_TIMEOUT_MS = 4000
 # The maximum is below the idle timeout of QUIC, 30 s.
-LEASE_S_MIN, LEASE_S_MAX = 4, 25
+LEASE_S_MIN = 4
+LEASE_S_MAX = 25
 
 _QUEUES = ('real_time', 'interactive_high', 'interactive_low', 'data', 'background')
 _COMMON: Options = {
@@ -159,9 +160,11 @@ def session_config(settings: LinkSettings, options: Options) -> zenoh.Config:
     """
     network = settings.network
     if network.zenoh_config:
-        config, options = zenoh.Config.from_file(network.zenoh_config), {}
+        config = zenoh.Config.from_file(network.zenoh_config)
+        options = {}
     else:
-        config, options = zenoh.Config(), _COMMON | options
+        config = zenoh.Config()
+        options = _COMMON | options
         # The default of 1 GiB would let one peer exhaust the memory.
         options['transport/link/rx/max_message_size'] = settings.frame_bytes_max + 2**16
         # `Session.put` has no argument for the reliability.

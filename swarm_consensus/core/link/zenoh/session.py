@@ -30,12 +30,14 @@ UNANSWERED_MAX = 4
 UNCONNECTED_MAX = 10
 # Periods for which a peer with a new address may stay unconnected; usually it connects by itself.
 # Each robot waits longer than the one before it, so that they replace their sessions in turn.
-NEW_PEER_PERIODS, NEW_PEER_PERIODS_EACH = 10, 6
+NEW_PEER_PERIODS = 10
+NEW_PEER_PERIODS_EACH = 6
 # Periods between two searches for the cause of a missing connection.
 DIAGNOSIS_PERIODS = 4
 # Closing a TCP connection that is cut off takes 10 s, and a node has less time to end.
 CLOSE_S_MAX = 3.0
-PORT_TRIES, PORT_RETRY_S = 15, 0.1
+PORT_TRIES = 15
+PORT_RETRY_S = 0.1
 
 
 class SessionKeeper:
@@ -53,9 +55,11 @@ class SessionKeeper:
         self.lock = threading.Lock()
         self.session: zenoh.Session | None = None
         # The user of the session sets these, and each check clears them.
-        self.has_sent = self.has_received = False
+        self.has_sent = False
+        self.has_received = False
         self._connected = False
-        self._open_problem = self._failure = ''
+        self._open_problem = ''
+        self._failure = ''
         self._causes: tuple[str, ...] = ()
         self._had_fixed_port = False
         self._closing = threading.Event()
@@ -89,7 +93,8 @@ class SessionKeeper:
         self._names.wait()
         routers = self._settings.network.routers
         while not self._closing.is_set():
-            addresses, named = self._addresses(), self._names.addresses()
+            addresses = self._addresses()
+            named = self._names.addresses()
             session = self._open_client() if routers else self._open(addresses, named)
             if session is None:
                 self._closing.wait(CHECK_PERIOD_S)
@@ -129,7 +134,8 @@ class SessionKeeper:
                 if left > 1 and self._closing.wait(PORT_RETRY_S):
                     break
             else:
-                self._had_fixed_port, self._open_problem = bool(left), ''
+                self._had_fixed_port = bool(left)
+                self._open_problem = ''
                 return session
         self._open_problem = problem
         return None
@@ -156,13 +162,17 @@ class SessionKeeper:
         unconnected_max = 1 if self._settings.network.routers else UNCONNECTED_MAX
         # Restart a silent session only if it has received frames; peers may not have started yet.
         heard = False
-        unanswered = unconnected = missed = 0
+        unanswered = 0
+        unconnected = 0
+        missed = 0
         members = (*self._settings.robots, self._settings.name)
         missed_max = NEW_PEER_PERIODS + NEW_PEER_PERIODS_EACH * members.index(self._settings.name)
         known = {*named, *addresses.values()}
         while not self._closing.wait(CHECK_PERIOD_S):
-            sent, received = self.has_sent, self.has_received
-            self.has_sent = self.has_received = False
+            sent = self.has_sent
+            received = self.has_received
+            self.has_sent = False
+            self.has_received = False
             self._connected = bool(session.info.transports())
             heard |= received
             unanswered = 0 if received else unanswered + (heard and sent)
@@ -180,7 +190,8 @@ class SessionKeeper:
         while not self._closing.wait(DIAGNOSIS_PERIODS * CHECK_PERIOD_S):
             causes = []
             if not self._connected:
-                own, named = self._addresses(), self._names.addresses()
+                own = self._addresses()
+                named = self._names.addresses()
                 for cause in connection_problems(self._settings, own, named, self._is_own):
                     if self._closing.is_set():
                         return

@@ -53,7 +53,8 @@ class Comparing:
 
     def step(self, own: Claim) -> None:
         """Start a comparison if one is due."""
-        config, table = self._config, self._table
+        config = self._config
+        table = self._table
         if table.now < self.due:
             return
         there = [member.robot for member in table if member.state is MemberState.ALIVE]

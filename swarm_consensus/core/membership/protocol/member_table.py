@@ -230,7 +230,8 @@ class MemberTable:
         """Suspect a robot that did not answer this robot's probe."""
         member = self._members.get(robot)
         if member is not None and member.state.there:
-            version, own = member.version, self._config.robot
+            version = member.version
+            own = self._config.robot
             self._accuse(member, Claim(robot, *version, MemberState.SUSPECT, own), False)
 
     def pass_judgement(self) -> None:
@@ -300,12 +301,15 @@ class MemberTable:
 
     def renew(self, member: MemberRecord, claim: Claim) -> None:
         """Mark a robot alive, with the version of a claim."""
-        before, rebooted = member.state, claim.incarnation > member.incarnation
+        before = member.state
+        rebooted = claim.incarnation > member.incarnation
         member.incarnation, member.refutations = claim.version
         self._suspects.pop(member.robot, None)
-        member.suspicion, member.accuser = None, ''
+        member.suspicion = None
+        member.accuser = ''
         if before is not MemberState.ALIVE:
-            member.state, member.since = MemberState.ALIVE, self.now
+            member.state = MemberState.ALIVE
+            member.since = self.now
         self.changes += 1
         if not before.there:
             self._there += 1
@@ -346,8 +350,11 @@ class MemberTable:
 
     def _begin_suspicion(self, member: MemberRecord, accuser: str) -> None:
         suspicion = Suspicion(accuser, self.now, *self._config.suspicion(self.size))
-        self._suspects[member.robot] = member.suspicion = suspicion
-        member.state, member.since, member.accuser = MemberState.SUSPECT, self.now, accuser
+        self._suspects[member.robot] = suspicion
+        member.suspicion = suspicion
+        member.state = MemberState.SUSPECT
+        member.since = self.now
+        member.accuser = accuser
         self._tell(News.SUSPECTED, member)
 
     def _end(self, member: MemberRecord, state: MemberState, accuser: str, since: int) -> None:
@@ -356,7 +363,9 @@ class MemberTable:
         member.suspicion = None
         if member.state.there:
             self._there -= 1
-        member.state, member.since, member.accuser = state, since, accuser
+        member.state = state
+        member.since = since
+        member.accuser = accuser
         self._tell(News.LEFT if state is MemberState.LEFT else News.DIED, member)
 
     def _tell(self, news: News, member: MemberRecord) -> None:

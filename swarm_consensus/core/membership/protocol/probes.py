@@ -133,7 +133,9 @@ class Probes:
             self._reconnect()
 
     def _begin_round(self) -> None:
-        now, table, config = self._table.now, self._table, self._config
+        now = self._table.now
+        table = self._table
+        config = self._config
         if self._round is not None:
             self._end_round(self._round)
         table.forget_old()
@@ -156,7 +158,8 @@ class Probes:
 
     def _targets(self) -> list[MemberRecord]:
         """Return the members to probe in this round."""
-        table, fresh_ticks = self._table, self._config.fresh_ticks
+        table = self._table
+        fresh_ticks = self._config.fresh_ticks
         wanted = {
             member.robot: member
             for member in table
@@ -221,7 +224,8 @@ class Probes:
         Dead robots are not otherwise probed, so partitions would never reconnect. The swarm as a
         whole probes each one about once per interval.
         """
-        config, table = self._config, self._table
+        config = self._config
+        table = self._table
         self._reconnect_at = table.now + config.reconnect_ticks
         dead = [member for member in table if member.state is MemberState.DEAD]
         if dead and self._random.random() * table.size < len(dead):

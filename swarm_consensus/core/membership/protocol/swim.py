@@ -253,7 +253,9 @@ class Swim:
         :param hubs: robots with cheap links to all, which are preferred for indirect probes.
         """
         self._probes.hubs = hubs
-        self._direct, self._table.watched, self._audience = direct, watched, audience
+        self._direct = direct
+        self._table.watched = watched
+        self._audience = audience
 
     def heard(self, robot: str, incarnation: int, ago_ticks: int = 0) -> None:
         """
@@ -316,7 +318,8 @@ class Swim:
     def take_effects(self) -> SwimEffects | None:
         """Return the effects queued since the last call, or None."""
         events = self._table.events
-        sends, self._sends = self._sends, []
+        sends = self._sends
+        self._sends = []
         if not sends and not events:
             return None
         self._table.events = []
@@ -426,7 +429,8 @@ class Swim:
 
     def _settle(self) -> None:
         """Collect the components' output, and send gossip with it or when it is due."""
-        table, now = self._table, self._table.now
+        table = self._table
+        now = self._table.now
         if len(table.events) > self._events_seen:
             for event in table.events[self._events_seen :]:
                 if event.news is News.JOINED:
@@ -480,7 +484,8 @@ class Swim:
             self._sends.append(
                 SwimSend(self._audience, MemberGossip(self._news.take(PAGE, table.copies)))
             )
-            claims, self._for_all = tuple(self._for_all.values()), {}
+            claims = tuple(self._for_all.values())
+            self._for_all = {}
             for first in range(0, len(claims) if self._audience else 0, PAGE):
                 self._sends.append(SwimSend((), MemberGossip(claims[first : first + PAGE])))
 

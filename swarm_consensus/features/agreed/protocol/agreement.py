@@ -366,7 +366,8 @@ class Agreement:
 
     def _join(self, place: int, message: Statement | Piece) -> SubjectEpochs | None:
         """Open the instance that a message refers to; return None if it cannot be opened now."""
-        name, epoch = message.subject, message.epoch
+        name = message.subject
+        epoch = message.epoch
         record = self._subjects.get(name)
         settled = self._subjects.settled(name)
         if life_of(epoch) != life_of(settled):
@@ -495,7 +496,8 @@ class Agreement:
             complete. Finished instances are always returned.
         :param hold_ripe: hold back complete statements too.
         """
-        touched, self._touched = self._touched, {}
+        touched = self._touched
+        self._touched = {}
         for name, epoch in touched:
             if (name, epoch) in self._under_way:
                 self._hand_out(self._subjects[name])
@@ -508,7 +510,8 @@ class Agreement:
             else:
                 instance.flush(self._pending, self._now)
         # Do this last, since the subjects may have caught up further in the meantime.
-        gone_on, self._gone_on = self._gone_on, {}
+        gone_on = self._gone_on
+        self._gone_on = {}
         for record in gone_on.values():
             self._hand_out(record)
         return self._pending.take()

@@ -298,9 +298,11 @@ class ReliableBroadcast:
                 self.held = held.value
         if self._thresholds.lies:
             self._get_ready()
-            votes, needed = self._ready, self._thresholds.honest_majority
+            votes = self._ready
+            needed = self._thresholds.honest_majority
         else:
-            votes, needed = self._echoed, self._thresholds.lasting
+            votes = self._echoed
+            needed = self._thresholds.lasting
         for root, mask in votes.items():
             if mask.bit_count() >= needed:
                 complete = self._values.get(root)

@@ -195,7 +195,8 @@ class CatchUp:
                     self._want(self._me, name, newest, now + self._config.resend_ticks)
         if page.more and page.standings and page.standings[-1][0] > asked.after:
             asked.after = page.standings[-1][0]
-            asked.due, asked.times = now, 0
+            asked.due = now
+            asked.times = 0
             return
         del self._asked[place]
         self._answered.add(place)

@@ -71,7 +71,8 @@ class Pending:
         if self._keep or self._drop_now:
             # For a key in both, the entry in `_keep` is newer.
             self._keep = {**self._drop, **self._keep}
-            self._drop, self._drop_now = {}, False
+            self._drop = {}
+            self._drop_now = False
         lists = (
             self._send,
             self.forgotten,

@@ -72,7 +72,9 @@ class CommonSubset:
         self._epoch = epoch
         self._random = random
         self.voice = Voice(subject, epoch, len(rules.robots), said)
-        thresholds, me, robots = rules.thresholds, rules.me, range(len(rules.robots))
+        thresholds = rules.thresholds
+        me = rules.me
+        robots = range(len(rules.robots))
         self._broadcasts = [
             ReliableBroadcast(thresholds, me, proposer, self.voice, rules.pieces)
             for proposer in robots

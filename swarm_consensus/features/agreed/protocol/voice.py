@@ -83,7 +83,8 @@ class Voice:
         """Echo a value; return the echoed hash, which may be from an earlier call."""
         said = self._echoes.get(proposer)
         if said is None:
-            said = self._echoes[proposer] = root
+            said = root
+            self._echoes[proposer] = root
             self._new_echoes.append((proposer, root))
             self.binds = True
             self.ripe |= len(self._echoes) == self._robots
@@ -93,7 +94,8 @@ class Voice:
         """Declare that no other value can be delivered; return the hash in the slot."""
         said = self._readies.get(proposer)
         if said is None:
-            said = self._readies[proposer] = root
+            said = root
+            self._readies[proposer] = root
             self._new_readies.append((proposer, root))
             self.ripe |= len(self._readies) == self._robots
         return said
@@ -170,8 +172,10 @@ class Voice:
             tuple(self._new_shares),
             settled,
         )
-        self._new_echoes, self._new_readies = [], []
-        self._new_votes, self._new_shares = [], []
+        self._new_echoes = []
+        self._new_readies = []
+        self._new_votes = []
+        self._new_shares = []
         self._settled_told |= bool(settled)
         self.ripe = False
         self.binds = False

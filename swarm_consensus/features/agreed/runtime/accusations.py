@@ -95,7 +95,8 @@ class Accusations:
 
     def proof_of(self, found: Contradiction) -> Accusation | None:
         """Return the proof for a contradiction that the agreement detected."""
-        first, second = found.first[1], found.second[1]
+        first = found.first[1]
+        second = found.second[1]
         if not isinstance(first, Frame) or not isinstance(second, Frame):
             return None
         return Accusation(SignedFrame.of(first), SignedFrame.of(second))

@@ -276,7 +276,8 @@ class AgreedFeature(AgreedLevel):
         outputs: list[Output],
     ) -> None:
         """Process a message of this level."""
-        sender, frame = receipt.sender, receipt.frame
+        sender = receipt.sender
+        frame = receipt.frame
         if self._held is not None or not self.used:
             return
         if isinstance(message, Accusation):

@@ -251,7 +251,8 @@ class AgreedRequests:
         :param number: sequence number of the ballot.
         :param found: the current decision after that epoch.
         """
-        waiting, agreed.reads = agreed.reads, []
+        waiting = agreed.reads
+        agreed.reads = []
         for read in waiting:
             if read.after < number:
                 self._waiting -= 1
@@ -276,10 +277,13 @@ class AgreedRequests:
                     self._forget(agreed, request_id)
         if not agreed.reads:
             return
-        status, reason = Status.UNKNOWN, 'timed out waiting for an epoch to confirm the read'
+        status = Status.UNKNOWN
+        reason = 'timed out waiting for an epoch to confirm the read'
         if lacking:
-            status, reason = Status.NO_QUORUM, lacking
-        waiting, agreed.reads = agreed.reads, []
+            status = Status.NO_QUORUM
+            reason = lacking
+        waiting = agreed.reads
+        agreed.reads = []
         for read in waiting:
             if read.deadline_ns > now_ns:
                 agreed.reads.append(read)

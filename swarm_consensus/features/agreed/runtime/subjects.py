@@ -154,7 +154,8 @@ class AgreedSubjects:
 
     def take_news(self) -> Collection[str]:
         """Return the subjects that have changed since the last call."""
-        news, self._news = self._news, {}
+        news = self._news
+        self._news = {}
         return news
 
     def has_quorum(self, alive: Collection[str]) -> bool:
@@ -393,7 +394,8 @@ class AgreedSubjects:
 
     def retry(self, now_ns: int, outputs: list[Output]) -> None:
         """Evaluate the deferred epochs again, unless their outcome has arrived from peers."""
-        deferred, self._deferred = self._deferred, {}
+        deferred = self._deferred
+        self._deferred = {}
         for ended in deferred.values():
             if self._agreement.standing(ended.subject)[0] < ended.epoch:
                 self.decided(ended, now_ns, outputs)
