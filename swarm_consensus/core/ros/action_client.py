@@ -1,7 +1,8 @@
-"""An action client that tolerates two servers with the same name."""
+"""An action client without two defects of rclpy that stop the executor."""
 
 from __future__ import annotations
 
+import threading
 from typing import Any
 
 from action_msgs.msg import GoalInfo
@@ -22,6 +23,12 @@ class ActionClient(rclpy.action.ActionClient):
     rclpy warns about a second, later response, but raises RuntimeError if EventsExecutor takes both
     responses together. That would stop the executor.
     """
+
+    def __init__(self, *args: Any, **kwargs: Any) -> None:
+        # rclpy adds the client to the node before it creates this lock, so an executor in another
+        # thread can find it missing. rclpy replaces the lock before any request can be sent.
+        self._lock = threading.Lock()
+        super().__init__(*args, **kwargs)
 
     async def execute(self, taken_data: dict[str, Any]) -> None:
         """Handle the data that the executor has taken."""

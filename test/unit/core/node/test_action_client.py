@@ -1,4 +1,4 @@
-"""An action client keeps working when two servers have the same name."""
+"""An action client keeps working with two servers, and with an executor in another thread."""
 
 from __future__ import annotations
 
@@ -33,3 +33,18 @@ def test_a_goal_that_two_servers_accept_at_once_gets_a_result(ros_environment):
         result = sent.result().get_result_async()
         probe.wait_for(result.done)
         assert result.result().result == Decide.Result()
+
+
+def test_executor_can_use_the_client_as_soon_as_the_node_has_it(ros_environment, monkeypatch):
+    counted = []
+    with NodeProbe('/') as probe:
+        add_waitable = probe.node.add_waitable
+
+        def add_and_count(waitable):
+            # Adding wakes the executor, whose thread may count before the constructor returns.
+            add_waitable(waitable)
+            counted.append(waitable.get_num_entities().num_clients)
+
+        monkeypatch.setattr(probe.node, 'add_waitable', add_and_count)
+        ActionClient(probe.node, Decide, 'decide')
+    assert counted == [3]
