@@ -17,6 +17,7 @@ from swarm_consensus.core.settings.compose import compose
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import load_swarm
+from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.core.storage.folder import robot_folder
 from swarm_consensus.core.transport.key_files import key_file
 from swarm_consensus.operations.setup.unit import (
@@ -173,13 +174,8 @@ def _user_folder() -> Path:
 
 def _write(path: Path, text: str) -> None:
     path.parent.mkdir(parents=True, exist_ok=True)
-    part = path.with_name(f'.{path.name}.part')
-    try:
-        part.write_text(text, encoding='utf-8')
-        part.chmod(0o644)
-        part.replace(path)
-    finally:
-        part.unlink(missing_ok=True)
+    with atomic_write(path, mode=0o644) as file:
+        file.write(text.encode())
 
 
 def _next_steps(unit: ServiceUnit, path: Path, home: Path) -> list[str]:

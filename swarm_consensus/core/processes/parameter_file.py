@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 import hashlib
 import json
-import os
 from pathlib import Path
 
 from swarm_consensus.core.base.node_spec import NodeSpec
@@ -15,6 +14,7 @@ from swarm_consensus.core.processes import middleware
 from swarm_consensus.core.processes.domains import lock_folder
 from swarm_consensus.core.processes.shared_memory import UDP_VARIABLES
 from swarm_consensus.core.settings.network_parameters import NetworkSettings
+from swarm_consensus.core.storage.files import atomic_write
 
 
 def parameter_yaml(full_name: str, parameters: Mapping[str, Value]) -> str:
@@ -133,9 +133,9 @@ def lasting_tool_environment(network: NetworkSettings) -> dict[str, str]:
     for variable, content in middleware.files(network).items():
         path = lock_folder() / f'profile_{hashlib.sha256(content.encode()).hexdigest()[:16]}.xml'
         # Another process may be reading the file.
-        part = path.with_suffix(f'.{os.getpid()}')
-        part.write_text(content, encoding='utf-8')
-        variables[variable] = str(part.replace(path))
+        with atomic_write(path, durable=False, shared=True) as file:
+            file.write(content.encode())
+        variables[variable] = str(path)
     return variables
 
 

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 import os
 from pathlib import Path
-from typing import Protocol
+import secrets
+from typing import BinaryIO, Protocol
 
 from swarm_consensus.core.storage.folder import sync_folder
 
 # Suffix of a temporary file before it is renamed.
-UNFINISHED = '.new'
+UNFINISHED = '.part'
 
 
 class Files(Protocol):
@@ -80,19 +82,10 @@ class Folder:
 
     def create(self, name: str, data: bytes) -> None:
         """Write a temporary file and rename it."""
-        unfinished = self.path / (name + UNFINISHED)
-        try:
-            with open(unfinished, 'wb', buffering=0) as file:
-                write_at(file.fileno(), data, 0)
-                os.fsync(file.fileno())
-            os.replace(unfinished, self.path / name)
-        except OSError:
-            with suppress(OSError):
-                unfinished.unlink()
-            raise
         if name == self._name:
             self.close()
-        sync_folder(self.path)
+        with atomic_write(self.path / name) as file:
+            file.write(data)
 
     def write(self, name: str, at: int, data: bytes | bytearray) -> None:
         """Overwrite a file from position `at`."""
@@ -125,6 +118,44 @@ class Folder:
             self._descriptor = os.open(self.path / name, os.O_RDWR | os.O_CLOEXEC)
             self._name = name
         return self._descriptor
+
+
+@contextmanager
+def atomic_write(
+    path: Path, *, mode: int | None = None, durable: bool = True, shared: bool = False
+) -> Iterator[BinaryIO]:
+    """
+    Yield a temporary file that replaces `path` if the block succeeds, and is removed otherwise.
+
+    :param mode: exact permissions, set before any content is written; by default the umask decides.
+    :param durable: whether the new file survives a power failure after the block.
+    :param shared: whether other writers use the directory, so that the temporary name must be
+        unique. Otherwise it is fixed, and the next write removes a file that a crash left.
+    """
+    unique = f'.{secrets.token_hex(4)}' if shared else ''
+    unfinished = path.with_name(f'{path.name}{unique}{UNFINISHED}')
+
+    def create(name: str, flags: int) -> int:
+        return os.open(name, flags, 0o666 if mode is None else mode)
+
+    unfinished.unlink(missing_ok=True)
+    try:
+        with open(unfinished, 'x+b', opener=create) as file:
+            if mode is not None:
+                # FAT has no permissions. Elsewhere, this only adds what the umask removed.
+                with suppress(PermissionError):
+                    os.fchmod(file.fileno(), mode)
+            yield file
+            if durable:
+                file.flush()
+                os.fsync(file.fileno())
+        os.replace(unfinished, path)
+    except BaseException:
+        with suppress(OSError):
+            unfinished.unlink()
+        raise
+    if durable:
+        sync_folder(path.parent)
 
 
 def sync_file(path: Path) -> None:

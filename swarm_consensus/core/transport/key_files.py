@@ -23,6 +23,7 @@ import yaml
 
 from swarm_consensus.core.base.owners import hand_over
 from swarm_consensus.core.base.typed_text import decoded, plain
+from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.core.transport import curve
 from swarm_consensus.core.transport.errors import KeysError
 from swarm_consensus.core.transport.keyring import KeyHolder
@@ -497,17 +498,9 @@ def _make_folder(folder: Path) -> None:
 
 
 def _write(path: Path, text: str, mode: int) -> None:
-    part = path.with_name(path.name + '.part')
-    part.unlink(missing_ok=True)
-    # Restrict the permissions at creation, before any secret is written.
-    descriptor = os.open(part, os.O_WRONLY | os.O_CREAT | os.O_EXCL, mode)
-    with os.fdopen(descriptor, 'w', encoding='utf-8') as file:
-        os.fchmod(descriptor, mode)
-        file.write(text)
-        file.flush()
-        os.fsync(descriptor)
-    hand_over(part, like=path)
-    os.replace(part, path)
+    with atomic_write(path, mode=mode) as file:
+        file.write(text.encode())
+        hand_over(Path(file.name), like=path)
 
 
 def _public_text(public: PublicKeys) -> str:

@@ -8,13 +8,13 @@ again. Nothing is synced to disk, since peers can supply lost chunks. All method
 from __future__ import annotations
 
 from collections.abc import Collection
-import os
 from pathlib import Path
 import threading
 import time
 from typing import Protocol
 
 from swarm_consensus.core.base.blobs import CHUNK_BYTES, HASH_BYTES, chunk_hash
+from swarm_consensus.core.storage.files import UNFINISHED, atomic_write
 
 # Younger chunks are never collected, because their model may not be known yet.
 YOUNG_S = 120.0
@@ -81,7 +81,7 @@ class FolderChunks:
                 chunk = b''
             if len(chunk) == HASH_BYTES:
                 self._sizes[chunk] = path.stat().st_size
-            elif path.suffix == '.part':
+            elif path.suffix == UNFINISHED:
                 # Left over from a write interrupted by a power failure.
                 path.unlink()
         self._bytes = sum(self._sizes.values())
@@ -108,14 +108,11 @@ class FolderChunks:
                 return True
             if self._bytes + len(data) > self._bytes_max:
                 return False
-            part = self._path(chunk).with_suffix('.part')
             try:
-                part.write_bytes(data)
-                # Rename atomically so that concurrent readers never see a partial file.
-                os.replace(part, self._path(chunk))
+                with atomic_write(self._path(chunk), durable=False) as file:
+                    file.write(data)
             except OSError:
                 # For example a full disk; the caller reports that the chunk was not stored.
-                part.unlink(missing_ok=True)
                 return False
             self._sizes[chunk] = len(data)
             self._bytes += len(data)

@@ -16,7 +16,7 @@ import shutil
 import msgspec
 
 from swarm_consensus.core.base.blobs import Blob, chunks_of, cut, join
-from swarm_consensus.core.storage.files import sync_file
+from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.core.storage.folder import sync_folder
 from swarm_consensus.features.models.chunks import FolderChunks
 from swarm_consensus.features.rollout.messages import ChosenFiles
@@ -143,9 +143,6 @@ class FileStore:
 def _write(path: Path, content: bytes) -> None:
     """Replace a file atomically and durably."""
     path.parent.mkdir(exist_ok=True)
-    partial_file = path.with_name(f'{path.name}.part')
-    partial_file.write_bytes(content)
-    sync_file(partial_file)
-    partial_file.replace(path)
-    sync_folder(path.parent)
+    with atomic_write(path) as file:
+        file.write(content)
     sync_folder(path.parent.parent)

@@ -15,7 +15,6 @@ import os
 from pathlib import Path
 import shutil
 import tarfile
-import tempfile
 from typing import IO
 
 import msgspec
@@ -25,6 +24,7 @@ from swarm_consensus.core.base.values import value
 from swarm_consensus.core.runtime.formats import NEWEST_FORMAT
 from swarm_consensus.core.state.replicated import ReplicatedState
 from swarm_consensus.core.state.snapshots import SnapshotError, restore_state
+from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.core.storage.folder import make_folder, sync_folder, validate_name
 from swarm_consensus.features.backup.files import content_of
 from swarm_consensus.features.backup.part import (
@@ -106,17 +106,9 @@ def new_archive(path: Path) -> Iterator[IO[bytes]]:
 
     :raises OSError: the file cannot be written; `path` is unchanged.
     """
-    descriptor, draft = tempfile.mkstemp('.part', f'.{path.name}.', path.parent)
-    try:
-        with open(descriptor, 'w+b') as file:
-            file.write(HEAD)
-            yield file
-            file.flush()
-            os.fsync(descriptor)
-        os.replace(draft, path)
-    finally:
-        Path(draft).unlink(missing_ok=True)
-    sync_folder(path.parent)
+    with atomic_write(path, mode=0o600, shared=True) as file:
+        file.write(HEAD)
+        yield file
 
 
 class Archive:

@@ -10,10 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 import json
-import os
-from pathlib import Path
-import shutil
-import tempfile
+import stat
 from typing import Any
 
 import yaml
@@ -21,7 +18,7 @@ import yaml
 from swarm_consensus.core.settings.problems import SwarmFileError
 from swarm_consensus.core.settings.swarm import Swarm
 from swarm_consensus.core.settings.swarm_file import parse_swarm
-from swarm_consensus.core.storage.files import sync_file
+from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.operations.calibration.examples import CalibrationError
 from swarm_consensus.operations.calibration.study import Study
 from swarm_consensus.operations.calibration.target import CalibrationTarget, KeyPath, KeyValues
@@ -87,12 +84,8 @@ def write_edits(swarm: Swarm, target: CalibrationTarget, edits: Edits) -> None:
     if edited != _expected(swarm, target, edits):
         raise refusal
     file = swarm.file.resolve()
-    with tempfile.TemporaryDirectory(dir=file.parent) as directory:
-        unfinished = Path(directory, file.name)
-        unfinished.write_bytes(text.encode())
-        shutil.copymode(file, unfinished)
-        sync_file(unfinished)
-        os.replace(unfinished, file)
+    with atomic_write(file, mode=stat.S_IMODE(file.stat().st_mode), shared=True) as replacement:
+        replacement.write(text.encode())
 
 
 def _expected(swarm: Swarm, target: CalibrationTarget, edits: Edits) -> Swarm:

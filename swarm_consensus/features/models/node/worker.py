@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection
 import hashlib
-import os
 from pathlib import Path
 from queue import SimpleQueue
 import threading
@@ -17,7 +16,7 @@ from swarm_consensus.core.base.blobs import HASH_BYTES, Blob, cut, join
 from swarm_consensus.core.base.problems import ParametersError
 from swarm_consensus.core.base.values import value
 from swarm_consensus.core.runtime_types.events import Input
-from swarm_consensus.core.storage.folder import sync_folder
+from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.core.storage.turns import started
 from swarm_consensus.features.models.chunks import FolderChunks
 from swarm_consensus.features.models.messages import (
@@ -335,15 +334,10 @@ class ModelWorker:
         vector = parameters_of(blob, architecture, self.chunks.read)
         folder = self._folder / state.model.name
         file = folder / f'{blob.root.hex()}.npz'
-        part = file.with_suffix('.part')
         try:
             folder.mkdir(parents=True, exist_ok=True)
-            with part.open('wb') as opened:
+            with atomic_write(file) as opened:
                 write_arrays(opened, architecture.split(vector))
-                opened.flush()
-                os.fsync(opened.fileno())
-            part.replace(file)
-            sync_folder(folder)
         except OSError as error:
             raise ParametersError(f'{file} cannot be written: {error.strerror}') from error
         return file

@@ -14,7 +14,7 @@ import math
 import os
 from pathlib import Path
 
-from swarm_consensus.core.storage.folder import sync_folder
+from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.features.objects.map.frames import MAP_FRAME, FrameName
 from swarm_consensus.features.objects.map.identities import Remembered
 from swarm_consensus.features.objects.map.pages import ID_MAX
@@ -99,14 +99,9 @@ class ObjectMemory:
         )
 
     def _write(self, path: Path, known: tuple[Remembered, ...], frame: FrameName) -> None:
-        part = path.with_suffix('.part')
         try:
-            with part.open('wb') as file:
+            with atomic_write(path) as file:
                 file.write(_encoded(known, frame))
-                file.flush()
-                os.fsync(file.fileno())
-            os.replace(part, path)
-            sync_folder(path.parent)
             self._warned = ''
         except OSError as error:
             # Warn once per error; the next change is still written.

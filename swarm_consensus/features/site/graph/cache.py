@@ -10,9 +10,9 @@ import contextlib
 import logging
 import os
 from pathlib import Path
-import uuid
 
 from swarm_consensus.core.geometry.types import Point
+from swarm_consensus.core.storage.files import atomic_write
 from swarm_consensus.features.site.graph.approaches import with_approaches
 from swarm_consensus.features.site.graph.build import build_graph
 from swarm_consensus.features.site.graph.clearance import MARGIN_RADII_MAX
@@ -129,17 +129,13 @@ def _read(path: Path) -> bytes | None:
 
 
 def _write(path: Path, content: bytes) -> None:
-    # Several robots may share the directory, so each writes a file of its own and renames it.
-    unfinished = path.with_suffix(f'.{uuid.uuid4().hex}')
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
-        unfinished.write_bytes(_checksum(path, content) + content)
-        unfinished.replace(path)
+        with atomic_write(path, durable=False, shared=True) as file:
+            file.write(_checksum(path, content) + content)
         _delete_oldest(path.parent)
     except OSError as error:
         logging.getLogger(__name__).warning('cannot cache the graph of the site: %s', error)
-        with contextlib.suppress(OSError):
-            unfinished.unlink()
 
 
 def _delete_oldest(directory: Path) -> None:

@@ -66,7 +66,8 @@ def test_backup_captures_only_listed_files_with_or_without_hard_links(tmp_path, 
     wanted = ['models/chunks/0a', 'models/net/0b.npz', 'objects.json']
     wanted += [f'streams/@r2/orders/{segment}', f'streams/orders/{segment}']
     unwanted = ['log.sqlite', 'r1.key', 'damaged-3/log.sqlite', 'streams/.lock']
-    for name in (*wanted, *unwanted, 'models/chunks/0c.part', f'streams/orders/{segment}.new'):
+    unfinished = [f'streams/orders/{segment}{suffix}' for suffix in ('.new', '.part')]
+    for name in (*wanted, *unwanted, 'models/chunks/0c.part', *unfinished):
         (tmp_path / 'r1' / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / 'r1' / name).write_text(name)
 

@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 from swarm_testing.patience import WAIT_S
 
+from swarm_consensus.core.storage.files import UNFINISHED
 from swarm_consensus.features.event_log.protocol.records import Channel, NewRecord, RecordAppend
 from swarm_consensus.features.event_log.settings import StreamSettings
 from swarm_consensus.features.event_log.store import journal
@@ -133,7 +134,7 @@ def test_a_damaged_journal_is_reported(tmp_path: Path, synced: SyncedFiles) -> N
 def test_segments_are_synced_individually_if_journal_is_unavailable(
     tmp_path: Path, synced: SyncedFiles
 ) -> None:
-    (tmp_path / f'{JOURNAL_FILE}.new').mkdir()
+    (tmp_path / f'{JOURNAL_FILE}{UNFINISHED}').mkdir()
     warnings: list[Any] = []
     with closing(started(tmp_path, warnings)) as worker:
         for _ in range(3):
