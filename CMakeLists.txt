@@ -183,11 +183,12 @@ endif()
 
 # ros2 run finds executables in lib/<package>. Each is the same few lines around another main().
 include(cmake/install_executable.cmake)
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS cmake/executables.txt)
-file(STRINGS cmake/executables.txt executables REGEX "^[a-z]")
-foreach(name_and_module ${executables})
-  separate_arguments(name_and_module)
-  install_executable(${name_and_module})
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS setup.py)
+set(entry_point_pattern "'([a-z0-9_]+) = ([a-z0-9_.]+):main'")
+file(STRINGS setup.py entry_points REGEX "${entry_point_pattern}")
+foreach(entry_point ${entry_points})
+  string(REGEX MATCH "${entry_point_pattern}" _ "${entry_point}")
+  install_executable(${CMAKE_MATCH_1} ${CMAKE_MATCH_2})
 endforeach()
 file(GLOB examples CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}
   ${PROJECT_NAME}/examples/[a-z]*.py)

@@ -41,6 +41,21 @@ PACKAGE = 'swarm_consensus'
 ROS = requirements.distribution()
 BUILD = Path('build') / f'wheel-{ROS}-{sys.implementation.cache_tag}'
 STAGING = BUILD / 'staging'
+# CMakeLists.txt reads these lines too, so that colcon installs the same programs.
+EXECUTABLES = [
+    'agent_node = swarm_consensus.features.agents.node:main',
+    'consensus_node = swarm_consensus.core.node.consensus_node:main',
+    'gazebo_node = swarm_consensus.simulation.gazebo.gazebo_node:main',
+    'http_node = swarm_consensus.views.http.node:main',
+    'inference_node = swarm_consensus.inference.node.inference_node:main',
+    'nav_worker = swarm_consensus.features.tasks.worker.nav_worker:main',
+    'route_driver = swarm_consensus.features.routes.driver_node.node:main',
+    'sim_node = swarm_consensus.simulation.node.sim_node:main',
+    'station_node = swarm_consensus.features.stations.node.station_node:main',
+    'swarm = swarm_consensus.cli.main:main',
+    'velocity_gate = swarm_consensus.features.stop.node.velocity_gate:main',
+    'view_node = swarm_consensus.views.live.view_node:main',
+]
 
 
 def describe() -> dict[str, str]:
@@ -60,13 +75,6 @@ def describe() -> dict[str, str]:
         'maintainer': maintainer.text or '',
         'maintainer_email': maintainer.get('email', ''),
     }
-
-
-def console_scripts() -> list[str]:
-    """Return an entry point for each program in the list that CMake also reads."""
-    lines = (ROOT / 'cmake' / 'executables.txt').read_text().splitlines()
-    rows = [line.split() for line in lines if line[:1].islower()]
-    return [f'{name} = {module}:main' for name, module in rows]
 
 
 def ros_prefix() -> Path:
@@ -241,7 +249,7 @@ setup(
     data_files=[(f'share/{PACKAGE}', ['package.xml'])],
     install_requires=requirements.runtime(ROS),
     extras_require=requirements.extras(ROS),
-    entry_points={'console_scripts': console_scripts()},
+    entry_points={'console_scripts': EXECUTABLES},
     classifiers=[
         'Intended Audience :: Developers',
         'Operating System :: POSIX :: Linux',

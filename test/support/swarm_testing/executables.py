@@ -1,9 +1,10 @@
-"""The installed programs, from the list that CMake and setup.py read."""
+"""The installed programs, from the list in setup.py."""
 
 from __future__ import annotations
 
 from pathlib import Path
+import re
 
-_LINES = (Path(__file__).parents[3] / 'cmake' / 'executables.txt').read_text().splitlines()
+_SETUP = (Path(__file__).parents[3] / 'setup.py').read_text()
 # The module of each program, by its name.
-EXECUTABLES = dict(line.split() for line in _LINES if line[:1].islower())
+EXECUTABLES = dict(re.findall(r"'(\w+) = ([\w.]+):main'", _SETUP))
