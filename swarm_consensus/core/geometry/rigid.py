@@ -85,6 +85,16 @@ def quaternion(rotation: Floats) -> Quaternion:
     return x, y, z, w
 
 
+def matrix_yaw(rotation: Floats) -> float:
+    """Return the heading of a rotation matrix in rad."""
+    return math.atan2(rotation[1, 0], rotation[0, 0])
+
+
+def quaternion_yaw(x: float, y: float, z: float, w: float) -> float:
+    """Return the heading of a quaternion in rad. It need not be normalized; zero gives 0."""
+    return math.atan2(2.0 * (w * z + x * y), w * w + x * x - y * y - z * z)
+
+
 def slerp(one: Quaternion, two: Quaternion, ratio: float) -> Quaternion:
     """Interpolate between unit quaternions along the shortest arc; `ratio` is 0 to 1."""
     cosine = sum(a * b for a, b in zip(one, two, strict=True))

@@ -14,6 +14,7 @@ from typing import Any
 import numpy as np
 from numpy.typing import NDArray
 
+from swarm_consensus.core.geometry.rigid import quaternion_yaw
 from swarm_consensus.simulation.embedded.arena import Arena
 from swarm_consensus.simulation.embedded.model import (
     CAMERA_FOV_DEG,
@@ -165,8 +166,7 @@ class Physics:
     def pose(self, robot: str) -> tuple[float, float, float]:
         """Return x, y in m and yaw in rad of a robot."""
         x, y, _, w, i, j, k = self.data.qpos[self._joints[robot] : self._joints[robot] + 7]
-        yaw = math.atan2(2.0 * (w * k + i * j), 1.0 - 2.0 * (j * j + k * k))
-        return float(x), float(y), yaw
+        return float(x), float(y), quaternion_yaw(i, j, k, w)
 
     def wheels(self, robot: str) -> tuple[float, float]:
         """Return the rotation of a robot's left and right wheels, in rad."""

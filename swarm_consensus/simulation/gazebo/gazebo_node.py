@@ -25,7 +25,7 @@ from tf2_msgs.msg import TFMessage
 
 from swarm_consensus.core.base.parameter import Parameter
 from swarm_consensus.core.base.problems import PerceptionError
-from swarm_consensus.core.geometry.rigid import Transform, quaternion
+from swarm_consensus.core.geometry.rigid import Transform, quaternion, quaternion_yaw
 from swarm_consensus.core.ros.executor import program
 from swarm_consensus.core.ros.managed import StartError
 from swarm_consensus.core.ros.parameters import NodeParameters
@@ -143,7 +143,7 @@ class GazeboNode(WorldNode):
 
     def _on_truth(self, robot: str, message: Odometry) -> None:
         place, turn = message.pose.pose.position, message.pose.pose.orientation
-        pose = place.x, place.y, _yaw(turn.x, turn.y, turn.z, turn.w)
+        pose = place.x, place.y, quaternion_yaw(turn.x, turn.y, turn.z, turn.w)
         self._places[robot] = pose[:2]
         self._bodies.add_truth(robot, _seconds(message.header.stamp), pose)
 
@@ -156,7 +156,7 @@ class GazeboNode(WorldNode):
         for step in steps:
             robot = self._odom_frames.get(step.parent)
             if robot and math.isfinite(sum(step.translation) + sum(step.rotation)):
-                pose = step.translation[0], step.translation[1], _yaw(*step.rotation)
+                pose = step.translation[0], step.translation[1], quaternion_yaw(*step.rotation)
                 self._bodies.add_odometry(robot, step.stamp_ns / 1e9, pose)
 
     def _on_scan(self, robot: str, data: bytes) -> None:
@@ -211,10 +211,6 @@ class GazeboNode(WorldNode):
 
 def _seconds(stamp: Any) -> float:
     return float(stamp.sec + stamp.nanosec / 1e9)
-
-
-def _yaw(x: float, y: float, z: float, w: float) -> float:
-    return math.atan2(2.0 * (w * z + x * y), 1.0 - 2.0 * (y * y + z * z))
 
 
 def _static(parent: str, child: str, pose: Transform) -> TransformStamped:

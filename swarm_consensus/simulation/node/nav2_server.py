@@ -15,6 +15,7 @@ from nav2_msgs.msg import SpeedLimit
 from rclpy.action import ActionServer, CancelResponse, GoalResponse
 from rclpy.node import Node
 
+from swarm_consensus.core.geometry.rigid import quaternion_yaw
 from swarm_consensus.core.geometry.types import Pose
 from swarm_consensus.features.driving.protocol.nav2_codes import Nav2Code
 from swarm_consensus.simulation.nav2.course import Velocity
@@ -238,7 +239,8 @@ class Nav2Server:
 def _pose(stamped: PoseStamped) -> Pose:
     position = stamped.pose.position
     orientation = stamped.pose.orientation
-    return position.x, position.y, 2.0 * math.atan2(orientation.z, orientation.w)
+    yaw = quaternion_yaw(orientation.x, orientation.y, orientation.z, orientation.w)
+    return position.x, position.y, yaw
 
 
 def _conclude(handle: Any, result: Nav2Result) -> Any:

@@ -20,6 +20,7 @@ from rclpy.node import Node
 from rclpy.qos import DurabilityPolicy, QoSProfile, ReliabilityPolicy
 
 from swarm_consensus.core.base.values import value
+from swarm_consensus.core.geometry.rigid import quaternion_yaw
 from swarm_consensus.core.ros.qos import latched_qos
 from swarm_consensus.features.stations.node.demand import MIRROR_NODE
 from swarm_consensus.views.fleet_map.floor import floor_of_grid
@@ -204,6 +205,6 @@ class MapTopics:
 
 def _yaw(turn: Quaternion) -> float | None:
     """Return the heading of an orientation, or None if the quaternion is zero or not finite."""
-    sine = 2.0 * (turn.w * turn.z + turn.x * turn.y)
-    cosine = turn.w * turn.w + turn.x * turn.x - turn.y * turn.y - turn.z * turn.z
-    return math.atan2(sine, cosine) if 0.0 < math.hypot(sine, cosine) < math.inf else None
+    parts = turn.x, turn.y, turn.z, turn.w
+    is_valid = 0.0 < sum(part * part for part in parts) < math.inf
+    return quaternion_yaw(*parts) if is_valid else None

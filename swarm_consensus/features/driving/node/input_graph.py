@@ -11,7 +11,7 @@ from swarm_consensus.core.ros.silent_topics import nearest_topics
 from swarm_consensus.features.driving.inputs import topics
 from swarm_consensus.features.driving.inputs.topics import InputMatch, NavigatorKind, NodeInput
 
-# Discovery tells an endpoint before the name of its node; until then, rmw gives the last name.
+# An endpoint is discovered before its node. Until then, rmw names the node _NODE_NAME_UNKNOWN_.
 _NAV2_SERVERS = {'controller_server', 'bt_navigator', '_NODE_NAME_UNKNOWN_'}
 
 

@@ -13,7 +13,7 @@ from rclpy.qos import QoSProfile
 
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.units import SECOND
-from swarm_consensus.core.geometry.rigid import Transform
+from swarm_consensus.core.geometry.rigid import Transform, matrix_yaw
 from swarm_consensus.core.geometry.transforms import BASE_FRAMES, NoTransformError, TransformBuffer
 from swarm_consensus.core.geometry.types import Pose, Vector
 from swarm_consensus.core.ros.transform_topics import feed_transforms
@@ -174,7 +174,7 @@ class RobotLocator:
     def _pose(self, target: str, source: str, stamp_ns: int) -> Pose:
         transform = self._buffer.lookup(target, source, stamp_ns)
         x_m, y_m, _ = transform.translation
-        yaw = math.atan2(transform.rotation[1, 0], transform.rotation[0, 0])
+        yaw = matrix_yaw(transform.rotation)
         return float(x_m), float(y_m), yaw
 
     def _missing(self, chains: list[list[str]]) -> str:

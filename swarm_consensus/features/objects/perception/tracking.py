@@ -16,7 +16,7 @@ import numpy as np
 from swarm_consensus.core.base.problems import PerceptionError
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.base.values import value
-from swarm_consensus.core.geometry.rigid import Floats, Transform
+from swarm_consensus.core.geometry.rigid import Floats, Transform, matrix_yaw
 from swarm_consensus.core.geometry.transforms import (
     BASE_FRAMES,
     NoTransformError,
@@ -408,7 +408,7 @@ class Tracking:
         walls, self.base = None if is_named(frame, 'odom') else self.walls, None
         if walls is not None and (base := self._base_pose(frame, sensor, stamp_ns)):
             x, y, _ = base.translation.tolist()
-            self.base = x, y, math.atan2(base.rotation[1, 0], base.rotation[0, 0])
+            self.base = x, y, matrix_yaw(base.rotation)
         return FieldOfView(
             pose.translation,
             pose.rotation @ TO_OPTICAL,

@@ -16,6 +16,7 @@ import math
 from swarm_consensus.core.base.problems import PerceptionError, Problems
 from swarm_consensus.core.base.units import SECOND
 from swarm_consensus.core.decisions.policy import Policy
+from swarm_consensus.core.geometry.rigid import matrix_yaw
 from swarm_consensus.core.geometry.transforms import BASE_FRAMES, is_named
 from swarm_consensus.core.runtime_types.events import Input
 from swarm_consensus.core.subjects.messages import DecisionReadRequest
@@ -180,7 +181,7 @@ class ObjectMapper:
             self._problems.add(PerceptionError('no_robot', text))
             return
         base = transforms.lookup(odom, (bases or [sensor])[0], detections.stamp_ns)
-        heading = math.atan2(float(base.rotation[1, 0]), float(base.rotation[0, 0]))
+        heading = matrix_yaw(base.rotation)
         self._localizer.looks.append(OdometryLook(detections, base.translation[:2], heading))
 
     # -- output ------------------------------------------------------------------------------------

@@ -12,7 +12,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from swarm_consensus.core.geometry.rigid import Floats
+from swarm_consensus.core.geometry.rigid import Floats, matrix_yaw
 from swarm_consensus.features.objects.perception.detections import FieldOfView, Flags
 from swarm_consensus.features.search.protocol.rows import Viewpoint
 from swarm_consensus.features.site.graph.grid import FloorGrid
@@ -116,7 +116,7 @@ class RobotCamera:
     @property
     def direction(self) -> float:
         """The heading of the camera."""
-        return math.atan2(self.view.rotation[1, 0], self.view.rotation[0, 0])
+        return matrix_yaw(self.view.rotation)
 
     @property
     def planned_angle(self) -> float:

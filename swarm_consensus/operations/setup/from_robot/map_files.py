@@ -8,7 +8,9 @@ from pathlib import Path
 
 from swarm_consensus.operations.setup.from_robot.snapshot import LatchedMap
 
-_WHITE, _GREY, _BLACK = 254, 205, 0
+_WHITE = 254
+_GREY = 205
+_BLACK = 0
 # The shade of each cell value, with the thresholds of map_saver. Unknown cells are 255.
 _SHADES = bytes(_WHITE if x <= 25 else _BLACK if 65 <= x <= 100 else _GREY for x in range(256))
 
